@@ -33,9 +33,10 @@ async function play(seeds: readonly number[], beginMs: number): Promise<RunRepor
 }
 
 function failures(reports: readonly RunReport[]): string[] {
+  const replay = 'npm run sim -- --transactions some --trace';
   return reports
     .filter(({ violation }) => violation !== undefined)
-    .map(({ seed, violation }) => `seed ${seed}: ${violation?.message}\n  npm run sim -- --seed ${seed} --trace`);
+    .map(({ seed, violation }) => `seed ${seed}: ${violation?.message}\n  ${replay} --seed ${seed}`);
 }
 
 describe('whole simulated clusters', () => {

@@ -102,7 +102,8 @@ async function takeTurn(hunt: Hunt, deadlineMs: number, signal: AbortSignal): Pr
   });
   for (const report of failed) {
     if (!(await failsAnyway(report.seed))) return report;
-    console.log(`seed ${report.seed} fails without ${mutant.name}, too: npm run sim -- --seed ${report.seed}`);
+    const replay = `npm run sim -- --seed ${report.seed} --transactions some`;
+    console.log(`seed ${report.seed} fails without ${mutant.name}, too: ${replay}`);
   }
   return isAtEnd || isOver() ? 'ended' : undefined;
 }

@@ -92,8 +92,14 @@ export interface Parameters {
   readonly faults: readonly Fault[];
 }
 
+/**
+ * Which runs have transactions. With `some`, 10 of 64 do, and the others have a heavier load of plain records. Kept
+ * seeds and the known seeds of mutants are runs of `some`.
+ */
+export type RunsWithTransactions = 'all' | 'some';
+
 /** The draws must keep their order and number: the random sequence of a seed decides its run. */
-export function drawParameters(seed: number): Parameters {
+export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
   const random = new SeededRandom(`parameters ${seed}`);
   const brokers = random.chance(0.6) ? 3 : between(4, 6, random);
   const coordinators = random.chance(0.75) ? 3 : 5;
@@ -107,7 +113,7 @@ export function drawParameters(seed: number): Parameters {
     : drawWeather(random.fork('weather'));
   const { electionTimeoutMs, ...delays } = drawDelays(random, weather);
   const later = random.fork('transactions');
-  const transactions = transactionSeeds.has(seed % 64) ? drawTransactions(later) : undefined;
+  const transactions = runs === 'all' || transactionSeeds.has(seed % 64) ? drawTransactions(later) : undefined;
   return {
     seed,
     coordinators,

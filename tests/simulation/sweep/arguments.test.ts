@@ -6,7 +6,14 @@ const parse = (line: string) => parseArguments(line.split(' ').filter(Boolean));
 
 describe('arguments of npm run sim', () => {
   test('many seeds: the given number, 100, or unlimited with --minutes', () => {
-    const nothing = { kind: 'sweep', from: 1, seeds: 100, limitMs: Number.POSITIVE_INFINITY, workers: 2 };
+    const nothing = {
+      kind: 'sweep',
+      from: 1,
+      seeds: 100,
+      limitMs: Number.POSITIVE_INFINITY,
+      workers: 2,
+      transactions: 'all',
+    };
     expect(parse('')).toEqual(nothing);
     expect(parse('--seeds 300 --from code   --minutes 8')).toEqual({
       ...nothing,
@@ -31,7 +38,14 @@ describe('arguments of npm run sim', () => {
     expect(parse('--seed 7 --faults ,')).toMatchObject({ faults: [] });
   });
 
+  test('a mutant is played in the run that its known seed names', () => {
+    expect(parse('--seed 7')).toMatchObject({ transactions: 'all' });
+    expect(parse('--seed 7 --mutant forget-the-vote')).toMatchObject({ transactions: 'some' });
+    expect(parse('--seed 7 --mutant forget-the-vote --transactions all')).toMatchObject({ transactions: 'all' });
+  });
+
   test.each([
+    ['--transactions none', "--transactions is all or some, not 'none'"],
     ['--seeds 0', "--seeds is a whole number from 1 on, not '0'"],
     ['--seeds x', "not 'x'"],
     ['--seeds 1e3', "not '1e3'"],

@@ -1,4 +1,5 @@
 import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../../command-line.ts';
+import type { RunsWithTransactions } from '../swarm/parameters.ts';
 
 export const usage = `npm run sim -- --seeds 1000 [--from 1|code] [--minutes 10] [--workers 2]   play many seeds
 npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play one seed and print its result
@@ -7,6 +8,9 @@ npm run sim -- --seed 7 [--trace | --minimise] [--mutant NAME]             play 
                       the code plays other seeds, and a failure can be repeated
    --minutes 10       start no new seed after this time
    --workers 2        number of processes, default 2
+   --transactions all|some
+                      which runs have transactions. Default all, with --mutant some. some: 10 of 64, and more plain
+                      records in the others; the seeds of seeds.ts and of mutants are such runs
    --trace            print the faults and what each node logs
    --minimise         find the fewest faults and the shortest time with which the seed still fails
    --mutant NAME      replace a rule of the production code by a wrong one (npm run sim:mutants -- --list)
@@ -21,6 +25,7 @@ export interface Sweep {
   readonly seeds: number;
   readonly limitMs: number;
   readonly workers: number;
+  readonly transactions: RunsWithTransactions;
 }
 
 export interface OneSeed {
@@ -28,6 +33,7 @@ export interface OneSeed {
   readonly seed: number;
   readonly how: 'play' | 'trace' | 'minimise';
   readonly mutant: string | undefined;
+  readonly transactions: RunsWithTransactions;
   /** Ids of the faults to inject; undefined: all. */
   readonly faults: readonly number[] | undefined;
   readonly faultsMs: number | undefined;
@@ -50,9 +56,14 @@ export function parseArguments(argv: readonly string[]): Command {
     mutant: { type: 'string' },
     faults: { type: 'string' },
     time: { type: 'string' },
+    transactions: { type: 'string' },
     help: { type: 'boolean' },
   });
   if (values.help) return { kind: 'help' };
+  const transactions = values.transactions ?? (values.mutant === undefined ? 'all' : 'some');
+  if (transactions !== 'all' && transactions !== 'some') {
+    throw new UsageError(`--transactions is all or some, not '${transactions}'`);
+  }
   if (values.seed !== undefined) {
     refuseTogether(values, ['seeds', 'from', 'minutes', 'workers'], '--seed plays one seed alone');
     if (values.trace && values.minimise)
@@ -62,6 +73,7 @@ export function parseArguments(argv: readonly string[]): Command {
       seed: wholeNumber('seed', values.seed, 0),
       how: values.minimise ? 'minimise' : values.trace ? 'trace' : 'play',
       mutant: values.mutant,
+      transactions,
       faults: values.faults
         ?.split(',')
         .filter(Boolean)
@@ -78,6 +90,7 @@ export function parseArguments(argv: readonly string[]): Command {
     limitMs:
       values.minutes === undefined ? Number.POSITIVE_INFINITY : 60_000 * positiveNumber('minutes', values.minutes),
     workers: wholeNumber('workers', values.workers ?? '2'),
+    transactions,
   };
 }
 

@@ -37,8 +37,8 @@ export async function minimiseOne(options: OneSeed): Promise<boolean> {
   return false;
 }
 
-function parametersOf({ seed, faults: wanted, faultsMs }: OneSeed): Parameters {
-  const drawn = drawParameters(seed);
+function parametersOf({ seed, transactions, faults: wanted, faultsMs }: OneSeed): Parameters {
+  const drawn = drawParameters(seed, transactions);
   const unknown = wanted?.filter((id) => !drawn.faults.some((fault) => fault.id === id)) ?? [];
   if (unknown.length > 0) {
     throw new UsageError(`seed ${seed} has no faults ${unknown.join(', ')}, only 0 to ${drawn.faults.length - 1}`);
@@ -69,7 +69,8 @@ function plain(value: unknown): string {
   return entries.join(' ');
 }
 
-function commandFor({ seed, mutant }: OneSeed, { faults, faultsMs }: Parameters): string {
+function commandFor({ seed, mutant, transactions }: OneSeed, { faults, faultsMs }: Parameters): string {
   const ids = faults.map(({ id }) => id).join(',');
-  return `npm run sim -- --seed ${seed}${mutant === undefined ? '' : ` --mutant ${mutant}`} --faults ${ids || "''"} --time ${faultsMs}`;
+  const run = `--seed ${seed} --transactions ${transactions}${mutant === undefined ? '' : ` --mutant ${mutant}`}`;
+  return `npm run sim -- ${run} --faults ${ids || "''"} --time ${faultsMs}`;
 }

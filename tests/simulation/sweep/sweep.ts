@@ -11,21 +11,23 @@ const printEveryMs = 10_000;
  * Plays many seeds and prints a summary, also when it is interrupted. Returns false if an invariant was violated or the
  * sweep proved too little.
  */
-export async function sweep({ from, seeds, limitMs, workers }: Sweep, signal: AbortSignal): Promise<boolean> {
+export async function sweep(options: Sweep, signal: AbortSignal): Promise<boolean> {
+  const { from, seeds, limitMs, workers, transactions } = options;
   const summary = new Summary();
   const startedMs = performance.now();
   const elapsedMs = (): number => performance.now() - startedMs;
   const first = from === 'code' ? await seedOfCode() : from;
   let seed = first;
-  console.log(`seeds from ${seed}`);
+  console.log(`seeds from ${seed}, transactions in ${transactions} runs`);
   let printedMs = 0;
   await playInWorkers({
     workers,
+    transactions,
     signal,
     nextSeed: () => (seed < first + seeds && elapsedMs() < limitMs ? seed++ : undefined),
     onReport: (report) => {
       summary.add(report);
-      if (report.violation !== undefined) printFailure(report);
+      if (report.violation !== undefined) printFailure(report, options);
       if (elapsedMs() - printedMs > printEveryMs) {
         printedMs = elapsedMs();
         console.log(`… ${summary.seeds} seeds in ${(printedMs / 1_000).toFixed(0)} s`);
@@ -43,9 +45,9 @@ export async function sweep({ from, seeds, limitMs, workers }: Sweep, signal: Ab
   return summary.failures.length === 0 && summary.vacuity === undefined;
 }
 
-function printFailure({ seed, violation }: RunReport): void {
+function printFailure({ seed, violation }: RunReport, { transactions }: Sweep): void {
   console.log(`VIOLATION in seed ${seed}: ${violation?.message.split('\n').slice(0, 3).join('\n  ')}`);
-  console.log(`  npm run sim -- --seed ${seed} --trace`);
+  console.log(`  npm run sim -- --seed ${seed} --transactions ${transactions} --trace`);
 }
 
 /** For `scripts/ci.ts`. */

@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import type { RunsWithTransactions } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 
 const workerPath = fileURLToPath(new URL('./worker.ts', import.meta.url));
@@ -8,6 +9,8 @@ const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/simulat
 
 export interface WorkerOptions {
   readonly workers: number;
+  /** The default is `some`. */
+  readonly transactions?: RunsWithTransactions;
   /** Arguments for node, such as `--import …`. */
   readonly execArgv?: readonly string[];
   /** Added to the environment of this process. */
@@ -26,6 +29,7 @@ export interface WorkerOptions {
  */
 export async function playInWorkers({
   workers,
+  transactions = 'some',
   execArgv = [],
   env,
   nextSeed,
@@ -47,7 +51,7 @@ export async function playInWorkers({
       const next = (): void => {
         seed = enough || signal?.aborted ? undefined : nextSeed();
         if (seed === undefined) child.disconnect();
-        else child.send(seed);
+        else child.send([seed, transactions]);
       };
       child.on('message', (report: RunReport) => {
         enough ||= !onReport(report);
