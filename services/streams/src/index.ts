@@ -43,6 +43,15 @@ export type { Span } from './state/timed-keys.ts';
 export type { WindowStore, WindowStoreOptions } from './state/window-store.ts';
 export { TestInputTopic, TestOutputTopic, type TestRecord } from './testing/test-topics.ts';
 export { type TestDriverOptions, TopologyTestDriver } from './testing/topology-test-driver.ts';
-export type { TopicOf } from './topology/node.ts';
+export type { SinkTopic, StreamPartitioner, TimestampExtractor, TopicOf } from './topology/node.ts';
+export type {
+  ConnectedStores,
+  GlobalStoreOptions,
+  ProcessorOptions,
+  ReadOptions,
+  SinkOptions,
+  SourceOptions,
+  StoreList,
+} from './topology/options.ts';
 export type { Processor, ProcessorContext, ProcessorSupplier, Schedule } from './topology/processor.ts';
-export { type ProcessorOptions, type SinkOptions, type SourceOptions, Topology } from './topology/topology.ts';
+export { Topology } from './topology/topology.ts';

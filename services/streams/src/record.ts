@@ -31,4 +31,6 @@ export interface Change<V> {
   readonly newValue: V | null;
   /** Also null when no child has asked for old values. */
   readonly oldValue: V | null;
+  /** False: a versioned store has a later version of the row, so joins and groupings skip this one. Default: true. */
+  readonly isLatest?: boolean | undefined;
 }

@@ -1,23 +1,87 @@
 import type { NewTopic } from '@naru/client';
 import { TopologyError } from '../errors.ts';
-import type { SinkNode, SourceNode, TopologyNode } from '../topology/node.ts';
-import { subTopologies } from '../topology/sub-topologies.ts';
-import type { Topology } from '../topology/topology.ts';
+import { type Counts, commonPartitions } from '../topology/copartitioning.ts';
+import type { SourceNode, TopologyNode } from '../topology/node.ts';
+import { namedTopics, readsTopic, type Topology } from '../topology/topology.ts';
 
-/** A sub-topology with the topics that its tasks read and the stores that they have. */
-export interface TaskGroup {
-  readonly id: number;
-  readonly nodes: readonly TopologyNode[];
+type TopicConfigs = Readonly<Record<string, string | number>>;
+
+/** What some sources read. Topics have their names in the cluster. */
+export interface Subscription {
+  /** Input and repartition topics, and the known topics that match a pattern. */
   readonly topics: readonly string[];
-  readonly stores: readonly string[];
+  /** Whole names have to match. */
+  readonly patterns: readonly RegExp[];
 }
 
-/** The sub-topologies of an application. Topics have their names in the cluster. */
-export function taskGroups(topology: Topology, applicationId: string): TaskGroup[] {
-  return subTopologies(topology.nodes).map((nodes, id) => {
-    const topics = nodes.flatMap((node) => (node.kind === 'source' ? topicsOf(node) : []));
-    const stores = new Set(nodes.flatMap((node) => (node.kind === 'processor' ? [...node.stores] : [])));
-    return { id, nodes, topics: topics.map((topic) => nameOf(topology, topic, applicationId)), stores: [...stores] };
+export interface RepartitionTopic {
+  readonly topic: string;
+  /** Undefined: the number follows from other topics. */
+  readonly partitions: number | undefined;
+  readonly configs: TopicConfigs;
+}
+
+export interface Changelog {
+  readonly store: string;
+  readonly topic: string;
+  /** It is an input topic, which the application neither writes nor creates. */
+  readonly isSource: boolean;
+  readonly configs: TopicConfigs;
+}
+
+/** A sub-topology with the topics that its tasks read and write, and the stores that they have. */
+export interface TaskGroup extends Subscription {
+  /** As in `describe()`. It is no index: global stores use up numbers, too. */
+  readonly id: number;
+  readonly nodes: readonly TopologyNode[];
+  /** In the order of the nodes that use them first. */
+  readonly stores: readonly string[];
+  readonly repartitionSources: readonly RepartitionTopic[];
+  readonly repartitionSinks: readonly string[];
+  /** Of the stores that are logged. */
+  readonly changelogs: readonly Changelog[];
+  /** The topics of each need the same number of partitions. */
+  readonly copartitionGroups: readonly Subscription[];
+}
+
+const common = { 'message.timestamp.type': 'CreateTime' };
+const repartitionConfigs = { ...common, 'cleanup.policy': 'delete', 'retention.ms': -1, 'segment.bytes': 52_428_800 };
+
+/** The sub-topologies of an application. Patterns are matched against the topics in `known`. */
+export function taskGroups(topology: Topology, applicationId: string, known: Iterable<string> = []): TaskGroup[] {
+  const fullName = (topic: string): string => nameOf(topology, topic, applicationId);
+  const isInternal = (topic: unknown): topic is string => topology.internalTopics.has(topic as string);
+  const matched = matchPatterns(topology, applicationId, known);
+  const subscription = (sources: readonly SourceNode[]): Subscription => ({
+    topics: sources.flatMap((source) => matched.get(source) ?? namedTopics(source).map(fullName)),
+    patterns: sources.flatMap(({ topics }) => (topics instanceof RegExp ? [topics] : [])),
+  });
+  return topology.subTopologies.map(({ id, nodes }) => {
+    const sources = nodes.filter((node) => node.kind === 'source');
+    const written = new Set(nodes.flatMap((node) => (node.kind === 'sink' ? [node.topic] : [])));
+    const stores = [...new Set(nodes.flatMap((node) => (node.kind === 'processor' ? [...node.stores] : [])))];
+    const joined = topology.copartitioned.filter((group) => sources.some((source) => group.has(source)));
+    return {
+      id,
+      nodes,
+      ...subscription(sources),
+      stores,
+      repartitionSources: sources
+        .flatMap(namedTopics)
+        .filter(isInternal)
+        .map((topic) => ({
+          topic: fullName(topic),
+          partitions: topology.fixedPartitions.get(topic),
+          configs: repartitionConfigs,
+        })),
+      repartitionSinks: [...written].filter(isInternal).map(fullName),
+      changelogs: stores.flatMap((store) => {
+        const changelog = topology.changelogOf(store, applicationId);
+        const configs = { ...common, ...topology.stores.get(store)?.topicConfigs };
+        return changelog === undefined ? [] : [{ store, ...changelog, configs }];
+      }),
+      copartitionGroups: joined.map((group) => subscription(sources.filter((source) => group.has(source)))),
+    };
   });
 }
 
@@ -30,94 +94,82 @@ export function changelogOf(store: string, applicationId: string): string {
 }
 
 /**
- * The topics that the application needs for itself. A repartition topic has as many partitions as the topics that it is
- * joined with, or else as those that its records come from. `existing`: topic → number of partitions. Throws if topics
- * are joined that do not have the same number.
+ * The topics that the application needs for itself. `existing`: topic → number of partitions, of input topics and
+ * internal ones. Throws if joined topics differ in that number; `clientId` is for the message. Topics that depend on a
+ * pattern without a match are left out, since their number of partitions is not known yet.
  */
 export function internalTopics(
   topology: Topology,
   applicationId: string,
   existing: ReadonlyMap<string, number>,
+  clientId?: string,
 ): NewTopic[] {
-  const counts = new PartitionCounts(topology, existing);
-  counts.check();
-  const repartition = Array.from(topology.internalTopics, (topic) => ({
-    name: `${applicationId}-${topic}`,
-    partitions: counts.of(topic),
-    configs: { ...common, 'cleanup.policy': 'delete', 'retention.ms': -1, 'segment.bytes': 52_428_800 },
-  }));
-  const changelogs = subTopologies(topology.nodes).flatMap((nodes) => {
-    const partitions = Math.max(
-      0,
-      ...nodes.flatMap((node) => (node.kind === 'source' ? topicsOf(node) : [])).map((topic) => counts.of(topic)),
-    );
-    const stores = new Set(nodes.flatMap((node) => (node.kind === 'processor' ? [...node.stores] : [])));
-    return Array.from(stores, (store) => ({
-      name: changelogOf(store, applicationId),
-      partitions,
-      configs: { ...common, ...topology.stores.get(store)?.topicConfigs },
-    }));
-  });
-  return [...repartition, ...changelogs];
+  const groups = taskGroups(topology, applicationId, existing.keys());
+  const counts = partitionCounts(groups, existing, clientId);
+  const repartition = groups
+    .flatMap(({ repartitionSources }) => repartitionSources)
+    .map(({ topic, configs }) => ({ name: topic, partitions: highest([topic], counts), configs }));
+  const changelogs = groups.flatMap(({ changelogs, topics }) =>
+    changelogs
+      .filter(({ isSource }) => !isSource)
+      .map(({ topic, configs }) => ({ name: topic, partitions: highest(topics, counts), configs })),
+  );
+  return [...repartition, ...changelogs].filter(({ partitions }) => partitions > 0);
 }
 
-const common = { 'message.timestamp.type': 'CreateTime' };
-
-class PartitionCounts {
-  readonly #nodes: ReadonlyMap<string, TopologyNode>;
-  readonly #existing: ReadonlyMap<string, number>;
-  readonly #joined: readonly ReadonlySet<string>[];
-  readonly #counted = new Map<string, number>();
-
-  constructor(topology: Topology, existing: ReadonlyMap<string, number>) {
-    this.#nodes = new Map(topology.nodes.map((node) => [node.name, node]));
-    this.#existing = existing;
-    // Operators that share a store meet by key: joins, and aggregates of several streams.
-    this.#joined = Array.from(topology.stores.keys(), (store) => {
-      const users = topology.nodes.filter((node) => node.kind === 'processor' && node.stores.has(store));
-      return new Set(users.length < 2 ? [] : users.flatMap((node) => this.#sourcesOf(node)));
-    });
+/**
+ * `existing` with the repartition topics. Each gets the first of these numbers: the one it asks for, that of the topics
+ * it is joined with, the one it has, that of the tasks that write it.
+ */
+function partitionCounts(
+  groups: readonly TaskGroup[],
+  existing: ReadonlyMap<string, number>,
+  clientId: string | undefined,
+): Map<string, number> {
+  const repartition = groups.flatMap(({ repartitionSources }) => repartitionSources);
+  const own = new Set(repartition.map(({ topic }) => topic));
+  const fixed: Counts = repartition.flatMap(({ topic, partitions }) => (partitions ? [[topic, partitions]] : []));
+  const inputs = [...existing].filter(([topic, partitions]) => partitions > 0 && !own.has(topic));
+  const joined = groups.flatMap(({ copartitionGroups }) => copartitionGroups.map(({ topics }) => topics));
+  const counts = new Map([...existing, ...fixed]);
+  for (const topics of joined) {
+    const among = (all: Counts): Counts => all.filter(([topic]) => topics.includes(topic));
+    const partitions = commonPartitions(among(inputs), among(fixed), clientId) ?? highest(topics, counts);
+    for (const topic of topics) counts.set(topic, partitions);
   }
+  const open = [...own].filter((topic) => !counts.get(topic));
+  const upstream = open.map((topic) => [
+    ...groups.filter(({ repartitionSinks }) => repartitionSinks.includes(topic)).flatMap(({ topics }) => topics),
+    ...(joined.find((topics) => topics.includes(topic)) ?? []),
+  ]);
+  // Foreign-key joins make circles. Each round carries the numbers at least one topic further.
+  for (let round = 0; round < open.length; round++)
+    for (const [i, topic] of open.entries()) counts.set(topic, highest(upstream[i] as string[], counts));
+  return counts;
+}
 
-  of(topic: string): number {
-    const known = this.#existing.get(topic) ?? this.#counted.get(topic);
-    if (known !== undefined) return known;
-    this.#counted.set(topic, 0);
-    const partners = [
-      ...new Set([topic, ...this.#joined.filter((group) => group.has(topic)).flatMap((group) => [...group])]),
-    ];
-    const given = partners.flatMap((partner) => this.#existing.get(partner) ?? []);
-    const count = given[0] ?? Math.max(...partners.map((partner) => this.#writtenFrom(partner)));
-    this.#counted.set(topic, count);
-    return count;
-  }
+function highest(topics: readonly string[], counts: ReadonlyMap<string, number>): number {
+  return topics.reduce((most, topic) => Math.max(most, counts.get(topic) ?? 0), 0);
+}
 
-  check(): void {
-    for (const group of this.#joined) {
-      const counts = [...group].sort().map((topic) => [topic, this.of(topic)] as const);
-      if (new Set(counts.map(([, count]) => count)).size < 2) continue;
-      const listed = counts.map(([topic, count]) => `${topic}=${count}`).join(', ');
+/** Source with a pattern → its topics. The application's own topics never match. */
+function matchPatterns(topology: Topology, applicationId: string, known: Iterable<string>): Map<SourceNode, string[]> {
+  const sources = topology.nodes
+    .filter((node) => node.kind === 'source')
+    .filter(({ topics }) => topics instanceof RegExp);
+  const own = new Set([
+    ...Array.from(topology.internalTopics, (topic) => nameOf(topology, topic, applicationId)),
+    ...Array.from(topology.stores.keys(), (store) => changelogOf(store, applicationId)),
+  ]);
+  const matched = new Map(sources.map((source) => [source, [] as string[]]));
+  for (const topic of [...known].filter((name) => !own.has(name)).sort()) {
+    const [source, other] = sources.filter((one) => readsTopic(one, topic));
+    if (source === undefined) continue;
+    if (other !== undefined)
       throw new TopologyError(
-        `Invalid topology: Topics not co-partitioned: [{${listed}}]. ` +
-          'Records with the same key must have the same partition number: call repartition() on the smaller stream',
+        `Topic ${topic} matches the patterns of both ${source.name} and ${other.name}: make one of them narrower`,
       );
-    }
+    matched.get(source)?.push(topic);
   }
-
-  #writtenFrom(topic: string): number {
-    const writers = [...this.#nodes.values()].filter(
-      (node): node is SinkNode => node.kind === 'sink' && node.topic === topic,
-    );
-    return Math.max(0, ...writers.flatMap((node) => this.#sourcesOf(node)).map((source) => this.of(source)));
-  }
-
-  #sourcesOf(node: TopologyNode): readonly string[] {
-    if (node.kind === 'source') return topicsOf(node);
-    return node.parents.flatMap((parent) => this.#sourcesOf(this.#nodes.get(parent) as TopologyNode));
-  }
-}
-
-function topicsOf({ name, topics }: SourceNode): readonly string[] {
-  if (!(topics instanceof RegExp)) return topics;
-  throw new TopologyError(`${name} reads topics by a pattern, which is not supported yet: name them`);
+  return matched;
 }

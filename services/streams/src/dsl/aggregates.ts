@@ -96,6 +96,7 @@ export function aggregateTogether<K, A>(
     addTo: (topology, names) => topology.addProcessor(merger, { parents: names }, passThrough),
   };
   graph.add(operator, ...aggregates);
+  if (aggregates.length > 1) graph.copartition(...aggregates);
   return { graph, operator, ...known, table };
 }
 

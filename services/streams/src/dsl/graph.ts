@@ -14,6 +14,7 @@ export interface Operator {
 export class Graph {
   /** Operator → its parents, in the order in which they are added to the topology. */
   readonly #parents = new Map<Operator, Set<Operator>>();
+  readonly #copartitioned: (readonly Operator[])[] = [];
   #namesGiven = 0;
 
   /**
@@ -37,6 +38,11 @@ export class Graph {
     this.#parents.set(operator, all);
   }
 
+  /** The records of these operators meet by key. */
+  copartition(...operators: readonly Operator[]): void {
+    this.#copartitioned.push(operators);
+  }
+
   /** Whether an operator that follows this one joins records without a key. */
   needsNullKeys(operator: Operator): boolean {
     return [...this.#parents].some(
@@ -58,6 +64,7 @@ export class Graph {
         break;
       }
     }
+    for (const group of this.#copartitioned) topology.copartition(...group.map(({ name }) => name));
     return topology;
   }
 }

@@ -83,6 +83,7 @@ export function joinedStreams<K, L, R, Result>(
     },
   };
   graph.add(operator, left.operator, right.operator);
+  graph.copartition(left.operator, right.operator);
   return { graph, operator, key, value: undefined, isRekeyed: false };
 }
 

@@ -30,7 +30,7 @@ export function derive<K, V, R>(
 /** Joins the records of a stream with the rows of a table. */
 export function joinedWithTable<K, L, R, Result>(
   stream: StreamOrigin<K, L>,
-  { table }: TableOrigin<NonNullable<K>, R>,
+  { table, operator: rows }: TableOrigin<NonNullable<K>, R>,
   joiner: Joiner<K | null, L, R | null, Result>,
   isLeft: boolean,
   name: string | undefined,
@@ -38,6 +38,7 @@ export function joinedWithTable<K, L, R, Result>(
   const { graph, isRekeyed, operator: parent, key } = stream;
   const partitioned = isRekeyed ? repartition(graph, { ...stream, topic: name ?? parent.name }) : parent;
   if (isRekeyed) graph.add(partitioned, parent);
+  graph.copartition(partitioned, rows);
   const reader = table.reader();
   const options = { stores: () => reader.stores(), joinsNullKeys: isLeft };
   const joined = graph.nameOf(isLeft ? 'KSTREAM-LEFTJOIN-' : 'KSTREAM-JOIN-', name);
@@ -71,6 +72,7 @@ export function joinTables<K, L, R, Result>(
     },
   };
   graph.add(operator, left.operator, right.operator);
+  graph.copartition(left.operator, right.operator);
   const isWindowed = left.finalAfter !== undefined && right.finalAfter !== undefined;
   const finalAfter = isWindowed ? Math.max(left.finalAfter, right.finalAfter) : undefined;
   return { graph, operator, ...serdes, table, finalAfter };

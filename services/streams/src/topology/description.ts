@@ -1,6 +1,6 @@
 import { inHashOrder } from './hash-order.ts';
 import type { TopologyNode } from './node.ts';
-import { subTopologies } from './sub-topologies.ts';
+import type { SubTopology } from './sub-topologies.ts';
 
 /** A node while its sub-topology is described. */
 interface Described {
@@ -12,9 +12,13 @@ interface Described {
 }
 
 /** Java's text, character by character, because tools read it. */
-export function describeTopology(nodes: readonly TopologyNode[]): string {
-  const parts = subTopologies(nodes).map((part, id) => `  Sub-topology: ${id}\n${describePart(part)}\n`);
-  return `Topologies:\n ${parts.join('')}`;
+export function describeTopology(parts: readonly SubTopology[]): string {
+  const texts = parts.map(({ id, nodes, global }) =>
+    global === undefined
+      ? `  Sub-topology: ${id}\n${describePart(nodes)}\n`
+      : `  Sub-topology: ${id} for global store (will not generate tasks)\n${describePart(nodes)}`,
+  );
+  return `Topologies:\n ${texts.join('')}`;
 }
 
 function describePart(part: readonly TopologyNode[]): string {

@@ -2,6 +2,19 @@ import type { Deserializer, Serializer } from '@naru/client';
 import type { StreamRecord } from '../record.ts';
 import type { ProcessorSupplier } from './processor.ts';
 
+/** Returns the time of a record. `partitionTime` is the highest time in its partition so far, or -1. */
+export type TimestampExtractor<K, V> = (record: StreamRecord<K, V>, partitionTime: number) => number;
+
+/** Chooses the partition of a record. Undefined: the hash of the key decides. */
+export type StreamPartitioner<K, V> = (record: StreamRecord<K, V>, sink: SinkTopic) => number | undefined;
+
+/** The topic that a record is written to. */
+export interface SinkTopic {
+  readonly topic: string;
+  /** The number of its partitions. */
+  readonly partitions: number;
+}
+
 /** Reads topics. */
 export interface SourceNode {
   readonly kind: 'source';
@@ -10,6 +23,8 @@ export interface SourceNode {
   readonly topics: readonly string[] | RegExp;
   readonly key: Deserializer<unknown>;
   readonly value: Deserializer<unknown>;
+  readonly timestamp?: TimestampExtractor<unknown, unknown> | undefined;
+  readonly offsetReset?: 'earliest' | 'latest' | undefined;
 }
 
 /** Processes records. */
@@ -20,6 +35,8 @@ export interface ProcessorNode {
   /** Names of the stores that it uses. */
   readonly stores: Set<string>;
   readonly supplier: ProcessorSupplier<unknown, unknown, unknown, unknown>;
+  /** How many asynchronous calls may run at once. */
+  readonly concurrency?: number | undefined;
 }
 
 /** Chooses the topic of a record. */
@@ -33,6 +50,19 @@ export interface SinkNode {
   readonly topic: string | TopicOf<unknown, unknown>;
   readonly key: Serializer<unknown>;
   readonly value: Serializer<unknown>;
+  readonly partitioner?: StreamPartitioner<unknown, unknown> | undefined;
+  /** The part of a serialized key that is hashed, if not all of it: the windows of a key share a partition. */
+  readonly partitionKey?: ((key: Buffer) => Buffer) | undefined;
 }
 
 export type TopologyNode = SourceNode | ProcessorNode | SinkNode;
+
+/** A store that every instance fills from all partitions of a topic. */
+export interface GlobalStore {
+  readonly store: string;
+  readonly topic: string;
+  /** The source, and the processor that writes the store. */
+  readonly nodes: readonly TopologyNode[];
+  /** The records of the topic are the rows, so they can be restored without the processor. */
+  readonly isTable: boolean;
+}

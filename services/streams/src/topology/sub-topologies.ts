@@ -1,5 +1,13 @@
 import { groupBy } from '@naru/runtime';
-import type { TopologyNode } from './node.ts';
+import type { GlobalStore, TopologyNode } from './node.ts';
+
+/** A part of a topology, with its number in `describe()`. */
+export interface SubTopology {
+  readonly id: number;
+  readonly nodes: readonly TopologyNode[];
+  /** The global store that the part fills, if any. */
+  readonly global: GlobalStore | undefined;
+}
 
 /**
  * The parts of a topology that only topics connect. Nodes belong together when one follows the other or when they use

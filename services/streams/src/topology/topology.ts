@@ -1,34 +1,19 @@
-import type { Deserializer, Serializer } from '@naru/client';
 import { TopologyError } from '../errors.ts';
-import type { OpenedStores, StoreDefinition } from '../state/store-definition.ts';
+import { withoutWindow } from '../serialization/windowed-serdes.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
+import { checkCount, checkSource, checkTopicName } from './checks.ts';
 import { describeTopology } from './description.ts';
-import type { SourceNode, TopicOf, TopologyNode } from './node.ts';
+import type { GlobalStore, SinkNode, SourceNode, TopologyNode } from './node.ts';
+import type {
+  ConnectedStores,
+  GlobalStoreOptions,
+  ProcessorOptions,
+  SinkOptions,
+  SourceOptions,
+  StoreList,
+} from './options.ts';
 import type { ProcessorSupplier } from './processor.ts';
-
-/** Options of `addSource`. */
-export interface SourceOptions<K, V> {
-  /** Names of topics, or a pattern that whole names have to match. */
-  readonly topics: readonly string[] | RegExp;
-  readonly key: Deserializer<K>;
-  readonly value: Deserializer<V>;
-}
-
-/** Options of `addProcessor`. */
-export interface ProcessorOptions<Stores extends readonly StoreDefinition[] = readonly []> {
-  /** Names of the nodes whose records it gets. */
-  readonly parents: readonly string[];
-  /** Nodes that use the same store are in the same task. */
-  readonly stores?: Stores | undefined;
-}
-
-/** Options of `addSink`. */
-export interface SinkOptions<K, V> {
-  /** The topic, or a function that chooses one for each record. */
-  readonly topic: string | TopicOf<K, V>;
-  readonly parents: readonly string[];
-  readonly key: Serializer<K>;
-  readonly value: Serializer<V>;
-}
+import { type SubTopology, subTopologies } from './sub-topologies.ts';
 
 /**
  * What an application does: sources read topics, processors follow them, sinks write. `StreamsBuilder` makes one from
@@ -38,50 +23,129 @@ export class Topology {
   readonly #nodes = new Map<string, TopologyNode>();
   readonly #stores = new Map<string, StoreDefinition>();
   readonly #internalTopics = new Set<string>();
+  readonly #fixedPartitions = new Map<string, number>();
+  readonly #globals: GlobalStore[] = [];
+  /** Store → the source topic that is its changelog. */
+  readonly #sourceChangelogs = new Map<string, string>();
+  #copartitioned: ReadonlySet<SourceNode>[] = [];
 
   /** Adds a node that reads topics. */
-  addSource<K, V>(name: string, { topics, key, value }: SourceOptions<K, V>): this {
-    const read = this.nodes.flatMap((node) =>
-      node.kind === 'source' && !(node.topics instanceof RegExp) ? node.topics : [],
-    );
-    for (const topic of topics instanceof RegExp ? read.filter((known) => matchesWhole(topics, known)) : topics)
-      this.#refuseReadTopic(topic);
-    return this.#add({ kind: 'source', name, parents: [], topics, key, value });
+  addSource<K, V>(name: string, options: SourceOptions<K, V>): this {
+    const { topics, key, value, timestamp, offsetReset } = options as SourceOptions<unknown, unknown>;
+    const node: SourceNode = { kind: 'source', name, parents: [], topics, key, value, timestamp, offsetReset };
+    checkSource(node);
+    this.#refuseReadTopics(node);
+    return this.#add(node);
   }
 
   /** Adds a node that processes the records of its parents. */
-  addProcessor<KIn, VIn, KOut, VOut, const Stores extends readonly StoreDefinition[] = readonly []>(
+  addProcessor<KIn, VIn, KOut, VOut, const Stores extends StoreList = readonly []>(
     name: string,
-    { parents, stores }: ProcessorOptions<Stores>,
-    supplier: ProcessorSupplier<KIn, VIn, KOut, VOut, OpenedStores<Stores>>,
+    { parents, stores, concurrency }: ProcessorOptions<Stores>,
+    supplier: ProcessorSupplier<KIn, VIn, KOut, VOut, ConnectedStores<Stores>>,
   ): this {
-    for (const store of stores ?? []) this.#addStore(store);
-    const names = new Set(stores?.map((store) => store.name));
+    checkCount(`The concurrency of ${name}`, concurrency);
     // The context of the task has the stores that are named here.
     const untyped = supplier as ProcessorSupplier<unknown, unknown, unknown, unknown>;
-    return this.#add({ kind: 'processor', name, parents, stores: names, supplier: untyped });
+    this.#add({ kind: 'processor', name, parents, stores: new Set(), supplier: untyped, concurrency });
+    return this.connectProcessorAndStateStores(name, ...(stores ?? []));
   }
 
   /** Adds a node that writes the records of its parents to a topic. */
-  addSink<K, V>(name: string, { topic, parents, key, value }: SinkOptions<K, V>): this {
-    return this.#add({
-      kind: 'sink',
-      name,
-      parents,
-      topic: topic as SinkOptions<unknown, unknown>['topic'],
-      key,
-      value,
-    });
+  addSink<K, V>(name: string, options: SinkOptions<K, V>): this {
+    const { topic, parents, key, value, partitioner } = options as SinkOptions<unknown, unknown>;
+    if (typeof topic !== 'function') checkTopicName(`The topic of ${name}`, topic);
+    // Java hashes the whole key on the way into a repartition topic.
+    const isInternal = typeof topic === 'string' && this.#internalTopics.has(topic);
+    const partitionKey: SinkNode['partitionKey'] = isInternal ? undefined : withoutWindow(key);
+    return this.#add({ kind: 'sink', name, parents, topic, key, value, partitioner, partitionKey });
+  }
+
+  /** Adds a store for these processors. Those that are added later can list it by its name. */
+  addStateStore(store: StoreDefinition, ...processors: readonly string[]): this {
+    checkTopicName('The name of a store', store.name);
+    const known = this.#stores.get(store.name);
+    if (known !== undefined && known !== store)
+      throw new TopologyError(`A different StateStore has already been added with the name ${store.name}`);
+    this.#stores.set(store.name, store);
+    for (const processor of processors) this.connectProcessorAndStateStores(processor, store.name);
+    return this;
+  }
+
+  /** Lets a processor use stores. */
+  connectProcessorAndStateStores(processor: string, ...stores: StoreList): this {
+    const node = this.#nodes.get(processor);
+    if (node?.kind !== 'processor') throw new TopologyError(`Processor ${processor} is not added yet.`);
+    for (const store of stores) {
+      if (typeof store !== 'string') this.addStateStore(store);
+      const name = typeof store === 'string' ? store : store.name;
+      if (!this.#stores.has(name))
+        throw new TopologyError(`StateStore ${name} is not added yet: call addStateStore before ${processor} uses it.`);
+      // A global store belongs to no task, so it does not tie its readers together.
+      if (!this.#isGlobal(name)) node.stores.add(name);
+    }
+    return this;
+  }
+
+  /** Adds a store that every instance fills from a whole topic, through the processor. All processors can read it. */
+  addGlobalStore<K, V, const Store extends StoreDefinition>(
+    store: Store,
+    options: GlobalStoreOptions<K, V>,
+    supplier: ProcessorSupplier<K, V, never, never, ConnectedStores<readonly [Store]>>,
+  ): this {
+    const { topic, name = `${store.name}-updater`, source = `${name}-source`, isTable = false, ...read } = options;
+    if (this.#stores.has(store.name))
+      throw new TopologyError(
+        `StateStore ${store.name} is already added: add a global store once, before its readers.`,
+      );
+    this.addSource(source, { ...read, topics: [topic] });
+    this.addProcessor(name, { parents: [source], stores: [store] }, supplier);
+    this.#globals.push({ store: store.name, topic, nodes: [this.#node(source), this.#node(name)], isTable });
+    return this;
+  }
+
+  /**
+   * Declares that the records of these nodes meet by key. The topics that they come from must then have the same number
+   * of partitions, which is checked at the start. Joins do this themselves.
+   */
+  copartition(...nodes: readonly string[]): this {
+    const upstream = new Set(nodes.map((name) => this.#node(name)));
+    for (const node of upstream) for (const parent of node.parents) upstream.add(this.#node(parent));
+    const sources = [...upstream].filter((node) => node.kind === 'source');
+    const overlapping = this.#copartitioned.filter((group) => sources.some((source) => group.has(source)));
+    const merged = new Set([...overlapping.flatMap((group) => [...group]), ...sources]);
+    this.#copartitioned = [...this.#copartitioned.filter((group) => !overlapping.includes(group)), merged];
+    return this;
   }
 
   /** The topology as text, the same as in Java: tools that draw it can read it. */
   describe(): string {
-    return describeTopology(this.nodes);
+    return describeTopology(this.#parts());
   }
 
-  /** All nodes; each comes after its parents. */
+  /** All nodes but those of global stores; each comes after its parents. */
   get nodes(): readonly TopologyNode[] {
-    return [...this.#nodes.values()];
+    return [...this.#nodes.values()].filter((node) => this.#globalOf(node) === undefined);
+  }
+
+  /** The parts that become tasks. Their ids have gaps where global stores are, as in Java. @internal */
+  get subTopologies(): readonly SubTopology[] {
+    return this.#parts().filter(({ global }) => global === undefined);
+  }
+
+  /** @internal */
+  get globals(): readonly GlobalStore[] {
+    return this.#globals;
+  }
+
+  /** Groups of sources whose topics need the same number of partitions. No source is in two. @internal */
+  get copartitioned(): readonly ReadonlySet<SourceNode>[] {
+    return this.#copartitioned;
+  }
+
+  /** Internal topic → the number of partitions that the application has asked for. @internal */
+  get fixedPartitions(): ReadonlyMap<string, number> {
+    return this.#fixedPartitions;
   }
 
   /** @internal */
@@ -95,9 +159,32 @@ export class Topology {
   }
 
   /** @internal */
-  addInternalTopic(topic: string): this {
+  addInternalTopic(topic: string, partitions?: number): this {
+    checkCount(`The number of partitions of ${topic}`, partitions);
     this.#internalTopics.add(topic);
+    if (partitions !== undefined) this.#fixedPartitions.set(topic, partitions);
     return this;
+  }
+
+  /** Restores a store from the topic that it is filled from. @internal */
+  useSourceAsChangelog(store: string, topic: string): this {
+    this.#sourceChangelogs.set(store, topic);
+    return this;
+  }
+
+  /**
+   * The topic that a store is restored from; undefined if it is not logged. `isSource`: it is an input topic, which the
+   * application must not write or create. @internal
+   */
+  changelogOf(
+    store: string,
+    applicationId: string,
+  ): { readonly topic: string; readonly isSource: boolean } | undefined {
+    const source = this.#sourceChangelogs.get(store) ?? this.#globals.find((one) => one.store === store)?.topic;
+    if (source !== undefined) return { topic: source, isSource: true };
+    const definition = this.#stores.get(store);
+    if (definition === undefined || ('isLogged' in definition && definition.isLogged === false)) return undefined;
+    return { topic: `${applicationId}-${store}-changelog`, isSource: false };
   }
 
   #add(node: TopologyNode): this {
@@ -109,23 +196,50 @@ export class Topology {
       const known = this.#nodes.get(parent);
       if (known === undefined) throw new TopologyError(`${name} follows ${parent}, which is not added yet.`);
       if (known.kind === 'sink') throw new TopologyError(`${name} cannot follow ${parent}: a sink has no children.`);
+      if (this.#globalOf(known) !== undefined)
+        throw new TopologyError(`${name} cannot follow ${parent}, which fills a global store: read the store instead.`);
     }
     this.#nodes.set(name, node);
     return this;
   }
 
-  #addStore(store: StoreDefinition): void {
-    const known = this.#stores.get(store.name);
-    if (known !== undefined && known !== store)
-      throw new TopologyError(`A different StateStore has already been added with the name ${store.name}`);
-    this.#stores.set(store.name, store);
+  #node(name: string): TopologyNode {
+    const node = this.#nodes.get(name);
+    if (node === undefined) throw new TopologyError(`Processor ${name} is not added yet.`);
+    return node;
   }
 
-  #refuseReadTopic(topic: string): void {
-    const reader = this.nodes.find((node) => node.kind === 'source' && readsTopic(node, topic));
-    if (reader !== undefined)
-      throw new TopologyError(`Topic ${topic} has already been registered by another source, ${reader.name}.`);
+  #parts(): SubTopology[] {
+    const parts = subTopologies([...this.#nodes.values()]);
+    return parts.map((nodes, id) => ({ id, nodes, global: this.#globalOf(nodes[0] as TopologyNode) }));
   }
+
+  #globalOf(node: TopologyNode): GlobalStore | undefined {
+    return this.#globals.find(({ nodes }) => nodes.includes(node));
+  }
+
+  #isGlobal(store: string): boolean {
+    return this.#globals.some((global) => global.store === store);
+  }
+
+  #refuseReadTopics(added: SourceNode): void {
+    // Patterns never match the application's own topics.
+    const shared = (one: SourceNode, other: SourceNode): string | undefined =>
+      namedTopics(one).find(
+        (topic) => readsTopic(other, topic) && !(other.topics instanceof RegExp && this.#internalTopics.has(topic)),
+      );
+    for (const known of this.#nodes.values()) {
+      if (known.kind !== 'source') continue;
+      const topic = shared(added, known) ?? shared(known, added);
+      if (topic !== undefined)
+        throw new TopologyError(`Topic ${topic} has already been registered by another source, ${known.name}.`);
+    }
+  }
+}
+
+/** The topics that a source reads by name. */
+export function namedTopics({ topics }: SourceNode): readonly string[] {
+  return topics instanceof RegExp ? [] : topics;
 }
 
 /** Whether the source reads this topic. */

@@ -1,0 +1,50 @@
+// The texts are Java's, since people search for them. A line of help follows each.
+import { TopologyError } from '../errors.ts';
+import { namedTopics, type Topology } from './topology.ts';
+
+/** Topics with their numbers of partitions. */
+export type Counts = readonly (readonly [topic: string, partitions: number])[];
+
+/** Throws if repartition topics that are joined ask for different numbers of partitions. This needs no cluster. */
+export function checkFixedPartitions({ copartitioned, fixedPartitions }: Topology): void {
+  for (const sources of copartitioned) {
+    const topics = [...sources].flatMap(namedTopics);
+    const fixed = [...fixedPartitions].filter(([topic]) => topics.includes(topic));
+    if (differ(fixed))
+      throw new TopologyError(
+        `Invalid topology: Following topics do not have the same number of partitions: ${listed(fixed)}\n` +
+          "Give the joined streams the same 'partitions', or give the option to only one of them.",
+      );
+  }
+}
+
+/**
+ * The number of partitions of topics that are joined; undefined if none of them decides it. Throws if they disagree.
+ * `inputs` exist already, `fixed` are repartition topics with the option `partitions`.
+ */
+export function commonPartitions(inputs: Counts, fixed: Counts, clientId: string | undefined): number | undefined {
+  const prefix = `Invalid topology: ${clientId === undefined ? '' : `stream-thread [${clientId}] `}`;
+  if (differ(inputs))
+    throw new TopologyError(
+      `${prefix}Topics not co-partitioned: ${listed(inputs)}\n` +
+        'Joined topics need the same number of partitions: repartition() one of them, or read it as a global table.',
+    );
+  const common = (inputs[0] ?? fixed[0])?.[1];
+  for (const [topic, partitions] of fixed)
+    if (partitions !== common)
+      throw new TopologyError(
+        `${prefix}Number of partitions [${partitions}] of repartition topic [${topic}] ` +
+          `doesn't match number of partitions [${common}] of the source topic.\n` +
+          "Leave out the option 'partitions': the topic then gets the number that the join needs.",
+      );
+  return common;
+}
+
+function differ(counts: Counts): boolean {
+  return new Set(counts.map(([, partitions]) => partitions)).size > 1;
+}
+
+function listed(counts: Counts): string {
+  const sorted = counts.toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return `[{${sorted.map(([topic, partitions]) => `${topic}=${partitions}`).join(', ')}}]`;
+}
