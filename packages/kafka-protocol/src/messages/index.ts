@@ -34,12 +34,14 @@ import { metadata } from './metadata.ts';
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts';
 import { alterPartitionReassignments, listPartitionReassignments } from './partition-reassignments.ts';
 import { produce } from './produce.ts';
+import { streamsGroupDescribe, streamsGroupHeartbeat } from './streams-group.ts';
 import { describeTransactions, listTransactions, writeTxnMarkers } from './transaction-administration.ts';
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from './transactions.ts';
 import { unregisterBroker } from './unregister-broker.ts';
 import { updateFeatures } from './update-features.ts';
 
 export { noAuthorizedOperations } from './metadata.ts';
+export { streamsFields, streamsStatusCodes } from './streams-group.ts';
 
 /** Every supported API by name. */
 export const apis = {
@@ -71,6 +73,8 @@ export const apis = {
   deleteGroups,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
   electLeaders,
   alterPartitionReassignments,
   deleteRecords,
