@@ -23,3 +23,14 @@ export interface Rows {
   /** Rows may change during the iteration: it goes on with the next key that is there. */
   range(range: Range<Buffer>): Iterable<readonly [key: Buffer, row: Row<Buffer>]>;
 }
+
+/** All that one store keeps. It is committed as a whole. */
+export interface StoreStorage {
+  /** Opens what the store has kept. A part, for example of windows of the same time, can be dropped as a whole. */
+  openRows(part?: number): Rows;
+  dropRows(part: number): void;
+  /** The parts that were opened and not dropped, also before a restart. */
+  parts(): number[];
+  /** Finite numbers that are kept with the rows. They are not in the changelog: restoring must compute them again. */
+  readonly numbers: Map<string, number>;
+}

@@ -12,6 +12,16 @@ export interface StoreHost {
   current(): CurrentRecord;
   /** Writes a change into the changelog topic. Null deletes the key. */
   logChange(change: StoreChange): void;
+  /** Set if the store may merge the updates of a key until it is flushed. */
+  readonly cache?: CacheHost | undefined;
+}
+
+/** What a record cache gets from its task. */
+export interface CacheHost {
+  /** The size of all caches of the task. */
+  readonly total: { bytes: number };
+  /** Makes an earlier record the current one during a call. */
+  as(record: CurrentRecord, call: () => void): void;
 }
 
 /** Where the record that is being processed comes from, with its present time and headers. */
@@ -32,9 +42,17 @@ export interface StoreChange {
   readonly headers?: [name: string, value: Uint8Array][];
 }
 
+/** A record that was read from a changelog topic. */
+export interface RestoredChange {
+  readonly key: Buffer;
+  readonly value: Buffer | null;
+  readonly timestamp: number;
+  readonly headers?: readonly ConsumedHeader[] | undefined;
+}
+
 /** A store that is filled from its changelog topic. */
 export interface RestorableStore {
-  restore(change: Required<Pick<StoreChange, 'key' | 'value' | 'timestamp'>>): void;
+  restore(change: RestoredChange): void;
 }
 
 /** Describes a store. Each task opens one for its partitions. */
@@ -42,6 +60,10 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   readonly name: Name;
   /** Settings of the changelog topic. */
   readonly topicConfigs: Readonly<Record<string, string | number>>;
+  /** False: the store has no changelog topic, and its rows are lost when its task moves. Default: true. */
+  readonly isLogged?: boolean | undefined;
+  /** Merges the updates of a key until the next commit. Default: true for tables, false for stores of processors. */
+  readonly isCached?: boolean | undefined;
   /** Called for each task. */
   open(host: StoreHost): Store;
 }

@@ -1,0 +1,73 @@
+import type { ByteText } from './byte-text.ts';
+
+/** A row, or with a null value its absence. */
+export interface Entry {
+  readonly key: ByteText;
+  readonly value: ByteText | null;
+  readonly timestamp: number;
+}
+
+/** About what an entry takes on the heap. */
+export function sizeOf({ key, value }: Entry): number {
+  return key.length + (value?.length ?? 0) + 128;
+}
+
+/** A walk through keys. An undefined bound is the end of the table. */
+export interface Walk {
+  start: ByteText | undefined;
+  includesStart: boolean;
+  /** The last key in the direction of the walk, included. */
+  readonly end: ByteText | undefined;
+  readonly reverse: boolean;
+}
+
+/** The committed rows of a store, or of one part of it. */
+export interface CommittedTable {
+  get(key: ByteText): Entry | undefined;
+  /** The first rows of a walk. Fewer than `limit`: there are no more. */
+  page(walk: Walk, limit: number): readonly Entry[];
+}
+
+/** How much of a changelog partition a store contains. */
+export interface ChangelogPosition {
+  readonly store: string;
+  readonly partition: number;
+  /** The next offset to restore. */
+  readonly offset: number;
+  /** Tells the topic from an earlier one of the same name. */
+  readonly topicId: string;
+}
+
+/** Says which store a table belongs to. Ids are not used twice. */
+export interface TableName {
+  readonly id: number;
+  readonly store: string;
+  readonly part: number | null;
+}
+
+/** All that a commit keeps besides rows. */
+export interface Checkpoint {
+  readonly positions: readonly ChangelogPosition[];
+  readonly tables: readonly TableName[];
+  readonly numbers: readonly (readonly [store: string, numbers: readonly (readonly [string, number])[]])[];
+}
+
+export const emptyCheckpoint: Checkpoint = { positions: [], tables: [], numbers: [] };
+
+/** The committed state of a task. */
+export interface Database {
+  readonly checkpoint: Checkpoint;
+  /** Undefined until a checkpoint lists the table. */
+  table(id: number): CommittedTable | undefined;
+  /** Writes all or nothing. Creates the tables that are new in the checkpoint and drops those that it lacks. */
+  write(checkpoint: Checkpoint, changes: ReadonlyMap<number, Changes>): void;
+  /** Throws the error of an earlier read or write, if there was one. */
+  check(): void;
+  close(): void;
+}
+
+/** The changed rows of a table, one entry for each key. */
+export interface Changes {
+  values(): Iterable<Entry>;
+  sorted(): readonly Entry[];
+}
