@@ -1,5 +1,6 @@
 import type { ConsumedHeader } from '@naru/client';
 import type { Rows } from './rows.ts';
+import type { StoreSerdes } from './store-codec.ts';
 
 /** What a store gets from the task that it belongs to. */
 export interface StoreHost {
@@ -55,6 +56,9 @@ export interface RestorableStore {
   restore(change: RestoredChange): void;
 }
 
+/** The kinds of stores that answer queries. */
+export type StoreKind = 'key-value' | 'versioned' | 'window' | 'session';
+
 /** Describes a store. Each task opens one for its partitions. */
 export interface StoreDefinition<Name extends string = string, Store = unknown> {
   readonly name: Name;
@@ -64,6 +68,8 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   readonly isLogged?: boolean | undefined;
   /** Merges the updates of a key until the next commit. Default: true for tables, false for stores of processors. */
   readonly isCached?: boolean | undefined;
+  /** @internal Set if the store is a `ScannableStore`. */
+  readonly queryable?: { readonly kind: StoreKind; readonly serdes: StoreSerdes<unknown, unknown> } | undefined;
   /** Called for each task. */
   open(host: StoreHost): Store;
 }

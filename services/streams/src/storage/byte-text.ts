@@ -9,7 +9,8 @@ export function textOf(bytes: Buffer): ByteText {
 }
 
 export function bytesOf(text: ByteText): Buffer {
-  const bytes = Buffer.allocUnsafe(text.length);
+  // SQLite takes a blob without an address for NULL.
+  const bytes = text === '' ? Buffer.allocUnsafe(1).subarray(0, 0) : Buffer.allocUnsafe(text.length);
   writeText(text, bytes, 0);
   return bytes;
 }

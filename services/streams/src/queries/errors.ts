@@ -1,0 +1,47 @@
+import type { StoreLocation } from './options.ts';
+
+/** A query cannot be answered. */
+export class QueryError extends Error {
+  override readonly name: string = 'QueryError';
+}
+
+/** The topology has no store of this name that can be queried. */
+export class UnknownStoreError extends QueryError {
+  override readonly name = 'UnknownStoreError';
+
+  constructor(store: string, known: readonly string[]) {
+    super(
+      `there is no store ${store} to query. ${known.length === 0 ? "Name one with the option 'store'" : `There are: ${known.join(', ')}`}`,
+    );
+  }
+}
+
+/** The query does not fit the store, or has a wrong argument. */
+export class InvalidQueryError extends QueryError {
+  override readonly name = 'InvalidQueryError';
+}
+
+/** The application is not running, or the store is moving or being restored. Try again. */
+export class StoreNotReadyError extends QueryError {
+  override readonly name = 'StoreNotReadyError';
+
+  constructor(store: string) {
+    super(`the store ${store} is not ready: the application is rebalancing, restoring or not running. Try again`);
+  }
+}
+
+/** Another instance has the key or partition. */
+export class StoreElsewhereError extends QueryError {
+  override readonly name = 'StoreElsewhereError';
+  /** The instances to ask. */
+  readonly location: StoreLocation;
+
+  constructor(store: string, location: StoreLocation) {
+    const cure =
+      location.active === undefined
+        ? 'Try again, and check that every instance has an applicationServer'
+        : `Ask ${location.active}`;
+    super(`partition ${location.partition} of the store ${store} is not active on this instance. ${cure}`);
+    this.location = location;
+  }
+}

@@ -1,0 +1,119 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { InvalidQueryError, QueryError, StoreElsewhereError, UnknownStoreError } from './errors.ts';
+import { readParameters } from './http-parameters.ts';
+import { QueriedStore, queryableStores } from './queried-store.ts';
+import { asBuffer } from './query.ts';
+import type { QuerySource } from './query-source.ts';
+
+/** Options of `queryHandler`. They must be the same on all instances. */
+export interface QueryHandlerOptions {
+  /** The path at which the handler answers. Default: `/stores`. */
+  readonly path?: string | undefined;
+  /** The stores that it serves. Default: all. */
+  readonly stores?: readonly string[] | undefined;
+  /** For redirects to other instances. Default: `http`. */
+  readonly protocol?: 'http' | 'https' | undefined;
+  /** Gets the errors behind status 500, for example of a serde. Clients are not told their text. */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** A listener for `createServer` of `node:http`. It checks no credentials. */
+export type QueryHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
+
+interface Answer {
+  readonly status: number;
+  readonly body: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+export function queryHandler(all: QuerySource, options: QueryHandlerOptions = {}): QueryHandler {
+  const source = options.stores === undefined ? all : restricted(all, options.stores);
+  const base = (options.path ?? '/stores').replace(/\/$/, '');
+  if (!/^(\/[\w.~-]+)*$/.test(base)) throw new RangeError(`path must look like /stores, not ${options.path}`);
+  return async ({ method, url = '' }, response) => {
+    const [path = ''] = url.split('?', 1);
+    const target = { path, parameters: new URLSearchParams(url.slice(path.length)) };
+    const { status, body, headers } =
+      method === 'GET' || method === 'HEAD'
+        ? await route(source, base, target).catch((error) => failure(error, target, options))
+        : { ...refusal(405, 'MethodNotAllowed', 'stores are read-only: use GET'), headers: { allow: 'GET, HEAD' } };
+    response.writeHead(status, {
+      'content-type': 'application/json; charset=utf-8',
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      ...headers,
+    });
+    response.end(`${body}\n`);
+  };
+}
+
+interface Target {
+  readonly path: string;
+  readonly parameters: URLSearchParams;
+}
+
+async function route(source: QuerySource, base: string, { path, parameters }: Target): Promise<Answer> {
+  const match = path.startsWith(base) ? /^(?:\/([\w.-]+)(\/locations)?)?\/?$/.exec(path.slice(base.length)) : null;
+  if (match === null) return refusal(404, 'NotFound', `try ${base}/, ${base}/NAME?key=KEY or ${base}/NAME/locations`);
+  const [, name, wantsLocations] = match;
+  if (name === undefined)
+    return ok({
+      stores: queryableStores(source).map((one) => ({ name: one, kind: new QueriedStore(source, one).kind })),
+    });
+  const store = new QueriedStore(source, name);
+  const query = readParameters(parameters, store);
+  if (wantsLocations !== undefined)
+    return ok(query.key === undefined ? { locations: store.locations() } : store.locationOf(query.key));
+  const page = await store.page(query, query);
+  if (query.key === undefined || store.hasWindows) return ok(page);
+  return page.rows.length === 0 ? refusal(404, 'KeyNotFound', `${name} has no such key`) : ok(page.rows[0]);
+}
+
+function failure(
+  error: unknown,
+  { path, parameters }: Target,
+  { protocol = 'http', onError }: QueryHandlerOptions,
+): Answer {
+  if (!(error instanceof QueryError)) {
+    onError?.(error);
+    return refusal(500, 'InternalError', 'the store could not be read');
+  }
+  const answer = (status: number): Answer => refusal(status, error.name, error.message);
+  if (error instanceof InvalidQueryError) return answer(400);
+  if (error instanceof UnknownStoreError) return answer(404);
+  if (error instanceof StoreElsewhereError) {
+    // The cursor of a range over several partitions, of which one has moved: no instance can go on with it.
+    if (!parameters.has('key') && !parameters.has('partition')) return answer(409);
+    const { active = '' } = error.location;
+    // Only once: during a rebalance two instances may each name the other.
+    if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(active) && !parameters.has('redirected'))
+      return { ...answer(307), headers: { location: `${protocol}://${active}${path}?${parameters}&redirected` } };
+  }
+  return { ...answer(503), headers: { 'retry-after': '1' } };
+}
+
+function restricted(source: QuerySource, names: readonly string[]): QuerySource {
+  const known = queryableStores(source);
+  for (const name of names) if (!known.includes(name)) throw new UnknownStoreError(name, known);
+  return {
+    stores: new Map([...source.stores].filter(([name]) => names.includes(name))),
+    locations: (store) => source.locations(store),
+    run: (store, query, partition) => source.run(store, query, partition),
+  };
+}
+
+function ok(body: unknown): Answer {
+  return { status: 200, body: JSON.stringify(body, jsonValue) };
+}
+
+function refusal(status: number, error: string, message: string): Answer {
+  return { status, body: JSON.stringify({ error, message }) };
+}
+
+/** Bytes become base64. A bigint becomes a number, or a string where a number would lose digits. */
+function jsonValue(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const original = this[name];
+  if (original instanceof Uint8Array) return asBuffer(original).toString('base64');
+  if (typeof value !== 'bigint') return value;
+  return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+}

@@ -1,0 +1,42 @@
+import { InvalidQueryError } from './errors.ts';
+import type { PageRequest, QueriedRow, QueryOptions, StoreLocation, StoreView } from './options.ts';
+import { QueriedStore } from './queried-store.ts';
+import type { QuerySource } from './query-source.ts';
+
+/** A view stays valid over rebalances: each call looks up where the partitions are. */
+export function storeView<K, V>(source: QuerySource, name: string, options: QueryOptions = {}): StoreView<K, V> {
+  const store = new QueriedStore<K, V>(source, name);
+  const check = (key: K, wantsWindows: boolean): void => {
+    if (key === undefined) throw new InvalidQueryError('the key is undefined');
+    if (store.hasWindows !== wantsWindows)
+      throw new InvalidQueryError(`${name} is a ${store.kind} store: read it with ${wantsWindows ? 'get' : 'fetch'}()`);
+  };
+  const row = async (key: K, asOf?: number): Promise<QueriedRow<K, V> | undefined> => {
+    check(key, false);
+    return (await store.page({ key, asOf }, options)).rows[0];
+  };
+  async function* rows(request: PageRequest<K> = {}): AsyncIterable<QueriedRow<K, V>> {
+    let after: string | undefined;
+    do {
+      const page = await store.page({ ...request, after }, options);
+      yield* page.rows;
+      after = page.next;
+    } while (after !== undefined);
+  }
+  return {
+    row,
+    get: async (key, asOf) => (await row(key, asOf))?.value,
+    range: rows,
+    all: rows,
+    async *fetch(key, times) {
+      check(key, true);
+      yield* rows({ ...times, key }) as ReturnType<StoreView<K, V>['fetch']>;
+    },
+    page: (request = {}) => store.page(request, options),
+  };
+}
+
+/** The partition of a key by the default partitioner, and the instances that have it. */
+export function metadataForKey(source: QuerySource, store: string, key: unknown): StoreLocation {
+  return new QueriedStore(source, store).locationOf(key);
+}

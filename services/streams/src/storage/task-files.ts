@@ -1,0 +1,42 @@
+import { closeSync, constants, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The files in the folder of a task. */
+export class TaskFiles {
+  readonly folder: string;
+  readonly database: string;
+  /** The database is locked while a thread has it, so the assignor's hint has a file of its own. */
+  readonly #offsetSum: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+    this.database = join(folder, 'state.sqlite');
+    this.#offsetSum = join(folder, 'offset-sum');
+  }
+
+  readOffsetSum(): number | undefined {
+    try {
+      const text = readFileSync(this.#offsetSum, 'latin1').trim();
+      return /^\d{1,16}$/.test(text) && existsSync(this.database) ? Number(text) : undefined;
+    } catch {
+      // Without the hint a task may go to another instance. That costs time, not state.
+      return undefined;
+    }
+  }
+
+  /** Overwrites in place, so that a reader never finds the file empty. */
+  writeOffsetSum(sum: number | undefined): void {
+    const file = openSync(this.#offsetSum, constants.O_WRONLY | constants.O_CREAT);
+    try {
+      writeSync(file, `${String(sum ?? '').padEnd(16)}\n`, 0);
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  remove(): void {
+    // The database goes first: without its write-ahead log it could be half of a commit.
+    rmSync(this.database, { force: true });
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
