@@ -167,7 +167,17 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/client/src': { packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'], within: 'anything' },
   // Kafka Streams. Only tasks know of topics and queues; the operators are pure.
   'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts'] },
-  'services/streams/src/state': { packages: ['client'], within: ['record.ts', 'serialization'] },
+  'services/streams/src/storage': {
+    packages: [],
+    within: ['state/rows.ts'],
+    node: ['node:fs', 'node:sqlite', 'node:process'],
+  },
+  'services/streams/src/state': { packages: ['client'], within: ['record.ts', 'serialization', 'storage'] },
+  'services/streams/src/queries': {
+    packages: ['client'],
+    within: ['record.ts', 'serialization', 'state', 'storage'],
+    node: ['node:http'],
+  },
   'services/streams/src/topology': {
     packages: ['client', 'runtime'],
     within: ['record.ts', 'errors.ts', 'duration.ts', 'state'],

@@ -1,3 +1,4 @@
+import { limits } from './limits.ts';
 import { Message } from './message.ts';
 import { ProtocolError } from './protocol-error.ts';
 import { Reader } from './reader.ts';
@@ -112,7 +113,7 @@ export function decodeResponse<Response extends Fields>(
   version: number,
   frame: Uint8Array,
 ): { readonly correlationId: number; readonly response: Decoded<Response> } {
-  const reader = new Reader(frame);
+  const reader = new Reader(frame, 0, limits.responseElementsMax);
   const correlationId = reader.int32();
   if (hasFlexibleResponseHeader(api as unknown as Api, version)) skipTags(reader);
   const response = api.response.decode(reader, version);

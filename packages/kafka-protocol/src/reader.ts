@@ -11,9 +11,12 @@ const uuidBytes = 16;
 export class Reader {
   readonly #bytes: Buffer;
   #position: number;
-  #elementsLeft: number = limits.elementsMax;
+  readonly #elementsMax: number;
+  #elementsLeft: number;
 
-  constructor(bytes: Uint8Array, position = 0) {
+  constructor(bytes: Uint8Array, position = 0, elementsMax: number = limits.elementsMax) {
+    this.#elementsMax = elementsMax;
+    this.#elementsLeft = elementsMax;
     this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#position = position;
   }
@@ -108,7 +111,7 @@ export class Reader {
     }
     // A null does not give room for another element.
     this.#elementsLeft -= Math.max(0, count);
-    if (this.#elementsLeft < 0) throw new ProtocolError('too-large', `more than ${limits.elementsMax} elements`);
+    if (this.#elementsLeft < 0) throw new ProtocolError('too-large', `more than ${this.#elementsMax} elements`);
     return count;
   }
 

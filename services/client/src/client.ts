@@ -3,6 +3,7 @@ import { createClientRuntime } from '@naru/runtime/node';
 import { Admin } from './admin/admin-names.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
 import { Cluster } from './cluster/cluster.ts';
+import type { KnownProtocols } from './cluster/transport.ts';
 import {
   type CommonConfigInput,
   type ConsumerConfigInput,
@@ -72,6 +73,7 @@ export class Client {
   readonly #settings: CommonConfigInput;
   readonly #runtime: Runtime;
   readonly #logger: ClientLogger;
+  readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   /** Writes the records that consumers could not process; created when it is first needed. */
   #deadLetters: Producer | undefined;
@@ -99,7 +101,7 @@ export class Client {
     const { key, value, partitioner, ...settings } = options;
     const config = parseProducerConfig(this.#settings, settings);
     this.#logSettingsWithoutEffect(settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger);
+    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
     const producer = new Producer<K, V>(cluster, config, { keySerializer, valueSerializer, partitioner });
@@ -119,7 +121,7 @@ export class Client {
     const { key, value, assignors, onDeserializationError = 'fail', ...settings } = options;
     const config = parseConsumerConfig(this.#settings, settings);
     this.#logSettingsWithoutEffect(settings);
-    const cluster = new Cluster(this.#runtime, config, this.#logger);
+    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
       this.#deadLetters ??= this.producer();
       deserializers.keepBytes();
@@ -142,7 +144,7 @@ export class Client {
   admin(options: CommonConfigInput = {}): Admin {
     mustBe(isObject(options), 'admin takes settings: { requestTimeoutMs: 5_000 }');
     const config = parseAdminConfig(this.#settings, options);
-    const cluster = new Cluster(this.#runtime, config, this.#logger);
+    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     return this.#opened(new Admin(cluster, config), cluster);
   }
 

@@ -25,6 +25,12 @@ import { supportedSettings, withoutTransactions } from './unsupported-settings.t
 /** Settings of every client. Names, defaults and meaning are those of Kafka 4.x. */
 const commonSettings = {
   'bootstrap.servers': { type: 'list', doc: 'host:port of one or more brokers, tried in this order until one answers' },
+  protocol: {
+    type: 'string',
+    default: 'auto',
+    oneOf: ['auto', 'naru', 'kafka'],
+    doc: "naru: gRPC; kafka: Kafka's protocol, as Apache Kafka needs it; auto: gRPC unless the broker speaks only Kafka's",
+  },
   'client.id': { type: 'string', default: 'naru', doc: 'Name of the application, in logs and for quotas' },
   'request.timeout.ms': { type: 'int', default: 30_000, min: 1, doc: 'Time limit for the answer to one request' },
   'default.api.timeout.ms': { type: 'int', default: 60_000, min: 1, doc: 'Time limit for a call, retries included' },

@@ -1,8 +1,9 @@
-import type { Rpc, RpcChannel } from '@naru/rpc';
+import { brokerMethods, type RpcChannel } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime, sleep, type Timer } from '@naru/runtime';
 import { DisconnectError, IllegalStateError } from '../errors.ts';
 import { backoffMs } from './backoff.ts';
 import type { LogIn } from './login.ts';
+import type { Transport } from './transport.ts';
 
 const firstAttemptMs = 3_000;
 
@@ -21,7 +22,7 @@ export interface LinkSettings {
 export class BrokerLink {
   readonly address: Address;
   readonly #runtime: Runtime;
-  readonly #rpc: Rpc;
+  readonly #transport: Transport;
   readonly #settings: LinkSettings;
   readonly #random: Random;
   #channel: RpcChannel | undefined;
@@ -33,9 +34,9 @@ export class BrokerLink {
   #loginTimer: Timer | undefined;
   readonly #closing = new AbortController();
 
-  constructor(runtime: Runtime, rpc: Rpc, address: Address, settings: LinkSettings) {
+  constructor(runtime: Runtime, transport: Transport, address: Address, settings: LinkSettings) {
     this.#runtime = runtime;
-    this.#rpc = rpc;
+    this.#transport = transport;
     this.address = address;
     this.#settings = settings;
     this.#random = runtime.random;
@@ -67,7 +68,7 @@ export class BrokerLink {
     if (this.pauseMs > 0) await sleep(this.#runtime.timers, this.pauseMs, this.#closing.signal);
     let channel: RpcChannel;
     try {
-      channel = await this.#rpc.connect(this.address, { timeoutMs: this.#attemptMs });
+      channel = await this.#transport.connect(this.address, this.#attemptMs);
       await this.#logIn(channel);
       channel.shareCalls();
     } catch (error) {
@@ -86,10 +87,13 @@ export class BrokerLink {
   /** Logs in, and again on the same connection before the login expires. */
   async #logIn(channel: RpcChannel): Promise<void> {
     const { logIn, connectTimeoutMs } = this.#settings;
-    if (logIn === undefined) return;
+    if (logIn === undefined || this.#transport.protocol === 'kafka') return;
     let validMs: number;
     try {
-      validMs = await logIn(channel, connectTimeoutMs);
+      validMs = await logIn({
+        remote: channel.remote,
+        authenticate: (request) => channel.call(brokerMethods.authenticate, request, { timeoutMs: connectTimeoutMs }),
+      });
     } catch (error) {
       void channel.close();
       throw error;

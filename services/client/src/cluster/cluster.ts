@@ -1,4 +1,4 @@
-import { type broker, brokerMethods, createRpc, type Rpc, RpcError, type UnaryMethod } from '@naru/rpc';
+import { type broker, brokerMethods, RpcError, type UnaryMethod } from '@naru/rpc';
 import { type Address, formatAddress, type Runtime, sleep, type Timer } from '@naru/runtime';
 import type { CommonConfig } from '../config.ts';
 import {
@@ -10,6 +10,7 @@ import {
   SerializationError,
   TimeoutError,
   UnknownTopicOrPartitionError,
+  UnsupportedVersionError,
 } from '../errors.ts';
 import { errorFromCall, errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
 import type { ClientLogger } from '../logger.ts';
@@ -30,6 +31,7 @@ import {
 import { OngoingProblems } from './ongoing-problems.ts';
 import { secureRuntime } from './secure-runtime.ts';
 import { tlsFailureOf } from './tls-failure.ts';
+import { type KnownProtocols, Transport } from './transport.ts';
 import { unlessReplaced } from './unanswered-request.ts';
 import { Waiters, type WaitOptions } from './waiters.ts';
 
@@ -84,7 +86,7 @@ export class Cluster {
   onClosed: (() => void) | undefined;
   /** How connections are opened. */
   readonly linkSettings: LinkSettings;
-  readonly #rpc: Rpc;
+  readonly transport: Transport;
   readonly #bootstrap: readonly Address[];
   readonly #links = new Map<string, BrokerLink>();
   readonly #tracked = new Set<string>();
@@ -105,13 +107,12 @@ export class Cluster {
   #closedSinceMs: number | undefined;
 
   /** Opens no connection yet. Throws `ConfigError` for invalid bootstrap servers and certificates. */
-  constructor(runtime: Runtime, config: CommonConfig, logger: ClientLogger) {
+  constructor(runtime: Runtime, config: CommonConfig, logger: ClientLogger, protocols: KnownProtocols = new Map()) {
     this.runtime = secureRuntime(runtime, config, logger);
     this.config = config;
     this.logger = logger;
     this.problems = new OngoingProblems(runtime, logger);
     this.#bootstrap = parseBootstrapServers(config['bootstrap.servers']);
-    this.#rpc = createRpc(this.runtime, { clientId: config['client.id'] });
     const credentials = credentialsOf(config);
     this.linkSettings = {
       connectTimeoutMs: config['socket.connection.setup.timeout.ms'],
@@ -119,6 +120,7 @@ export class Cluster {
       backoffMaxMs: config['reconnect.backoff.max.ms'],
       logIn: credentials && loginWith(credentials, runtime, logger),
     };
+    this.transport = new Transport(this.runtime, config, this.linkSettings.logIn, protocols);
     this.#waiters = new Waiters(runtime);
   }
 
@@ -272,7 +274,7 @@ export class Cluster {
       } catch (error) {
         if (this.isClosed) throw closedError();
         const known = errorFromCall(error);
-        if (known instanceof SerializationError) throw known;
+        if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
         if (error instanceof RpcError && error.code === 'deadline-exceeded') link.isSuspect = true;
         if (known instanceof AuthenticationError || this.#isRefusal(error)) refusals++;
         failures.push(describeFailure(link.address, known instanceof AuthenticationError ? known : error));
@@ -394,6 +396,7 @@ export class Cluster {
     this.#ageTimer?.cancel();
     this.#waiters.failAll(closedError);
     this.problems.close();
+    this.transport.close();
     this.onClosed?.();
     await Promise.all([...this.#links.values()].map((link) => link.close()));
   }
@@ -417,7 +420,7 @@ export class Cluster {
     const key = formatAddress(address);
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = new BrokerLink(this.runtime, this.#rpc, address, this.linkSettings);
+      link = new BrokerLink(this.runtime, this.transport, address, this.linkSettings);
       this.#links.set(key, link);
     }
     return link;

@@ -1,5 +1,5 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { createRpc, groupMethods, type groups, type Rpc, type RpcChannel, type UnaryMethod } from '@naru/rpc';
+import { groupMethods, type groups, type RpcChannel, type UnaryMethod } from '@naru/rpc';
 import { type Address, formatAddress, type Timer } from '@naru/runtime';
 import { DisconnectError, type KafkaError, NotCoordinatorError, RetriableError } from '../errors.ts';
 import { errorFromCall, errorFromCode } from '../errors-from-wire.ts';
@@ -48,7 +48,6 @@ interface CoordinatorAnswer {
 export class CoordinatorLink {
   readonly #cluster: Cluster;
   readonly #of: Coordinated;
-  readonly #rpc: Rpc;
   readonly #probeIntervalMs: number;
   #link: BrokerLink | undefined;
   #isKnown = false;
@@ -60,7 +59,6 @@ export class CoordinatorLink {
     this.#cluster = cluster;
     this.#of = of;
     this.#probeIntervalMs = Math.min(probeIntervalMs, sessionTimeoutMs / 3);
-    this.#rpc = createRpc(cluster.runtime, { clientId: cluster.config['client.id'] });
   }
 
   /** Broker id of the coordinator; -1 while it is unknown. */
@@ -126,8 +124,8 @@ export class CoordinatorLink {
     const address: Address = { host: found.host, port: found.port };
     if (this.#link === undefined || formatAddress(this.#link.address) !== formatAddress(address)) {
       void this.#link?.close();
-      const { linkSettings, runtime } = this.#cluster;
-      this.#link = new BrokerLink(runtime, this.#rpc, address, linkSettings);
+      const { linkSettings, runtime, transport } = this.#cluster;
+      this.#link = new BrokerLink(runtime, transport, address, linkSettings);
     }
     this.#nodeId = found.nodeId;
     this.#isKnown = true;

@@ -16,8 +16,8 @@ import {
   scramKeys,
   serverSignature,
 } from '@naru/kafka-protocol';
-import { type broker, brokerMethods, type RpcChannel, RpcError } from '@naru/rpc';
-import { formatAddress, type Random, type Runtime } from '@naru/runtime';
+import { type broker, RpcError } from '@naru/rpc';
+import { type Address, formatAddress, type Random, type Runtime } from '@naru/runtime';
 import { AuthenticationError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { TokenOrigin } from '../oauth-option.ts';
@@ -29,7 +29,13 @@ const iterationsMax = 1_000_000;
 const nonceBytes = 24;
 
 /** Logs the client in on a new connection, and again later. Returns for how many milliseconds; 0: without a limit. */
-export type LogIn = (channel: RpcChannel, timeoutMs: number) => Promise<number>;
+export type LogIn = (peer: LoginPeer) => Promise<number>;
+
+/** The broker's end of a login, in either protocol. */
+export interface LoginPeer {
+  readonly remote: Address;
+  authenticate(request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse>;
+}
 
 type LoginRuntime = Pick<Runtime, 'clock' | 'timers' | 'random'>;
 
@@ -41,15 +47,15 @@ export function loginWith(credentials: Credentials, runtime: LoginRuntime, logge
 
 function tokenLogin(origin: TokenOrigin, runtime: LoginRuntime, logger: ClientLogger): LogIn {
   const tokens = new Tokens(origin, runtime, logger);
-  return async (channel, timeoutMs) => {
+  return async (peer) => {
     const token = await tokens.current();
     const first = { mechanism: 'OAUTHBEARER', token: formatBearer(token) };
-    const answer = await callTo(channel, first, timeoutMs);
+    const answer = await callTo(peer, first);
     if (answer.authenticated) return answer.sessionLifetimeMs;
     // The broker says first that the token is invalid, and then fails the login.
     const isChallenge = answer.errorCode === errorCodes.NONE;
     const acknowledgement = { mechanism: '', token: bearerAcknowledgement };
-    const refusal = isChallenge ? await callTo(channel, acknowledgement, timeoutMs) : answer;
+    const refusal = isChallenge ? await callTo(peer, acknowledgement) : answer;
     tokens.forget();
     throw new AuthenticationError(tokenRefusal(refusal, token), { code: refusal.errorCode });
   };
@@ -64,26 +70,22 @@ function tokenRefusal(answer: broker.AuthenticateResponse, token: string): strin
 function passwordLogin(credentials: PasswordCredentials, random: Random): LogIn {
   const { mechanism, username } = credentials;
   const scram = mechanism === 'PLAIN' ? undefined : new ScramClient(mechanism, credentials, random);
-  return async (channel, timeoutMs) => {
+  return async (peer) => {
     const send = async (token: Uint8Array, name = ''): Promise<broker.AuthenticateResponse> => {
-      const answer = await callTo(channel, { mechanism: name, token }, timeoutMs);
+      const answer = await callTo(peer, { mechanism: name, token });
       if (answer.errorCode === errorCodes.NONE) return answer;
       throw new AuthenticationError(refusalText(answer, username), { code: answer.errorCode });
     };
     const done = await (scram?.logIn(send) ??
       send(formatPlain({ user: username, password: credentials.password }), mechanism));
-    if (!done.authenticated) throw new AuthenticationError(`${formatAddress(channel.remote)} did not finish the login`);
+    if (!done.authenticated) throw new AuthenticationError(`${formatAddress(peer.remote)} did not finish the login`);
     return done.sessionLifetimeMs;
   };
 }
 
-async function callTo(
-  channel: RpcChannel,
-  request: broker.AuthenticateRequest,
-  timeoutMs: number,
-): Promise<broker.AuthenticateResponse> {
+async function callTo(peer: LoginPeer, request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse> {
   try {
-    return await channel.call(brokerMethods.authenticate, request, { timeoutMs });
+    return await peer.authenticate(request);
   } catch (error) {
     if (!(error instanceof RpcError) || error.code !== 'unimplemented') throw error;
     const text = "this broker has no logins: set 'security.protocol' to PLAINTEXT or SSL, or use another port";

@@ -1,0 +1,105 @@
+import { createRpc, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
+import { type Address, NetworkError, type Runtime } from '@naru/runtime';
+import type { CommonConfig } from '../config.ts';
+import { KafkaChannel } from '../kafka/channel.ts';
+import { ClientState } from '../kafka/client-state.ts';
+import { ConnectionPool, type PoolSettings } from '../kafka/connection-pool.ts';
+import type { LogIn } from './login.ts';
+
+export type Protocol = 'naru' | 'kafka';
+
+/** The protocols that the parts of one client have recognized, by their `bootstrap.servers`. */
+export type KnownProtocols = Map<string, Protocol>;
+
+/** Opens the channels of one producer, consumer or admin, in the protocol that its cluster speaks. */
+export class Transport {
+  readonly #rpc: Rpc;
+  readonly #settings: PoolSettings;
+  readonly #state: ClientState;
+  readonly #known: KnownProtocols;
+  readonly #servers: string;
+  #protocol: Protocol | undefined;
+
+  constructor(runtime: Runtime, config: CommonConfig, logIn: LogIn | undefined, known: KnownProtocols) {
+    const clientId = config['client.id'];
+    const connectTimeoutMs = config['socket.connection.setup.timeout.ms'];
+    this.#rpc = createRpc(runtime, { clientId });
+    this.#settings = { runtime, clientId, connectTimeoutMs, requestTimeoutMs: config['request.timeout.ms'], logIn };
+    this.#state = new ClientState(runtime.timers);
+    this.#known = known;
+    this.#servers = String(config['bootstrap.servers']);
+    if (config.protocol !== 'auto') this.#protocol = config.protocol;
+    // Only Naru runs in a simulation.
+    else if (runtime.network.kind === 'simulated') this.#protocol = 'naru';
+  }
+
+  /** Undefined until a broker has answered. It never changes afterwards. */
+  get protocol(): Protocol | undefined {
+    this.#protocol ??= this.#known.get(this.#servers);
+    return this.#protocol;
+  }
+
+  /** A channel in Kafka's protocol has several connections, and logs in on each of them by itself. */
+  connect(address: Address, timeoutMs: number): Promise<RpcChannel> {
+    if (this.protocol === 'naru') return this.#rpc.connect(address, { timeoutMs });
+    return this.protocol === 'kafka' ? this.#connectKafka(address, timeoutMs) : this.#recognize(address, timeoutMs);
+  }
+
+  close(): void {
+    this.#state.close();
+  }
+
+  async #connectKafka(address: Address, timeoutMs: number): Promise<RpcChannel> {
+    const pool = new ConnectionPool(address, this.#settings);
+    await pool.connect(timeoutMs);
+    return new KafkaChannel(pool, this.#state);
+  }
+
+  /**
+   * gRPC comes first, so that Naru's clients pay nothing. Kafka closes such a connection. So does a Naru broker that
+   * restarts, which speaks Kafka's protocol as well. That is why gRPC gets a second attempt once the broker has answered.
+   */
+  async #recognize(address: Address, timeoutMs: number): Promise<RpcChannel> {
+    let attempt = await this.#tryGrpc(address, timeoutMs);
+    if (attempt instanceof RpcError) {
+      if (!(await this.#speaksKafka(address, timeoutMs))) throw attempt;
+      attempt = await this.#tryGrpc(address, timeoutMs);
+    }
+    if (this.protocol === undefined) this.#known.set(this.#servers, attempt instanceof RpcError ? 'kafka' : 'naru');
+    if (attempt instanceof RpcError) return this.connect(address, timeoutMs);
+    if (this.protocol === 'naru') return attempt;
+    // An attempt at the same time has decided otherwise.
+    void attempt.close();
+    return this.connect(address, timeoutMs);
+  }
+
+  /** Returns the error if the server accepted the connection and closed it without an answer. Throws all others. */
+  async #tryGrpc(address: Address, timeoutMs: number): Promise<RpcChannel | RpcError> {
+    const { clock } = this.#settings.runtime;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    try {
+      return await this.#rpc.connect(address, { timeoutMs });
+    } catch (error) {
+      if (error instanceof RpcError && wasAccepted(error) && clock.monotonicMs() < deadlineMs) return error;
+      throw error;
+    }
+  }
+
+  async #speaksKafka(address: Address, timeoutMs: number): Promise<boolean> {
+    const pool = new ConnectionPool(address, { ...this.#settings, logIn: undefined });
+    try {
+      await pool.connect(timeoutMs);
+      return true;
+    } catch {
+      return false;
+    } finally {
+      pool.close();
+    }
+  }
+}
+
+/** TCP and TLS have not failed. */
+function wasAccepted({ cause }: RpcError): boolean {
+  if (!(cause instanceof NetworkError)) return true;
+  return (cause.cause as { readonly code?: unknown } | undefined)?.code === 'CLOSED_AFTER_HANDSHAKE';
+}

@@ -1,0 +1,42 @@
+// The SDK's messages list partitions one by one. Kafka's nest them in topics.
+import { zeroUuid } from '@naru/kafka-protocol';
+import { groupBy } from '@naru/runtime';
+
+interface OfTopic {
+  readonly topic: string;
+  readonly topicId?: string;
+}
+
+export interface NestedTopic<Partition> {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitions: Partition[];
+}
+
+export function nested<Item extends OfTopic, Partition>(
+  items: readonly Item[],
+  convert: (item: Item) => Partition,
+): NestedTopic<Partition>[] {
+  // A topic that was created again may be named with both of its ids.
+  return [...groupBy(items, ({ topic, topicId }) => `${topic} ${topicId}`).values()].map((group) => {
+    const { topic, topicId } = group[0] as Item;
+    return { name: topic, topicId: topicId || zeroUuid, partitions: group.map(convert) };
+  });
+}
+
+export function flattened<Partition extends { readonly partitionIndex: number }>(
+  topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
+): (Partition & { topic: string; partition: number; errorMessage: string })[] {
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map((one) => ({ ...one, topic: name, partition: one.partitionIndex, errorMessage: '' })),
+  );
+}
+
+/** From version 13 on, Produce and Fetch name topics only by id. Clusters that began before Kafka 2.8 may have none. */
+export function versionsFor(topics: readonly NestedTopic<unknown>[]): { readonly max?: number } {
+  return topics.some(({ topicId }) => topicId === zeroUuid) ? { max: 12 } : {};
+}
+
+export function namesById(topics: readonly NestedTopic<unknown>[]): ReadonlyMap<string, string> {
+  return new Map(topics.map(({ topicId, name }) => [topicId, name]));
+}

@@ -1,0 +1,82 @@
+import { apis, type Decoded, type Encodable, errorCodes } from '@naru/kafka-protocol';
+import { groupMethods, type groups } from '@naru/rpc';
+import { flattened, nested } from '../by-topic.ts';
+import { memberToKafka } from './classic-groups.ts';
+import { inPartitionOrderOf, type Translation, translate } from './translation.ts';
+
+/** Later versions name topics by id. */
+const byName = { max: 9 };
+
+/** Kafka repeats every other error of a commit in all partitions: it concerns the whole request. */
+const ofOnePartition: ReadonlySet<number> = new Set([
+  errorCodes.NONE,
+  errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
+  errorCodes.TOPIC_AUTHORIZATION_FAILED,
+  errorCodes.OFFSET_METADATA_TOO_LARGE,
+]);
+
+type Commit = Omit<
+  Encodable<typeof apis.txnOffsetCommit.request.fields>,
+  'transactionalId' | 'producerId' | 'producerEpoch'
+>;
+
+export function commitToKafka(request: groups.OffsetCommitRequest): Commit {
+  const topics = nested(request.offsets, ({ partition, offset, leaderEpoch, metadata }) => ({
+    partitionIndex: partition,
+    committedOffset: offset,
+    committedLeaderEpoch: leaderEpoch,
+    committedMetadata: metadata,
+  }));
+  return { ...memberToKafka(request), topics };
+}
+
+export function commitFromKafka(
+  request: groups.OffsetCommitRequest,
+  answer: Decoded<typeof apis.txnOffsetCommit.response.fields>,
+): groups.OffsetCommitResponse {
+  const offsets = inPartitionOrderOf(request.offsets, flattened(answer.topics));
+  const code = offsets.find(({ errorCode }) => !ofOnePartition.has(errorCode))?.errorCode ?? errorCodes.NONE;
+  // The group was deleted, so the member must join again.
+  const errorCode = code === errorCodes.GROUP_ID_NOT_FOUND ? errorCodes.UNKNOWN_MEMBER_ID : code;
+  return { errorCode, errorMessage: '', offsets };
+}
+
+const offsetCommit = translate(groupMethods.offsetCommit, async (request, { connection }) =>
+  commitFromKafka(request, await connection.call(apis.offsetCommit, commitToKafka(request), { min: 7, ...byName })),
+);
+
+const offsetFetch = translate(groupMethods.offsetFetch, async (request, { connection }) => {
+  const { groupId, memberId, generationId, partitions, allPartitions, requireStable } = request;
+  const topics = nested(partitions, ({ partition }) => partition).map((one) => ({
+    name: one.name,
+    partitionIndexes: one.partitions,
+  }));
+  const asked = {
+    groupId,
+    memberId: memberId || null,
+    memberEpoch: generationId,
+    topics: allPartitions ? null : topics,
+  };
+  const answer = await connection.call(apis.offsetFetch, { groups: [asked], requireStable }, { min: 8, ...byName });
+  const [group] = answer.groups;
+  const errorCode = group?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR;
+  if (group === undefined || errorCode !== errorCodes.NONE) return { errorCode, errorMessage: '', offsets: [] };
+  const offsets = flattened(group.topics)
+    .map((one) => ({
+      ...one,
+      offset: one.committedOffset,
+      leaderEpoch: one.committedLeaderEpoch,
+      metadata: one.metadata ?? '',
+    }))
+    .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+  return { errorCode, errorMessage: '', offsets: allPartitions ? offsets : inPartitionOrderOf(partitions, offsets) };
+});
+
+const offsetDelete = translate(groupMethods.offsetDelete, async ({ groupId, partitions }, { connection }) => {
+  const request = { groupId, topics: nested(partitions, ({ partition }) => ({ partitionIndex: partition })) };
+  const { errorCode, topics } = await connection.call(apis.offsetDelete, request);
+  const results = errorCode === errorCodes.NONE ? flattened(topics) : partitions.map((one) => ({ ...one, errorCode }));
+  return { errorCode, errorMessage: '', partitions: inPartitionOrderOf(partitions, results) };
+});
+
+export const groupOffsetCalls: readonly Translation[] = [offsetCommit, offsetFetch, offsetDelete];

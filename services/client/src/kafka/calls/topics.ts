@@ -1,0 +1,88 @@
+import { apis, errorCodes, zeroUuid } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
+import { flattened, nested } from '../by-topic.ts';
+import { repeatUntil } from '../quick-retries.ts';
+import { keepingController, metadataOf } from './lookups.ts';
+import { type CallContext, inOrderOf, inPartitionOrderOf, type Translation, translate } from './translation.ts';
+
+const createTopics = translate(brokerMethods.createTopics, async (request, context) => {
+  const topics = request.topics.map(({ name, numPartitions, replicationFactor, assignments, configs }) => ({
+    name,
+    numPartitions,
+    replicationFactor,
+    assignments: assignments.map(({ brokerIds }, partitionIndex) => ({ partitionIndex, brokerIds })),
+    configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+  }));
+  const change = context.connection.call(apis.createTopics, { ...request, topics }, { min: 4 });
+  const results = resultsOf(topics, (await keepingController(context, change)).topics);
+  if (!request.validateOnly) await untilVisible(context, results, (count) => count > 0);
+  return { topics: results };
+});
+
+const deleteTopics = translate(brokerMethods.deleteTopics, async ({ names, timeoutMs }, context) => {
+  const topics = names.map((name) => ({ name }));
+  const change = context.connection.call(apis.deleteTopics, { topics, topicNames: names, timeoutMs });
+  const results = resultsOf(topics, (await keepingController(context, change)).topics);
+  await untilVisible(context, results, (count) => count === 0);
+  return { topics: results };
+});
+
+const createPartitions = translate(brokerMethods.createPartitions, async (request, context) => {
+  const topics = request.topics.map((one) => ({
+    ...one,
+    assignments: one.assignments.length > 0 ? one.assignments : null,
+  }));
+  const change = context.connection.call(apis.createPartitions, { ...request, topics });
+  const results = resultsOf(topics, (await keepingController(context, change)).results);
+  const wanted = new Map(topics.map(({ name, count }) => [name, count]));
+  if (!request.validateOnly) await untilVisible(context, results, (count, name) => count >= (wanted.get(name) ?? 0));
+  return { topics: results };
+});
+
+const deleteRecords = translate(brokerMethods.deleteRecords, async ({ partitions, timeoutMs }, { connection }) => {
+  const topics = nested(partitions, ({ partition, beforeOffset }) => ({
+    partitionIndex: partition,
+    offset: beforeOffset,
+  }));
+  const answer = await connection.call(apis.deleteRecords, { topics, timeoutMs: Math.ceil(timeoutMs) });
+  return { partitions: inPartitionOrderOf(partitions, flattened(answer.topics)) };
+});
+
+interface TopicAnswer extends Partial<Pick<broker.TopicResult, 'topicId' | 'numPartitions' | 'replicationFactor'>> {
+  readonly name: string | null;
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+function resultsOf(asked: readonly { readonly name: string }[], answers: readonly TopicAnswer[]): broker.TopicResult[] {
+  const results = answers.map(({ name, topicId = zeroUuid, errorCode, errorMessage, ...sizes }) => ({
+    name: name ?? '',
+    topicId: topicId === zeroUuid ? '' : topicId,
+    errorCode,
+    errorMessage: errorMessage ?? '',
+    numPartitions: sizes.numPartitions ?? -1,
+    replicationFactor: sizes.replicationFactor ?? -1,
+  }));
+  const names = asked.map(({ name }) => name);
+  return inOrderOf(names, results, ({ name }) => name);
+}
+
+/** Kafka's controller answers before the brokers know of a change. Waits a moment until this broker does. */
+async function untilVisible(
+  context: CallContext,
+  results: readonly broker.TopicResult[],
+  isDone: (partitionsCount: number, name: string) => boolean,
+): Promise<void> {
+  // A topic that exists may have been created by another client just now.
+  const changed = results.filter(({ errorCode }) => errorCode === 0 || errorCode === errorCodes.TOPIC_ALREADY_EXISTS);
+  const names = changed.map(({ name }) => name);
+  const visible = repeatUntil(
+    context.state.timers,
+    () => metadataOf(context.connection, names),
+    ({ topics }) => topics.every(({ name, partitions }) => isDone(partitions.length, name ?? '')),
+  );
+  // The change is made. An error would make the SDK repeat it.
+  await keepingController(context, visible).catch(() => {});
+}
+
+export const topicCalls: readonly Translation[] = [createTopics, deleteTopics, createPartitions, deleteRecords];

@@ -1,0 +1,71 @@
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { brokerMethods, transactionMethods } from '@naru/rpc';
+import { assert } from '@naru/runtime';
+import { afterMarkers } from '../quick-retries.ts';
+import { commitFromKafka, commitToKafka } from './group-offsets.ts';
+import { inOrderOf, type Translation, translate, withMessage } from './translation.ts';
+
+const initProducerId = translate(brokerMethods.initProducerId, async (request, { connection, state }) => {
+  if (request.transactionalId === '') {
+    return withMessage(await connection.call(apis.initProducerId, { ...request, transactionalId: null }));
+  }
+  const { next, ...outcome } = await state.transactionsOf(request.transactionalId).init(connection, request);
+  return { ...outcome, producerId: next?.id ?? -1, producerEpoch: next?.epoch ?? -1 };
+});
+
+const endTransaction = translate(transactionMethods.endTransaction, (request, { connection, state }) => {
+  assert(request.producer !== undefined, 'a transaction has a producer');
+  return state.transactionsOf(request.transactionalId).end(connection, request.producer, request.committed);
+});
+
+const commitOffsets = translate(transactionMethods.commitTransactionOffsets, async (request, context) => {
+  const { transactionalId, producer, commit } = request;
+  const { connection, pool, state } = context;
+  assert(producer !== undefined && commit !== undefined, 'a commit has a producer and offsets');
+  const { registry } = state.transactionsOf(transactionalId);
+  const errorCode = (await registry?.addGroup(pool, producer, commit.groupId)) ?? errorCodes.NONE;
+  if (errorCode !== errorCodes.NONE) return { errorCode, errorMessage: '', offsets: [] };
+  const body = { ...commitToKafka(commit), transactionalId, producerId: producer.id, producerEpoch: producer.epoch };
+  const versions = registry === undefined ? { min: 5, max: 5 } : { min: 3, max: 4 };
+  const answered = afterMarkers(state.timers, async () =>
+    commitFromKafka(commit, await connection.call(apis.txnOffsetCommit, body, versions)),
+  );
+  registry?.delayEndFor(answered);
+  return answered;
+});
+
+const listTransactions = translate(transactionMethods.listTransactions, async (request, { connection }) => {
+  const { states, producerIds, durationMs, pattern } = request;
+  const body = {
+    stateFilters: states,
+    producerIdFilters: producerIds,
+    durationFilter: durationMs > 0 ? durationMs : -1,
+    transactionalIdPattern: pattern || null,
+  };
+  // An earlier version would silently leave the filter out.
+  const min = pattern !== '' ? 2 : durationMs > 0 ? 1 : 0;
+  const answer = await connection.call(apis.listTransactions, body, { min });
+  const transactions = answer.transactionStates.map(({ transactionState: state, ...ids }) => ({ ...ids, state }));
+  return { ...withMessage(answer), unknownStates: [...answer.unknownStateFilters], transactions };
+});
+
+const describeTransactions = translate(transactionMethods.describeTransactions, async (request, { connection }) => {
+  const answer = await connection.call(apis.describeTransactions, request);
+  const described = answer.transactionStates.map((one) => ({
+    ...withMessage(one),
+    state: one.transactionState,
+    timeoutMs: one.transactionTimeoutMs,
+    startedMs: one.transactionStartTimeMs,
+    producer: { id: one.producerId, epoch: one.producerEpoch },
+    topics: one.topics.map(({ topic, partitions }) => ({ topic, partitions: [...partitions] })),
+  }));
+  return { transactions: inOrderOf(request.transactionalIds, described, ({ transactionalId }) => transactionalId) };
+});
+
+export const transactionCalls: readonly Translation[] = [
+  initProducerId,
+  endTransaction,
+  commitOffsets,
+  listTransactions,
+  describeTransactions,
+];

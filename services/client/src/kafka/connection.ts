@@ -1,0 +1,180 @@
+import {
+  type Api,
+  apis,
+  type Decoded,
+  decodeResponse,
+  type Encodable,
+  encodeRequest,
+  type Fields,
+  FrameSplitter,
+  ProtocolError,
+  type VersionRange,
+} from '@naru/kafka-protocol';
+import { defaultRpcLimits, RpcError } from '@naru/rpc';
+import { type Address, type Connection, formatAddress } from '@naru/runtime';
+import { SerializationError, UnsupportedVersionError } from '../errors.ts';
+
+/** The first version of ApiVersions that names features. Brokers have it since Kafka 2.4. */
+const greetingVersion = 3;
+const greeting = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
+
+/** The versions in which a request means what its sender wants; default: all. */
+export type WantedVersions = Partial<VersionRange>;
+
+interface Unanswered {
+  /** Throws `ProtocolError`. */
+  answer(frame: Uint8Array): void;
+  fail(error: RpcError): void;
+}
+
+/** One connection in Kafka's protocol. The broker handles its requests one at a time and answers them in order. */
+export class KafkaConnection {
+  readonly remote: Address;
+  /** Resolves with the reason when the connection has ended. */
+  readonly ended: Promise<RpcError>;
+  /** Monotonic time from which the login must be repeated. */
+  loginDueMs = 0;
+  readonly #socket: Connection;
+  readonly #clientId: string;
+  readonly #frames = new FrameSplitter(defaultRpcLimits.messageBytesMax);
+  readonly #unanswered: Unanswered[] = [];
+  readonly #versions = new Map<number, VersionRange>();
+  readonly #features = new Map<string, number>();
+  #correlationId = 0;
+  #answersCount = 0;
+  #endReason: RpcError | undefined;
+  #onEnded: (reason: RpcError) => void = () => {};
+  #onDrain: (() => void) | undefined;
+
+  constructor(socket: Connection, remote: Address, clientId: string) {
+    this.remote = remote;
+    this.#socket = socket;
+    this.#clientId = clientId;
+    this.ended = new Promise((resolve) => {
+      this.#onEnded = resolve;
+    });
+    socket.handle({
+      onData: (bytes) => this.#onData(bytes),
+      onDrain: () => this.#onDrain?.(),
+      onClose: () => this.close(`the connection closed${this.#likelyCause()}`),
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.#endReason !== undefined;
+  }
+
+  /** Asks for the broker's versions and features. Comes before all other requests. */
+  async negotiate(): Promise<void> {
+    const { errorCode, apiKeys, finalizedFeatures } = await this.#call(apis.apiVersions, greetingVersion, greeting);
+    if (errorCode !== 0) throw new RpcError('unavailable', `the broker refuses ApiVersions with code ${errorCode}`);
+    for (const { apiKey, minVersion: min, maxVersion: max } of apiKeys) this.#versions.set(apiKey, { min, max });
+    for (const { name, maxVersionLevel } of finalizedFeatures) this.#features.set(name, maxVersionLevel);
+  }
+
+  /** The level of a feature of the cluster when the connection began; 0 if it is off. */
+  featureLevel(name: string): number {
+    return this.#features.get(name) ?? 0;
+  }
+
+  /** The highest of the wanted versions that both sides have. */
+  versionOf({ key, versions: own }: Pick<Api, 'key' | 'versions'>, wanted: WantedVersions = {}): number | undefined {
+    const offered = this.#versions.get(key);
+    if (offered === undefined) return undefined;
+    const version = Math.min(own.max, offered.max, wanted.max ?? own.max);
+    return version >= Math.max(own.min, offered.min, wanted.min ?? 0) ? version : undefined;
+  }
+
+  /** Fails with `UnsupportedVersionError`, `SerializationError`, or an `RpcError` when the connection ends. */
+  async call<Request extends Fields, Response extends Fields>(
+    api: Api<Request, Response>,
+    request: Encodable<Request>,
+    wanted?: WantedVersions,
+  ): Promise<Decoded<Response>> {
+    return this.#call(api, this.#requiredVersion(api, wanted), request);
+  }
+
+  /** Sends a request that gets no answer. Resolves when the connection has room for the next one. */
+  async sendOnly<Request extends Fields>(
+    api: Api<Request>,
+    request: Encodable<Request>,
+    wanted?: WantedVersions,
+  ): Promise<void> {
+    if (this.#write(api, this.#requiredVersion(api, wanted), request)) return;
+    await new Promise<void>((resolve) => {
+      this.#onDrain = resolve;
+    });
+  }
+
+  /** Unanswered requests fail with an unknown outcome. */
+  close(reason = 'this client closed the connection'): void {
+    if (this.#endReason !== undefined) return;
+    const error = new RpcError('unavailable', `${formatAddress(this.remote)}: ${reason}`);
+    this.#endReason = error;
+    this.#socket.destroy();
+    for (const request of this.#unanswered.splice(0)) request.fail(error);
+    this.#onDrain?.();
+    this.#onEnded(error);
+  }
+
+  #requiredVersion(api: Pick<Api, 'key' | 'name' | 'versions'>, wanted: WantedVersions = {}): number {
+    const version = this.versionOf(api, wanted);
+    if (version !== undefined) return version;
+    const needed = `${api.name} in versions ${wanted.min ?? api.versions.min} to ${wanted.max ?? api.versions.max}`;
+    const cure = 'this call needs another release of Kafka, or a feature that is off there';
+    throw new UnsupportedVersionError(`the broker at ${formatAddress(this.remote)} does not offer ${needed}: ${cure}`);
+  }
+
+  #call<Request extends Fields, Response extends Fields>(
+    api: Api<Request, Response>,
+    version: number,
+    request: Encodable<Request>,
+  ): Promise<Decoded<Response>> {
+    return new Promise((resolve, fail) => {
+      this.#write(api, version, request);
+      const expectedId = this.#correlationId;
+      const answer = (frame: Uint8Array): void => {
+        const { correlationId, response } = decodeResponse(api, version, frame);
+        if (correlationId !== expectedId) throw new ProtocolError('malformed', 'it belongs to another request');
+        resolve(response);
+      };
+      this.#unanswered.push({ answer, fail });
+    });
+  }
+
+  #write<Request extends Fields>(api: Api<Request>, version: number, request: Encodable<Request>): boolean {
+    if (this.#endReason !== undefined) throw this.#endReason;
+    this.#correlationId = (this.#correlationId + 1) & 0x7fffffff;
+    let chunks: Uint8Array[];
+    try {
+      chunks = encodeRequest(api, version, this.#correlationId, this.#clientId, request);
+    } catch (cause) {
+      throw new SerializationError(`the request cannot be written: ${(cause as Error).message}`, { cause });
+    }
+    return this.#socket.write(chunks);
+  }
+
+  #onData(bytes: Uint8Array): void {
+    if (this.isClosed) return;
+    this.#frames.push(bytes);
+    try {
+      for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next()) {
+        const [request] = this.#unanswered;
+        if (request === undefined) throw new ProtocolError('malformed', 'no request waits for it');
+        request.answer(frame);
+        this.#unanswered.shift();
+        this.#answersCount++;
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      const cause = this.#answersCount === 0 ? this.#likelyCause() : '';
+      this.close(`an answer cannot be read: ${error.message}${cause}`);
+    }
+  }
+
+  /** Kafka gives no reason when the security settings do not fit. The moment at which it closes tells which. */
+  #likelyCause(): string {
+    if (this.#answersCount === 0) return "; check that the port is a broker's, and that 'security.protocol' fits it";
+    return this.#answersCount === 1 ? "; if the port asks for a login, set 'sasl'" : '';
+  }
+}

@@ -1,0 +1,117 @@
+import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
+import { readBatchHeader } from '@naru/record';
+import type { broker } from '@naru/rpc';
+import { namesById, nested, versionsFor } from './by-topic.ts';
+import type { ClientState } from './client-state.ts';
+import type { KafkaConnection } from './connection.ts';
+import type { ConnectionPool } from './connection-pool.ts';
+import { TranslatedStream } from './translated-stream.ts';
+
+/** Unsent requests at which the producer is told to wait. */
+const queuedMax = 8;
+/** With later versions, the leader takes the producer for one of `transaction.version=2`. */
+const withoutRegistration = { max: 11 };
+
+type Appended = Decoded<typeof apis.produce.response.fields>['topics'][number]['partitions'][number];
+
+/** Sends Produce requests in order, on a connection of its own. Kafka accepts one batch per partition in each. */
+export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broker.ProduceResponse> {
+  readonly #state: ClientState;
+  #connection: KafkaConnection | undefined;
+  #lastStep: Promise<void> = Promise.resolve();
+  #queuedCount = 0;
+
+  constructor(pool: ConnectionPool, state: ClientState) {
+    super(pool);
+    this.#state = state;
+  }
+
+  send(request: broker.ProduceRequest): boolean {
+    this.#enqueue(async (connection) => {
+      await this.#send(connection, request);
+      if (this.#queuedCount-- === queuedMax) this.events?.onDrain?.();
+    });
+    return ++this.#queuedCount < queuedMax;
+  }
+
+  override end(): void {
+    this.#enqueue(async (connection) => {
+      // Any answer proves that the broker has handled the requests before it, also those with acks=0.
+      await connection.call(apis.metadata, { topics: [] }, { min: 1 });
+      this.close(undefined);
+      connection.close();
+    });
+  }
+
+  #enqueue(step: (connection: KafkaConnection) => Promise<void>): void {
+    this.#lastStep = this.#lastStep
+      .then(async () => {
+        if (this.events !== undefined) await step(await this.#connected());
+      })
+      .catch((error: unknown) => this.fail(error));
+  }
+
+  async #connected(): Promise<KafkaConnection> {
+    if (this.#connection === undefined) {
+      this.#connection = await this.pool.take();
+      void this.#connection.ended.then((reason) => this.events && this.fail(reason));
+    }
+    await this.pool.logInIfDue(this.#connection);
+    return this.#connection;
+  }
+
+  /** Resolves when the request is on its way, before its answer. */
+  async #send(connection: KafkaConnection, request: broker.ProduceRequest): Promise<void> {
+    const { correlationId, acks, timeoutMs, transactionalId, partitions } = request;
+    const registry = transactionalId === '' ? undefined : this.#state.transactionsOf(transactionalId).registry;
+    if (registry !== undefined) {
+      const { producerId, producerEpoch } = readBatchHeader((partitions[0] as broker.PartitionRecords).records, 0);
+      const errorCode = await registry.addPartitions(this.pool, { id: producerId, epoch: producerEpoch }, partitions);
+      if (errorCode !== errorCodes.NONE) {
+        this.events?.onMessage({ correlationId, partitions: partitions.map((one) => refused(one, errorCode)) });
+        return;
+      }
+    }
+    const topics = nested(partitions, ({ partition, records }) => ({ index: partition, records }));
+    const body = { transactionalId: transactionalId || null, acks, timeoutMs, topics };
+    const versions = { min: 3, ...(registry === undefined ? versionsFor(topics) : withoutRegistration) };
+    if (acks === 0) return connection.sendOnly(apis.produce, body, versions);
+    const answered = connection.call(apis.produce, body, versions);
+    registry?.delayEndFor(answered);
+    answered.then(
+      (answer) => {
+        const names = namesById(topics);
+        const results = answer.topics.flatMap((topic) =>
+          topic.partitions.map((one) => resultOf(topic.name || (names.get(topic.topicId) ?? ''), one)),
+        );
+        this.events?.onMessage({ correlationId, partitions: results });
+      },
+      (error: unknown) => this.fail(error),
+    );
+  }
+}
+
+function resultOf(topic: string, answer: Appended): broker.PartitionAppended {
+  const { index, errorCode, errorMessage, baseOffset, logAppendTimeMs, logStartOffset, currentLeader } = answer;
+  return {
+    topic,
+    partition: index,
+    errorCode,
+    errorMessage: errorMessage ?? '',
+    baseOffset,
+    logAppendTimeMs,
+    logStartOffset,
+    leaderId: currentLeader?.leaderId ?? -1,
+    leaderEpoch: currentLeader?.leaderEpoch ?? -1,
+    batchBaseOffsets: [],
+    // A leader that is replaced while it waits for its followers gives the same answer as one that never led.
+    appended: errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER,
+  };
+}
+
+function refused({ topic, partition }: broker.PartitionRecords, errorCode: number): broker.PartitionAppended {
+  const unknown = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, leaderId: -1, leaderEpoch: -1 };
+  const isUnreachable = errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE;
+  const errorMessage = isUnreachable ? 'the transaction coordinator is not available' : '';
+  return { topic, partition, errorCode, errorMessage, ...unknown, batchBaseOffsets: [], appended: false };
+}

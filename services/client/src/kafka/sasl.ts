@@ -1,0 +1,41 @@
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, RpcError } from '@naru/rpc';
+import type { LoginPeer } from '../cluster/login.ts';
+import type { KafkaConnection } from './connection.ts';
+
+/** Carries the messages of one login in SaslHandshake and SaslAuthenticate. */
+export function saslPeer(connection: KafkaConnection): LoginPeer {
+  return {
+    remote: connection.remote,
+    authenticate: async ({ mechanism, token }) => {
+      const isFirst = mechanism !== '';
+      const refusal = isFirst ? await handshake(connection, mechanism) : undefined;
+      if (refusal !== undefined) return refusal;
+      const answer = await connection.call(apis.saslAuthenticate, { authBytes: token });
+      const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = answer;
+      // Kafka does not say when a login is complete. Each mechanism has at most one challenge, in the first answer.
+      const authenticated = errorCode === errorCodes.NONE && !(isFirst && authBytes.length > 0);
+      const sentence = errorMessage?.replace(/\.?$/, '.') ?? '';
+      return { errorCode, errorMessage: sentence, token: authBytes, authenticated, sessionLifetimeMs, mechanisms: [] };
+    },
+  };
+}
+
+/** Returns the refusal, if there is one. */
+async function handshake(
+  connection: KafkaConnection,
+  mechanism: string,
+): Promise<broker.AuthenticateResponse | undefined> {
+  const { errorCode, mechanisms } = await connection.call(apis.saslHandshake, { mechanism }, { min: 1 });
+  if (errorCode === errorCodes.NONE) return undefined;
+  if (errorCode === errorCodes.ILLEGAL_SASL_STATE) throw new RpcError('unimplemented', 'the port has no logins');
+  const errorMessage = `the broker does not offer ${mechanism}, only ${mechanisms.join(', ')}`;
+  return {
+    errorCode,
+    errorMessage,
+    token: new Uint8Array(),
+    authenticated: false,
+    sessionLifetimeMs: 0,
+    mechanisms: [...mechanisms],
+  };
+}
