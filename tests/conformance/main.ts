@@ -35,11 +35,11 @@ const [security, restOfSecurity] = securityMatrix(
   [sdkClient, kcat, ...scriptClients, javaClient(newest), javaTools(newest)],
   [kcat, javaClient(newest)],
 );
-/** In order of execution. First what has all clients, then fast clients that differ most from the others. */
+/** In order of execution. First what has all clients, then transactions, then fast clients that differ most. */
 const all: readonly (Suite | OwnSuite)[] = [
   security,
-  ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
   transactionalJava(newest),
+  ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   restOfSecurity,
