@@ -51,6 +51,41 @@ describe('transactions of the SDK', () => {
     expect(await visible(cluster)).toEqual(['a', 'c', 'a', 'c']);
   });
 
+  test('a commit waits for all records of a sendMany that is not awaited', async () => {
+    const cluster = await start(5);
+    const values = Array.from({ length: 50 }, (_, i) => `${i}`);
+    const work = producerOf(cluster).transaction((transaction) => {
+      void transaction.sendMany(values.map((value) => ({ topic: 'orders', value })));
+    });
+    await cluster.sim.complete(work);
+    expect(await visible(cluster)).toEqual(values);
+  });
+
+  test('nothing is committed if the source of a sendMany fails', async () => {
+    const cluster = await start(6);
+    async function* records() {
+      yield { topic: 'orders', value: 'a' };
+      throw new Error('the file is cut off');
+    }
+    const work = producerOf(cluster).transaction((transaction) => void transaction.sendMany(records()));
+    await expect(cluster.sim.complete(work)).rejects.toThrow('the file is cut off');
+    expect(await visible(cluster)).toEqual([]);
+  });
+
+  test('a loop of sends is asked to pause long before the buffer is full', async () => {
+    const cluster = await start(7);
+    const producer = producerOf(cluster);
+    const record = { topic: 'orders', value: 'x'.repeat(200_000) };
+    const work = producer.transaction(async (transaction) => {
+      const send = (): boolean => transaction.send(record, () => {});
+      await transaction.send(record);
+      expect([send(), send()]).toEqual([true, false]);
+      await producer.ready();
+      expect(send()).toBe(true);
+    });
+    await cluster.sim.complete(work);
+  });
+
   test('a program that is replaced cannot commit any more, and its open transaction is aborted', async () => {
     const cluster = await start(2);
     const [old, next] = [producerOf(cluster), producerOf(cluster)];

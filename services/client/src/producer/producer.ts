@@ -133,8 +133,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
 
   /**
    * Sends a record. With a callback, no promise is created, and `false` says that the record is waiting for buffer
-   * memory or metadata: continue after `ready(record.topic)`. Without one, the promise resolves when the record is
-   * acknowledged as `acks` requires.
+   * memory or metadata, or that a transaction needs the event loop to send: continue after `ready(record.topic)`.
+   * Without one, the promise resolves when the record is acknowledged as `acks` requires.
    *
    * Throws `BufferExhaustedError` after `max.block.ms`, `RecordTooLargeError`, `SerializationError`, `TimeoutError`
    * after `delivery.timeout.ms`, or the broker's error. `error.outcome` says whether the record may have been written.
@@ -150,7 +150,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     how?: SendCallback | { readonly signal?: AbortSignal },
   ): boolean | Promise<RecordMetadata> {
     if (typeof how === 'function') {
-      return this.#send(record, how) === undefined;
+      return this.#offer(record, how);
     }
     return new Promise((resolve, reject) => {
       const signal = how?.signal;
@@ -176,8 +176,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     transaction?: OpenTransaction,
   ): Promise<RecordMetadata[]> {
     const sender = {
-      send: (record: ProducerRecord<K, V>, callback: SendCallback) =>
-        this.#send(record, callback, transaction) === undefined,
+      send: (record: ProducerRecord<K, V>, callback: SendCallback) => this.#offer(record, callback, transaction),
       ready: (topic: string) => this.ready(topic),
       isTopicKnown: (topic: string) => this.#isTopicKnown(topic),
       partitionsFor: (topic: string) => this.partitionsFor(topic),
@@ -195,6 +194,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
 
   /** Resolves when no send is waiting for buffer memory, or for metadata of `topic` (default: of any topic). */
   async ready(topic?: string): Promise<void> {
+    const pause = this.#transactions?.pauses.current;
+    if (pause !== undefined) await pause;
     const topics = this.#waitingForMetadata;
     const isAnyWaiting = (): boolean => [...topics.keys()].some((key) => !key.includes('/'));
     const isTopicWaiting = (): boolean => (topic === undefined ? isAnyWaiting() : topics.has(topic));
@@ -226,8 +227,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     const open = await transactions.begin(true);
     const transaction = new Transaction<K, V>({
       timeoutMs: this.#config['transaction.timeout.ms'],
-      send: (record, callback) => this.#send(record, callback, open) === undefined,
-      sendMany: (records) => this.#sendMany(records, open),
+      send: (record, callback) => this.#offer(record, callback, open),
+      sendMany: (records) => open.include(this.#sendMany(records, open)),
       sendOffsets: (offsets, group) => this.#sendOffsets('sendOffsets', offsets, group, open),
       commit: () => transactions.commit(open),
       abort: () => transactions.abort(open),
@@ -377,6 +378,11 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     }
   }
 
+  /** Sends the record. Returns false if the next one should wait for `ready`. */
+  #offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): boolean {
+    return this.#send(record, callback, transaction) === undefined && this.#transactions?.pauses.current === undefined;
+  }
+
   /**
    * Returns the waiting send if the record could not be added to a batch yet. Errors are passed to the callback and
    * never thrown.
@@ -399,6 +405,7 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     const headers = channels.send.hasSubscribers ? this.#announce(topic, key, value, ownHeaders) : ownHeaders;
     const bytesMax = recordBytesMax(key, value, headers);
     this.#check(record, bytesMax);
+    this.#transactions?.pauses.count(bytesMax);
     const timestampMs = record.timestamp ?? this.#cluster.runtime.clock.wallMs();
     const partition = record.partition ?? -1;
     const outgoing: OutgoingRecord = { topic, partition, key, value, headers, timestampMs, bytesMax, callback };

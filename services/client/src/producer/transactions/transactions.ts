@@ -6,7 +6,7 @@ import { wireOffset } from '../../consumer/groups/offset-commits.ts';
 import {
   CommitFailedError,
   IllegalStateError,
-  type KafkaError,
+  KafkaError,
   TimeoutError,
   TransactionAbortableError,
   TransactionAbortedError,
@@ -15,6 +15,7 @@ import {
 import type { PartitionSequence, ProducerIdentity } from '../partition-sequence.ts';
 import type { SendCallback } from '../send-callback.ts';
 import type { GroupOfOffsets } from './group-of-offsets.ts';
+import { SendPauses } from './send-pauses.ts';
 import { TransactionCalls } from './transaction-calls.ts';
 import { fatalAtCoordinator, isFatalWrite } from './transaction-errors.ts';
 
@@ -36,7 +37,11 @@ export class OpenTransaction {
   hasBegun = false;
   /** `unsure`: no coordinator has answered whether it is committed. */
   state: 'open' | 'committing' | 'aborting' | 'unsure' | 'ended' = 'open';
+  /** The last callback of a send, and what `admit` made of it. A loop of sends usually passes the same one. */
+  admitted: { readonly callback: SendCallback; readonly settle: SendCallback } | undefined;
   readonly offsets = new Set<Promise<void>>();
+  /** Calls of `sendMany` that may still add records. */
+  readonly lists = new Set<Promise<void>>();
   readonly failed: Promise<void>;
   #onFailed = (): void => {};
 
@@ -45,6 +50,17 @@ export class OpenTransaction {
     this.failed = new Promise((resolve) => {
       this.#onFailed = resolve;
     });
+  }
+
+  /** Makes the commit wait for a `sendMany`, and fail with it: a part of a list must not be committed. */
+  include<Result>(sending: Promise<Result>): Promise<Result> {
+    const failed = (cause: unknown): void => {
+      if (this.state !== 'open') return;
+      this.fail(cause instanceof KafkaError ? cause : new KafkaError(`sendMany has failed: ${cause}`, { cause }));
+    };
+    const ended: Promise<void> = sending.catch(failed).then(() => void this.lists.delete(ended));
+    this.lists.add(ended);
+    return sending;
   }
 
   fail(error: KafkaError): void {
@@ -65,6 +81,7 @@ export class OpenTransaction {
  */
 export class Transactions {
   readonly transactionalId: string;
+  readonly pauses: SendPauses;
   readonly #cluster: Cluster;
   readonly #config: ProducerConfig;
   readonly #host: TransactionHost;
@@ -81,6 +98,7 @@ export class Transactions {
 
   constructor(cluster: Cluster, config: ProducerConfig, host: TransactionHost) {
     this.transactionalId = config['transactional.id'];
+    this.pauses = new SendPauses(cluster.runtime.timers);
     this.#cluster = cluster;
     this.#config = config;
     this.#host = host;
@@ -111,6 +129,11 @@ export class Transactions {
     if (open.state !== 'open')
       throw new IllegalStateError('the transaction is being ended; nothing can be added to it');
     if (open.failure !== undefined) throw abortable(open.failure);
+    if (open.admitted?.callback !== callback) open.admitted = { callback, settle: this.#watched(open, callback) };
+    return open.admitted.settle;
+  }
+
+  #watched(open: OpenTransaction, callback: SendCallback): SendCallback {
     return (error, metadata) => {
       if (error !== null) this.#onWriteFailed(open, error);
       callback(error, metadata);
@@ -216,6 +239,9 @@ export class Transactions {
 
   /** Resolves when the transaction is committed: all of its records and offsets, or none. */
   async commit(owned: OpenTransaction | undefined): Promise<void> {
+    while (owned?.state === 'open' && owned.failure === undefined && owned.lists.size > 0) {
+      await Promise.race([Promise.all(owned.lists), owned.failed]);
+    }
     const open = this.#current(owned);
     if (open.state === 'committing' || open.state === 'aborting') {
       throw new IllegalStateError('the transaction is being ended already');
