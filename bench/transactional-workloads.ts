@@ -1,5 +1,7 @@
 // Workloads that write in transactions. `worker.ts` runs each in its own process.
-import type { Client } from '@naru/client';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, Producer } from '@naru/client';
+import { quantile } from './report.ts';
 import { partitionsOf } from './topics.ts';
 
 export interface Commits {
@@ -7,6 +9,10 @@ export interface Commits {
   readonly topic: string;
   /** Each has a transactional id and commits a transaction of one record after the other. */
   readonly producers: number;
+  /** The same records without transactions: one replicated write each. */
+  readonly isPlain: boolean;
+  /** Each producer writes once in this time. Default: without a pause. */
+  readonly everyMs?: number;
   readonly ignoredSeconds: number;
   readonly seconds: number;
 }
@@ -18,17 +24,18 @@ export interface CommitRate {
 }
 
 export async function commits(client: Client, workload: Commits): Promise<CommitRate> {
-  const { topic, producers, ignoredSeconds, seconds } = workload;
+  const { topic, producers, isPlain, everyMs, ignoredSeconds, seconds } = workload;
   const latencies: number[] = [];
   const fromMs = performance.now() + ignoredSeconds * 1_000;
   const untilMs = fromMs + seconds * 1_000;
   const run = async (_: unknown, i: number): Promise<void> => {
-    const producer = client.producer({ transactionalId: `${topic}-${i}`, 'linger.ms': 0 });
+    const producer = client.producer({ ...(isPlain ? {} : { transactionalId: `${topic}-${i}` }), 'linger.ms': 0 });
+    const record = { topic, value: 'x' };
     for (let nowMs = performance.now(); nowMs < untilMs; ) {
-      const startedMs = nowMs;
-      await producer.transaction((transaction) => {
-        void transaction.send({ topic, value: 'x' });
-      });
+      // Each producer has its own moment in the interval.
+      if (everyMs !== undefined) await sleep(everyMs - ((nowMs + (i * everyMs) / producers) % everyMs));
+      const startedMs = performance.now();
+      await (isPlain ? producer.send(record) : producer.transaction((transaction) => void transaction.send(record)));
       nowMs = performance.now();
       if (startedMs >= fromMs && nowMs < untilMs) latencies.push(nowMs - startedMs);
     }
@@ -42,16 +49,32 @@ export interface CommitEvery {
   readonly kind: 'commit-every';
   readonly topic: string;
   readonly recordBytes: number;
+  readonly rounds: number;
+  /** Of each way to write in a round. */
   readonly seconds: number;
-  /** 0: without transactions. */
   readonly everyMs: number;
   readonly settings: Readonly<Record<string, string | number>>;
 }
 
-/** Writes as fast as the brokers take it. Returns acknowledged records per second. */
+/**
+ * Returns the throughput with transactions as a share of that without, the median of all rounds. The two ways to write
+ * take turns, because other programs on the machine slow both down.
+ */
 export async function commitEvery(client: Client, workload: CommitEvery): Promise<number> {
-  const { topic, recordBytes, seconds, everyMs, settings } = workload;
-  const producer = client.producer({ ...settings, ...(everyMs > 0 ? { transactionalId: topic } : {}) });
+  const { topic, rounds, settings } = workload;
+  await using plain = client.producer(settings);
+  await using transactional = client.producer({ ...settings, transactionalId: topic });
+  const shares: number[] = [];
+  for (let round = 0; round <= rounds; round++) {
+    const without = await writeRate(plain, { ...workload, everyMs: 0 });
+    shares.push((await writeRate(transactional, workload)) / without);
+  }
+  // The first round warms up.
+  return quantile(Float64Array.from(shares.slice(1)).sort(), 0.5);
+}
+
+/** Writes as fast as the brokers take it; with `everyMs` 0 without transactions. Returns records per second. */
+async function writeRate(producer: Producer, { topic, recordBytes, seconds, everyMs }: CommitEvery): Promise<number> {
   const record = { topic, value: Buffer.alloc(recordBytes, 'x') };
   let failure: Error | undefined;
   const settled = (error: Error | null): void => {
@@ -74,7 +97,6 @@ export async function commitEvery(client: Client, workload: CommitEvery): Promis
   }
   await producer.flush();
   const perSecond = (records * 1_000) / (performance.now() - startedAtMs);
-  await producer.close();
   if (failure !== undefined) throw failure;
   return perSecond;
 }
@@ -104,5 +126,6 @@ export async function commitToReader(client: Client, workload: CommitToReader): 
     latencies.push(Math.max(0, performance.now() - committedMs));
   }
   await Promise.all([producer.close(), consumer.close()]);
-  return latencies;
+  // The first tenth connects and warms up, as in the other benchmarks of latency.
+  return latencies.slice(Math.floor(transactions / 10));
 }
