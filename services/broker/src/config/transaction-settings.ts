@@ -23,9 +23,9 @@ export const transactionSettings = {
   },
   'transaction.state.log.num.partitions': {
     type: 'int',
-    default: 50,
-    min: 1,
-    doc: 'Partitions of __transaction_state. Only used when the topic is created.',
+    default: 0,
+    min: 0,
+    doc: 'Partitions of __transaction_state. 0: one for each broker, and at least 3. Transactions of one partition share their syncs, so more partitions than brokers are slower. Only used when the topic is created.',
   },
   'transaction.state.log.replication.factor': {
     type: 'int',

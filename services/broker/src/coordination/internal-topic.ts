@@ -4,6 +4,7 @@ import { logConfigDefinition } from '../log/log-config.ts';
 
 export interface InternalTopic {
   readonly name: string;
+  /** 0: one for each broker. */
   readonly partitions: number;
   readonly replicationFactor: number;
   /** The replication factor was configured; false for the default. */
@@ -14,6 +15,8 @@ export interface InternalTopic {
 }
 
 const createTimeoutMs = 30_000;
+/** A cluster may begin with one broker, and the number of partitions cannot change. */
+const partitionsMin = 3;
 
 /**
  * Builds the request that creates the internal topic. A configured replication factor is obeyed, as in Kafka: the
@@ -27,7 +30,7 @@ export function internalTopicRequest(topic: InternalTopic, knownBrokers: number)
       {
         name: topic.name,
         topicId: '',
-        numPartitions: topic.partitions,
+        numPartitions: topic.partitions > 0 ? topic.partitions : Math.max(partitionsMin, knownBrokers),
         replicationFactor: isFactorGiven ? replicationFactor : Math.max(1, Math.min(replicationFactor, knownBrokers)),
         assignments: [],
         configs: { ...cleanup(), 'segment.bytes': String(topic.segmentBytes), ...topic.configs },

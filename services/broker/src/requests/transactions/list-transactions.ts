@@ -47,7 +47,7 @@ export function listTransactions(
     if (producerIds.length > 0 && !producerIds.includes(producer.id)) return false;
     return durationMs <= 0 || (isOpen(status) && nowMs - startedMs >= durationMs);
   };
-  const all = coordinator.shards.flatMap((shard) => [...shard.transactions]);
+  const all = coordinator.list();
   return {
     ...noError,
     unknownStates,

@@ -6,6 +6,7 @@ import type { PeerChannels } from '../../coordination/peer-channels.ts';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
+import { Gathering } from './gathering.ts';
 import type { PreparedTransaction } from './transaction-coordinator.ts';
 
 export interface MarkerSenderOptions {
@@ -31,12 +32,12 @@ interface Waiting {
 }
 
 /**
- * Brings the markers of decided transactions to the leaders of their partitions. Markers of one turn for the same
- * broker travel in one request.
+ * Brings the markers of decided transactions to the leaders of their partitions. Markers for the same broker share
+ * requests.
  */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions;
-  readonly #waiting = new Map<number, Waiting[]>();
+  readonly #waiting = new Map<number, Gathering<Waiting>>();
   #number = 0;
   #leaderless = 0;
 
@@ -101,14 +102,12 @@ export class MarkerSender {
 
   #ask(brokerId: number, marker: replication.TransactionMarker): Promise<number> {
     return new Promise((answer) => {
-      const waiting = this.#waiting.get(brokerId) ?? [];
-      waiting.push({ marker, answer });
-      if (waiting.length > 1) return;
-      this.#waiting.set(brokerId, waiting);
-      this.#options.turnEnd.schedule(() => {
-        this.#waiting.delete(brokerId);
-        void this.#send(brokerId, waiting);
-      });
+      let waiting = this.#waiting.get(brokerId);
+      if (waiting === undefined) {
+        waiting = new Gathering(this.#options, (group, done) => void this.#send(brokerId, group).then(done));
+        this.#waiting.set(brokerId, waiting);
+      }
+      waiting.add({ marker, answer });
     });
   }
 

@@ -59,6 +59,11 @@ export interface TransactionCoordinatorOptions {
 const waitMsMax = 1_000;
 /** A record of the state that is not replicated after this time is answered as an unknown end. */
 const writeTimeoutMs = 5_000;
+/**
+ * The record that a transaction is complete only saves the next coordinator from writing its markers again. A
+ * transaction that begins within this time says the same with its first record, and need not wait behind another one.
+ */
+const completeDelayMs = 200;
 
 const errorOf: Readonly<Record<Exclude<WriteOutcome, 'committed'>, KafkaErrorName>> = {
   'not-available': 'COORDINATOR_NOT_AVAILABLE',
@@ -183,7 +188,15 @@ export class TransactionCoordinator {
   describe(transactionalId: string): Transaction | Refused {
     const found = this.#shards.find(transactionalId);
     if (!found.ok) return found;
-    return found.shard.transactions.get(transactionalId) ?? { error: 'TRANSACTIONAL_ID_NOT_FOUND' };
+    return found.shard.stateOf(transactionalId, this.#nowMs) ?? { error: 'TRANSACTIONAL_ID_NOT_FOUND' };
+  }
+
+  /** All transactional ids of this broker, each as `describe` answers. */
+  list(): (readonly [string, Transaction])[] {
+    const nowMs = this.#nowMs;
+    return this.shards.flatMap((shard) =>
+      [...shard.transactions].map(([id, stored]) => [id, shard.stateOf(id, nowMs) ?? stored] as const),
+    );
   }
 
   async #decide<Answer>(
@@ -242,8 +255,9 @@ export class TransactionCoordinator {
   async #complete(shard: TransactionShard, prepared: PreparedTransaction, signal: AbortSignal): Promise<void> {
     const { transactionalId, transaction } = prepared;
     await this.#options.writeMarkers(prepared, signal);
-    // A request that has waited for the markers writes the next state itself.
-    await shard.markersWritten(transactionalId, transaction);
+    shard.markersWritten(transactionalId, transaction);
+    if (shard.transactions.get(transactionalId) !== transaction) return;
+    await shard.nextState(transactionalId, completeDelayMs);
     // Below min.insync.replicas the record is refused.
     while (shard.isActive && shard.transactions.get(transactionalId) === transaction) {
       const isWritten =

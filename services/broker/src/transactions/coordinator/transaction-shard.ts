@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type Clock, type Deadlines, sleep, type Timers, type TurnEnd } from '@naru/runtime';
+import type { Clock, Deadlines, Timers, TurnEnd } from '@naru/runtime';
 import type { Shard } from '../../coordination/shards.ts';
 import { StateLog } from '../../coordination/state-log.ts';
 import type { WriteOutcome } from '../../coordination/write-queue.ts';
@@ -7,6 +7,7 @@ import type { Partition } from '../../replication/partition.ts';
 import { completed } from '../core/end-transaction.ts';
 import type { Transaction } from '../core/transaction.ts';
 import { type TransactionRecord, transactionRecords } from '../records/transaction-record.ts';
+import { Gathering } from './gathering.ts';
 import { NewestConnections } from './newest-connections.ts';
 
 export interface TransactionShardOptions {
@@ -22,9 +23,6 @@ export interface TransactionShardOptions {
   readonly onChanged: (shard: TransactionShard, transactionalId: string, state: Transaction | null) => void;
   readonly onClosed: (shard: TransactionShard) => void;
 }
-
-/** Why a wait has ended. Without a reason, each `abort` would create an error with its stack. */
-const nextState = 'the id has its next state';
 
 interface GatheredWrite {
   readonly record: TransactionRecord;
@@ -48,17 +46,17 @@ export class TransactionShard implements Shard {
   /** Ids with a record that is not replicated yet. */
   readonly #changing = new Set<string>();
   /** Requests that wait for the next state of an id. */
-  readonly #waiting = new Map<string, AbortController>();
+  readonly #waiting = new Map<string, Set<() => void>>();
   readonly #options: TransactionShardOptions;
   readonly #log: StateLog<TransactionRecord>;
-  /** The records of this turn, which are written together. */
-  readonly #gathered: GatheredWrite[] = [];
+  readonly #gathering: Gathering<GatheredWrite>;
 
   constructor(options: TransactionShardOptions) {
     const { partition, logger } = options;
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
+    this.#gathering = new Gathering(options, (writes, done) => this.#append(writes, done));
     this.#log = new StateLog({
       ...options,
       contents: 'transactions',
@@ -71,7 +69,7 @@ export class TransactionShard implements Shard {
         options.onActive(this);
       },
       onClosing: () => {
-        for (const waiting of this.#waiting.values()) waiting.abort(nextState);
+        for (const transactionalId of this.#waiting.keys()) this.#wake(transactionalId);
       },
       onClosed: () => options.onClosed(this),
     });
@@ -113,30 +111,27 @@ export class TransactionShard implements Shard {
   }
 
   /**
-   * Lets the requests continue that wait for the end of this transaction. Resolves when they have decided: their record
-   * replaces the one that would only say that the transaction is complete. If it is lost with this coordinator, the
-   * next one writes the markers again, which changes nothing.
+   * Lets the requests continue that wait for the end of this transaction. Their record replaces the one that would
+   * only say that the transaction is complete. If it is lost with this coordinator, the next one writes the markers
+   * again, which changes nothing.
    */
-  markersWritten(transactionalId: string, transaction: Transaction): Promise<void> {
+  markersWritten(transactionalId: string, transaction: Transaction): void {
     this.#ended.add(transaction);
     if (!this.#changing.has(transactionalId)) this.#wake(transactionalId);
-    return new Promise((resolve) => this.#options.turnEnd.schedule(resolve));
   }
 
   /** Resolves when the state is replicated, or with the reason why that is not known. `value` null: removes the id. */
   write(transactionalId: string, value: Transaction | null): Promise<WriteOutcome> {
     this.#changing.add(transactionalId);
     return new Promise((resolve) => {
-      this.#gathered.push({ record: { transactionalId, value }, resolve });
-      this.#options.turnEnd.schedule(this.#writeGathered);
+      this.#gathering.add({ record: { transactionalId, value }, resolve });
     });
   }
 
-  readonly #writeGathered = (): void => this.#append(this.#gathered.splice(0));
-
-  #append(writes: readonly GatheredWrite[]): void {
+  #append(writes: readonly GatheredWrite[], onDone?: () => void): void {
     const appended = new Set<TransactionRecord>();
     const done = (outcome: WriteOutcome): void => {
+      onDone?.();
       if (outcome === 'too-large' && writes.length > 1) {
         // One record is, and the others are not.
         for (const write of writes) this.#append([write]);
@@ -155,10 +150,19 @@ export class TransactionShard implements Shard {
   }
 
   /** Resolves when the id has its next state, at the end of the leader epoch, or after `timeoutMs`. */
-  async nextState(transactionalId: string, timeoutMs: number): Promise<void> {
-    const change = this.#waiting.get(transactionalId) ?? new AbortController();
-    this.#waiting.set(transactionalId, change);
-    if (this.isActive) await sleep(this.#options.timers, timeoutMs, change.signal).catch(() => undefined);
+  nextState(transactionalId: string, timeoutMs: number): Promise<void> {
+    if (!this.isActive) return Promise.resolve();
+    return new Promise((resolve) => {
+      const waiting = this.#waiting.get(transactionalId) ?? new Set();
+      const wake = (): void => {
+        timer.cancel();
+        waiting.delete(wake);
+        if (waiting.size === 0) this.#waiting.delete(transactionalId);
+        resolve();
+      };
+      const timer = this.#options.timers.after(timeoutMs, wake);
+      this.#waiting.set(transactionalId, waiting.add(wake));
+    });
   }
 
   #apply({ transactionalId, value }: TransactionRecord): void {
@@ -181,9 +185,7 @@ export class TransactionShard implements Shard {
   }
 
   #wake(transactionalId: string): void {
-    const waiting = this.#waiting.get(transactionalId);
-    this.#waiting.delete(transactionalId);
-    waiting?.abort(nextState);
+    for (const wake of this.#waiting.get(transactionalId) ?? []) wake();
   }
 
   close(): void {
