@@ -19,6 +19,7 @@ export function aggregateStream<K, V, A>(
 ): ProcessorSupplier<K | null, V | null, K, Change<A>> {
   return (context) => {
     const store = table.openStore(context)!;
+    const write = table.writer(context);
     return {
       process: (record) => {
         const { key, headers } = record;
@@ -28,9 +29,7 @@ export function aggregateStream<K, V, A>(
         const oldValue = row === undefined ? resultOf(initial()) : row.value;
         const newValue = resultOf(add(oldValue, record as StreamRecord<K, NonNullable<V>>));
         const timestamp = Math.max(record.timestamp, row?.timestamp ?? 0);
-        store.put(key, newValue, timestamp);
-        const change = { newValue, oldValue: table.sendsOldValues ? oldValue : null };
-        context.forward({ key, value: change, timestamp, headers });
+        write({ key, value: { newValue, oldValue }, timestamp, headers });
       },
     };
   };
@@ -43,6 +42,7 @@ export function aggregateTable<K, V, A>(
 ): ProcessorSupplier<K, Change<V>, K, Change<A>> {
   return (context) => {
     const store = table.openStore(context)!;
+    const write = table.writer(context);
     return {
       process: ({ key, value: { newValue: added, oldValue: removed }, timestamp: time, headers }) => {
         const row = store.row(key);
@@ -51,9 +51,7 @@ export function aggregateTable<K, V, A>(
         if (removed !== null && newValue !== null) newValue = resultOf(subtract(newValue, removed));
         if (added !== null) newValue = resultOf(add(newValue ?? resultOf(initial()), added));
         const timestamp = Math.max(time, row?.timestamp ?? 0);
-        store.put(key, newValue, timestamp);
-        const change = { newValue, oldValue: table.sendsOldValues ? oldValue : null };
-        context.forward({ key, value: change, timestamp, headers });
+        write({ key, value: { newValue, oldValue }, timestamp, headers });
       },
     };
   };

@@ -25,6 +25,7 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
     this.#parent = parent;
     this.#derivation = derivation;
     this.#sendsOldValues = derivation.isFilter && parent.sendOldValues(false);
+    if (this.#sendsOldValues) derivation.stored?.sendOldValues(true);
   }
 
   reader(): TableReader<K, R> {
@@ -35,8 +36,8 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
       stores: () => parent.stores(),
       open: (context) => {
         const read = parent.open(context);
-        return (key) => {
-          const row = read(key);
+        return (key, asOf) => {
+          const row = read(key, asOf);
           const value = this.#valueOf(key, row?.value ?? null);
           return row === undefined || value === null ? undefined : { value, timestamp: row.timestamp };
         };
@@ -45,7 +46,7 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
   }
 
   sendOldValues(force: boolean): boolean {
-    if (this.#derivation.stored !== undefined || this.#parent.sendOldValues(force)) this.#sendsOldValues = true;
+    if ((this.#derivation.stored ?? this.#parent).sendOldValues(force)) this.#sendsOldValues = true;
     return this.#sendsOldValues;
   }
 
@@ -53,16 +54,16 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
     return (context) => {
       const { stored, isFilter } = this.#derivation;
       const store = stored?.openStore(context);
+      const write = stored?.writer(context) ?? context.forward;
       const oldValueOf = (key: K, change: Change<V>): R | null =>
         store === undefined ? this.#valueOf(key, change.oldValue) : (store.get(key) ?? null);
       return {
         process: (record) => {
-          const { key, value: change, timestamp } = record;
+          const { key, value: change } = record;
           const newValue = this.#valueOf(key, change.newValue);
           const oldValue = this.#sendsOldValues ? oldValueOf(key, change) : null;
           if (isFilter && this.#sendsOldValues && newValue === null && oldValue === null) return;
-          store?.put(key, newValue, timestamp);
-          context.forward(withValue(record, { newValue, oldValue }));
+          write(withValue(record, { newValue, oldValue, isLatest: change.isLatest }));
         },
       };
     };
@@ -78,12 +79,14 @@ export function toStream<K, V>(): ProcessorSupplier<K, Change<V>, K, V | null> {
   return ({ forward }) => ({ process: (record) => forward(withValue(record, record.value.newValue)) });
 }
 
-/** Gives the rows of a table new keys, so that they can be aggregated by them. */
+/** Gives the rows of a table new keys, to be aggregated by. `skipsOld`: only the latest versions count. */
 export function regroup<K, V, K2, V2>(
   select: (row: KeyValue<K, V>) => KeyValue<K2 | null, V2 | null>,
+  skipsOld = false,
 ): ProcessorSupplier<K, Change<V>, K2, Change<V2>> {
   return ({ forward }) => ({
-    process: ({ key, value: { newValue, oldValue }, timestamp, headers }) => {
+    process: ({ key, value: { newValue, oldValue, isLatest }, timestamp, headers }) => {
+      if (skipsOld && isLatest === false) return;
       const selected = (value: V | null): KeyValue<K2, V2> | undefined => {
         const row = value === null ? undefined : resultOf(select({ key, value }));
         return row === undefined || row.key === null || row.value === null ? undefined : (row as KeyValue<K2, V2>);

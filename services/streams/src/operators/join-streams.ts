@@ -4,6 +4,7 @@ import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
+import { WaitingRecords } from './waiting-records.ts';
 import type { JoinWindows } from './windows.ts';
 
 /** Passes each record on, then keeps it for partners on the other side. */
@@ -46,17 +47,17 @@ export function joinStreams<K, L, R, Result>(
   };
   return (context) => {
     const partners = context.store(join.partners);
-    const lonely = join.lonely === undefined ? undefined : context.store(join.lonely);
+    const lonely = join.lonely === undefined ? undefined : new WaitingRecords(context, join.lonely, windows);
     const emitAlone = (record: StreamRecord<K | null, unknown>, value: L | R, from: Side): void =>
       context.forward(withValue(record, combine(value, null, record.key, from)));
     return {
       process: (record) => {
-        const { key, value, timestamp } = record;
-        if (lonely !== undefined) lonely.streamTime = Math.max(lonely.streamTime, timestamp);
+        const { key, value, timestamp, headers } = record;
+        const streamTime = lonely?.advance(timestamp) ?? timestamp;
         if (value === null) return context.drop();
         if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop();
-        if (lonely?.streamTime === timestamp && lonely.earliest + after + windows.grace < timestamp)
-          for (const found of closedRecords(lonely, windows))
+        if (lonely !== undefined && streamTime === timestamp && lonely.earliest + after + windows.grace < timestamp)
+          for (const found of lonely.takeClosed(streamTime))
             for (const one of found.values)
               emitAlone({ ...record, key: found.key, timestamp: found.time }, one, found.side);
         const span = { from: Math.max(0, timestamp - before), to: timestamp + after };
@@ -65,32 +66,12 @@ export function joinStreams<K, L, R, Result>(
           isLonely = false;
           lonely?.remove({ side: side === 'left' ? 'right' : 'left', key, time: partner.timestamp });
           const joined = combine(value, partner.value, key, side);
-          context.forward({ ...record, value: joined, timestamp: Math.max(timestamp, partner.timestamp) });
+          context.forward({ key, value: joined, timestamp: Math.max(timestamp, partner.timestamp), headers });
         }
         if (!isLonely || !isOuter) return;
-        if (lonely === undefined || span.to < lonely.streamTime) return emitAlone(record, value, side);
-        lonely.earliest = Math.min(lonely.earliest, timestamp);
+        if (lonely === undefined || span.to < streamTime) return emitAlone(record, value, side);
         lonely.add({ side, key, time: timestamp }, value);
       },
     };
   };
-}
-
-/** Takes out the records whose windows have closed without a partner. */
-function* closedRecords<K, L, R>(
-  store: LonelyStore<K, L, R>,
-  { before, after, grace }: JoinWindows,
-): ReturnType<LonelyStore<K, L, R>['all']> {
-  const open = new Set<Side>();
-  store.earliest = Number.POSITIVE_INFINITY;
-  for (const found of store.all()) {
-    store.earliest = found.time;
-    if (open.size === 2) return;
-    if (found.time + (found.side === 'left' ? after : before) + grace >= store.streamTime) {
-      open.add(found.side);
-      continue;
-    }
-    yield found;
-    store.remove(found);
-  }
 }

@@ -25,9 +25,10 @@ export function aggregateSlidingWindows<K, V, A>(
   plan: WindowPlan<K, V, A, WindowStore<K, A>, SlidingWindows>,
 ): WindowProcessor<K, V | null, A> {
   const { difference, grace } = plan.windows;
+  const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
-    const results = new WindowResults(context, store, plan);
+    const results = new WindowResults(context, plan, operator);
     return {
       process: (record) => {
         if (!hasKey(record) || record.value === null) return context.drop();

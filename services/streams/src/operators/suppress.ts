@@ -2,6 +2,7 @@ import type { Change } from '../record.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 import type { SuppressionBuffer } from '../state/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { KeptTime } from './kept-time.ts';
 import type { Table, TableReader } from './table.ts';
 
 /** Which changes of a table are held back, and how long. */
@@ -66,18 +67,15 @@ export class SuppressedTable<K, V> implements Table<K, V> {
     const { timeOf, wait, maxRecords, maxBytes, whenFull, dropsTombstones } = this.#suppression;
     return (context) => {
       const buffer = context.store(this.buffer);
-      let streamTime = -1;
+      const streamTime = new KeptTime(context, `${this.buffer.name}:time`);
       const isFull = (): boolean => buffer.size > maxRecords || buffer.bytes > maxBytes;
+      const isDue = (time: number): boolean => time <= streamTime.value - wait || (whenFull === 'emit' && isFull());
       return {
         process: ({ key, value, timestamp }) => {
-          streamTime = Math.max(streamTime, timestamp);
+          streamTime.advance(timestamp);
           buffer.put(timeOf(key, timestamp), key, value);
-          for (let held = buffer.first; held !== undefined; held = buffer.first) {
-            if (held.time > streamTime - wait && !(isFull() && whenFull === 'emit')) break;
-            buffer.shift();
-            if (held.change.newValue === null && dropsTombstones) continue;
-            context.forward({ key: held.key, value: held.change, timestamp: held.timestamp, headers: held.headers });
-          }
+          for (const held of buffer.takeWhile(isDue))
+            if (held.value.newValue !== null || !dropsTombstones) context.forward(held);
           if (isFull())
             throw new RangeError(
               `the buffer is full: ${buffer.size} of ${maxRecords} records, ${buffer.bytes} of ${maxBytes} bytes`,

@@ -21,15 +21,17 @@ export function aggregateTimeWindows<K, V, A>(
   plan: WindowPlan<K, V, A, WindowStore<K, A>, TimeWindows>,
 ): WindowProcessor<K, V, A> {
   const { size, advance, grace } = plan.windows;
+  const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
-    const results = new WindowResults(context, store, plan);
+    const results = new WindowResults(context, plan, operator);
     return {
       process: (record) => {
         if (!hasKey(record)) return context.drop();
         const { key, timestamp } = record;
         const closeTime = results.advance(record, grace, (after, until) =>
-          store.fetchAll({ from: after - size + 1, to: until - size }),
+          // Rounded up to the start of a window, the span is empty for most records.
+          store.fetchAll({ from: Math.ceil((after - size + 1) / advance) * advance, to: until - size }),
         );
         const first = Math.floor(Math.max(0, timestamp - size + advance) / advance) * advance;
         for (let start = first; start <= timestamp; start += advance) {
@@ -49,9 +51,10 @@ export function aggregateSessions<K, V, A>(
   },
 ): WindowProcessor<K, V, A> {
   const { gap, grace } = plan.windows;
+  const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
-    const results = new WindowResults(context, store, plan);
+    const results = new WindowResults(context, plan, operator);
     return {
       process: (record) => {
         if (!hasKey(record)) return context.drop();
@@ -65,9 +68,8 @@ export function aggregateSessions<K, V, A>(
         if (end < closeTime) return context.drop();
         // A session that only contains the very time of the record is not replaced.
         for (const session of start === end ? [] : found) {
-          store.put(session.key, null);
           const change = { newValue: null, oldValue: session.value };
-          results.update({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });
+          results.write({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });
         }
         const merged = found.reduce((all, { value }) => plan.merge(all, value), resultOf(plan.aggregation.initial()));
         const newValue = resultOf(plan.aggregation.add(merged, record));

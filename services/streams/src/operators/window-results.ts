@@ -1,14 +1,16 @@
 import type { Change, StreamRecord, Window, Windowed } from '../record.ts';
-import type { KeyedRow, TableStore } from '../state/key-value-store.ts';
+import type { KeyedRow } from '../state/key-value-store.ts';
 import type { Row } from '../state/rows.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Aggregation } from './aggregate.ts';
+import { KeptTime } from './kept-time.ts';
 import { resultOf } from './result.ts';
+import type { StoredTable, TableWriter } from './table.ts';
 
 /** How the results of windows are computed and passed on. */
 export interface WindowRules<K, V, A> {
   readonly aggregation: Aggregation<A, StreamRecord<K, V>>;
-  readonly table: { readonly sendsOldValues: boolean };
+  readonly table: StoredTable<Windowed<K>, A>;
   /** Passes on only the last result of each window, when it has closed. */
   readonly emitsFinal: boolean;
 }
@@ -16,20 +18,25 @@ export interface WindowRules<K, V, A> {
 /** Stores the results of windows and passes them on. */
 export class WindowResults<K, V, A> {
   readonly #context: ProcessorContext<Windowed<K>, Change<A>>;
-  readonly #store: TableStore<Windowed<K>, A>;
   readonly #rules: WindowRules<K, V, A>;
   /** The highest time of all records. Windows close by it. */
-  #streamTime = -1;
-  #closedUntil = -1;
+  readonly #streamTime: KeptTime;
+  readonly #closedUntil: KeptTime;
+  /** Stores a change and passes it on, unless only the last results are wanted. */
+  readonly write: TableWriter<Windowed<K>, A>;
 
-  constructor(
-    context: ProcessorContext<Windowed<K>, Change<A>>,
-    store: TableStore<Windowed<K>, A>,
-    rules: WindowRules<K, V, A>,
-  ) {
+  /** `operator`: its number among those that write the table. */
+  constructor(context: ProcessorContext<Windowed<K>, Change<A>>, rules: WindowRules<K, V, A>, operator: number) {
+    const { table, emitsFinal } = rules;
+    const store = table.openStore(context)!;
     this.#context = context;
-    this.#store = store;
     this.#rules = rules;
+    this.#streamTime = new KeptTime(context, `${table.name}:time${operator || ''}`);
+    // Java keeps it under the same name, so no window is emitted twice after a change of language.
+    this.#closedUntil = new KeptTime(context, table.name);
+    this.write = emitsFinal
+      ? ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp)
+      : table.writer(context);
   }
 
   /**
@@ -42,14 +49,12 @@ export class WindowResults<K, V, A> {
     grace: number,
     closedIn: (after: number, until: number) => Iterable<KeyedRow<Windowed<K>, A>>,
   ): number {
-    this.#streamTime = Math.max(this.#streamTime, timestamp);
-    const closeTime = this.#streamTime - grace;
-    if (this.#rules.emitsFinal && closeTime > this.#closedUntil) {
-      for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil, closeTime))
+    const closeTime = this.#streamTime.advance(timestamp) - grace;
+    if (!this.#rules.emitsFinal) return closeTime;
+    if (closeTime > this.#closedUntil.value)
+      for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime))
         this.#context.forward({ key, value: { newValue: value, oldValue: null }, timestamp: latest, headers });
-      this.#closedUntil = closeTime;
-    }
-    return closeTime;
+    return this.#closedUntil.advance(closeTime);
   }
 
   /** Adds a record to a window. `row`: what the window has so far. */
@@ -61,14 +66,6 @@ export class WindowResults<K, V, A> {
   }
 
   set({ key, headers }: StreamRecord<K, V>, window: Window, change: Change<A>, timestamp: number): void {
-    this.#store.put({ key, window }, change.newValue, timestamp);
-    this.update({ key: { key, window }, value: change, timestamp, headers });
-  }
-
-  /** Passes on a change, unless only the last results are wanted. */
-  update({ key, value: { newValue, oldValue }, timestamp, headers }: StreamRecord<Windowed<K>, Change<A>>): void {
-    const { emitsFinal, table } = this.#rules;
-    const value = { newValue, oldValue: table.sendsOldValues ? oldValue : null };
-    if (!emitsFinal) this.#context.forward({ key, value, timestamp, headers });
+    this.write({ key: { key, window }, value: change, timestamp, headers });
   }
 }

@@ -15,3 +15,8 @@ export function compactedFor(retentionMs: number): TopicConfigs {
 export function deletedAfter(retentionMs: number): TopicConfigs {
   return { 'cleanup.policy': 'delete', 'retention.ms': retentionMs + additionalMs };
 }
+
+/** For stores that need all versions of a key for some time. */
+export function compactedAfter(historyMs: number): TopicConfigs {
+  return { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': historyMs + additionalMs };
+}

@@ -1,6 +1,7 @@
 import type { ConsumedHeader } from '@naru/client';
-import { int64, readInt64 } from '../serialization/int64.ts';
+import { readInt64 } from '../serialization/int64.ts';
 import type { CurrentRecord } from './store-definition.ts';
+import { writeTime } from './timed-keys.ts';
 
 /** The version of the format, which is Java's, in the header `v` of the changelog's records. */
 export const formatVersion = 3;
@@ -23,17 +24,17 @@ const sameAsBefore = -2;
 export function encodeHeld({ record, before, oldValue, newValue, time }: HeldBytes): Buffer {
   const { timestamp, offset, topic, partition, headers } = record;
   const isSame = oldValue !== null && before?.equals(oldValue) === true;
-  return Buffer.concat([
-    int64(timestamp, Number(offset)),
-    sized(Buffer.from(topic)),
-    int32(partition),
-    int32(headers.length),
-    ...headers.flatMap(([name, value]) => [sized(Buffer.from(name)), sized(value)]),
-    sized(before),
-    isSame ? int32(sameAsBefore) : sized(oldValue),
-    sized(newValue),
-    int64(time),
-  ]);
+  let size = 48 + Buffer.byteLength(topic) + sizeOf(before) + (isSame ? 0 : sizeOf(oldValue)) + sizeOf(newValue);
+  for (const [name, value] of headers) size += 8 + Buffer.byteLength(name) + sizeOf(value);
+  const bytes = Buffer.allocUnsafe(size);
+  writeTime(timestamp, bytes, 0);
+  let at = writeSized(Buffer.from(topic), bytes, bytes.writeBigInt64BE(offset, 8));
+  at = bytes.writeInt32BE(headers.length, bytes.writeInt32BE(partition, at));
+  for (const [name, value] of headers) at = writeSized(value, bytes, writeSized(Buffer.from(name), bytes, at));
+  at = writeSized(before, bytes, at);
+  at = isSame ? bytes.writeInt32BE(sameAsBefore, at) : writeSized(oldValue, bytes, at);
+  writeTime(time, bytes, writeSized(newValue, bytes, at));
+  return bytes;
 }
 
 /** Throws a `RangeError` for bytes that have another format. */
@@ -46,7 +47,7 @@ export function decodeHeld(bytes: Buffer): HeldBytes {
   };
   const number = (): number => take(4).readInt32BE();
   const value = (length = number()): Buffer | null => (length === -1 ? null : take(length));
-  const [timestamp, offset] = [readInt64(take(8), 0), BigInt(readInt64(take(8), 0))];
+  const [timestamp, offset] = [readInt64(take(8), 0), take(8).readBigInt64BE()];
   const topic = String(value());
   const partition = number();
   const headers: ConsumedHeader[] = [];
@@ -58,12 +59,13 @@ export function decodeHeld(bytes: Buffer): HeldBytes {
   return { record, before, oldValue, newValue: value(), time: readInt64(take(8), 0) };
 }
 
-function int32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return bytes;
+function sizeOf(value: Buffer | null): number {
+  return value?.length ?? 0;
 }
 
-function sized(value: Buffer | null): Buffer {
-  return value === null ? int32(-1) : Buffer.concat([int32(value.length), value]);
+/** Returns the offset after the value. */
+function writeSized(value: Buffer | null, target: Buffer, offset: number): number {
+  const start = target.writeInt32BE(value?.length ?? -1, offset);
+  if (value !== null) target.set(value, start);
+  return start + sizeOf(value);
 }

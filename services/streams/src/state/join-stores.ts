@@ -5,7 +5,7 @@ import type { Row } from './rows.ts';
 import { Segments } from './segments.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
-import { rowsOfKey, type Span, timedKey, timeOf } from './timed-keys.ts';
+import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** The records of one side of a join of streams, for partners that come later. */
 export interface PartnerStore<K, V> {
@@ -20,27 +20,37 @@ export function partners<K, V>(
 ): StoreDefinition<string, PartnerStore<K, V>> {
   const open = (host: StoreHost): PartnerStore<K, V> & RestorableStore => {
     const codec = new StoreCodec(serdes, host.changelogTopic);
-    const segments = new Segments(host, retention);
-    let number = 0;
+    const segments = new Segments(host, retention, timeBytes);
+    let number = host.numbers.get('sequence') ?? 0;
     return {
       put: (key, value, time) => {
         // Records of the same key and time are kept beside each other.
         number = (number + 1) & 0x7fff_ffff;
+        host.numbers.set('sequence', number);
         const bytes = timedKey(codec.keyBytes(key), time, number);
         const written = codec.valueBytes(value);
-        if (written !== null) segments.set(time, bytes, { value: written, timestamp: time });
+        if (written !== null) segments.set(bytes, { value: written, timestamp: time });
         host.logChange({ key: bytes, value: written, timestamp: host.current().timestamp });
       },
       restore: ({ key, value }) => {
-        number = Math.max(number, key.readUInt32BE(key.length - 4));
-        if (value !== null) segments.set(timeOf(key), key, { value, timestamp: timeOf(key) });
+        const timestamp = segments.timeOf(key);
+        number = laterNumber(number, key.readUInt32BE(key.length - 4));
+        host.numbers.set('sequence', number);
+        if (value !== null) segments.set(key, { value, timestamp });
       },
-      *fetch(key, times) {
-        for (const [, row] of rowsOfKey(segments, codec.keyBytes(key), times)) yield codec.row(row);
-      },
+      fetch: (key, times) => read(codec, segments.ofKey(codec.keyBytes(key), times)),
     };
   };
   return { name, topicConfigs: deletedAfter(retention), open };
+}
+
+/** Numbers go round after 31 bits. Java also begins again at 1 after each restart, which must not take ours back. */
+function laterNumber(known: number, restored: number): number {
+  return restored > known || known - restored > 0x4000_0000 ? restored : known;
+}
+
+function* read<K, V>(codec: StoreCodec<K, V>, found: Iterable<readonly [Buffer, Row<Buffer>]>): Iterable<Row<V>> {
+  for (const [, row] of found) yield codec.row(row);
 }
 
 export type Side = 'left' | 'right';
@@ -54,13 +64,17 @@ export interface LonelyKey<K> {
 
 /** The records of a left or outer join that have had no partner yet, in the order of their time. */
 export interface LonelyStore<K, L, R> {
-  /** The highest time on both sides. */
-  streamTime: number;
-  /** No record is earlier. It may be too low. */
-  earliest: number;
   add(key: LonelyKey<K>, value: L | R): void;
   remove(key: LonelyKey<K>): void;
-  all(): Iterable<LonelyKey<K> & { readonly values: readonly (L | R)[] }>;
+  all(): Iterable<LonelyRecords<K, L | R>>;
+}
+
+/** Most records that are looked at keep waiting, so they are deserialized only on demand. */
+export interface LonelyRecords<K, V> {
+  readonly side: Side;
+  readonly time: number;
+  /** Removes the records from the store and returns them. */
+  take(): { readonly key: K; readonly values: readonly V[] };
 }
 
 export interface LonelySerdes<K, L, R> {
@@ -82,13 +96,14 @@ export function lonely<K, L, R>(
     };
     const keyOf = ({ side, key, time }: LonelyKey<K>): Buffer =>
       Buffer.concat([int64(time), Buffer.of(side === 'left' ? 1 : 0), codecs[side].keyBytes(key)]);
+    const remove = (id: Buffer): void => {
+      rows.delete(id);
+      host.logChange({ key: id, value: null, timestamp: host.current().timestamp });
+    };
     return {
-      streamTime: -1,
-      earliest: Number.POSITIVE_INFINITY,
       restore({ key: id, value, timestamp }) {
         if (value === null) rows.delete(id);
         else rows.set(id, { value, timestamp });
-        this.earliest = 0;
       },
       add(key, value) {
         const { timestamp } = host.current();
@@ -101,16 +116,18 @@ export function lonely<K, L, R>(
       },
       remove(key) {
         const id = keyOf(key);
-        if (rows.get(id) === undefined) return;
-        rows.delete(id);
-        host.logChange({ key: id, value: null, timestamp: host.current().timestamp });
+        if (rows.get(id) !== undefined) remove(id);
       },
       *all() {
         for (const [id, { value: list }] of rows.range({})) {
           const side = id[8] === 1 ? 'left' : 'right';
           const codec = codecs[side];
-          const values = listOf(list).map((entry) => codec.row({ value: entry.subarray(1), timestamp: 0 }).value);
-          yield { side, key: codec.key(id.subarray(9)), time: readInt64(id, 0), values };
+          const take = () => {
+            remove(id);
+            const values = listOf(list).map((entry) => codec.value(entry.subarray(1)) as L | R);
+            return { key: codec.key(id.subarray(9)), values };
+          };
+          yield { side, time: readInt64(id, 0), take };
         }
       },
     };
@@ -129,12 +146,15 @@ function listBytes(entries: readonly Buffer[]): Buffer {
   return Buffer.concat([Buffer.of(1), int32(entries.length), ...parts]);
 }
 
-function listOf(list: Buffer | undefined): Buffer[] {
+/** Throws a `RangeError` for bytes that have another format. */
+export function listOf(list: Buffer | undefined): Buffer[] {
   if (list === undefined) return [];
   const entries: Buffer[] = [];
   for (let position = 5; position < list.length; ) {
     const start = position + 4;
     position = start + list.readInt32BE(position);
+    if (position <= start || position > list.length)
+      throw new RangeError('a list of waiting records has a wrong length');
     entries.push(list.subarray(start, position));
   }
   return entries;

@@ -1,7 +1,9 @@
 import { compacted } from './changelog-configs.ts';
-import type { Range, Row } from './rows.ts';
+import { LoggedStore } from './logged-store.ts';
+import type { Range, Row, Rows } from './rows.ts';
+import { type Scan, type ScannableStore, type Scanned, scanKeys } from './scan.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
+import type { StoreDefinition } from './store-definition.ts';
 
 /** A row of a store with its key. */
 export interface KeyedRow<K, V> extends Row<V> {
@@ -38,44 +40,12 @@ export function keyValue<const Name extends string, K, V>(
   return {
     name,
     topicConfigs: compacted,
-    open: (host) => new LoggedKeyValueStore(host, new StoreCodec(serdes, host.changelogTopic)),
+    queryable: { kind: 'key-value', serdes },
+    open: (host) => new LoggedKeyValueStore(host, new StoreCodec(serdes, host.changelogTopic), host.openRows()),
   };
 }
 
-/** Writes every change into the changelog topic. */
-class LoggedKeyValueStore<K, V> implements KeyValueStore<K, V>, RestorableStore {
-  readonly #host: StoreHost;
-  readonly #codec: StoreCodec<K, V>;
-  readonly #rows: ReturnType<StoreHost['openRows']>;
-
-  constructor(host: StoreHost, codec: StoreCodec<K, V>) {
-    this.#host = host;
-    this.#codec = codec;
-    this.#rows = host.openRows();
-  }
-
-  get(key: K): V | undefined {
-    return this.row(key)?.value;
-  }
-
-  row(key: K): Row<V> | undefined {
-    const row = this.#rows.get(this.#codec.keyBytes(key));
-    return row === undefined ? undefined : this.#codec.row(row);
-  }
-
-  put(key: K, value: V | null, timestamp: number = this.#host.current().timestamp): void {
-    const keyBytes = this.#codec.keyBytes(key);
-    const bytes = this.#codec.valueBytes(value);
-    if (bytes === null) this.#rows.delete(keyBytes);
-    else this.#rows.set(keyBytes, { value: bytes, timestamp });
-    this.#host.logChange({ key: keyBytes, value: bytes, timestamp });
-  }
-
-  restore: RestorableStore['restore'] = ({ key, value, timestamp }) => {
-    if (value === null) this.#rows.delete(key);
-    else this.#rows.set(key, { value, timestamp });
-  };
-
+class LoggedKeyValueStore<K, V> extends LoggedStore<K, K, V, Rows> implements KeyValueStore<K, V>, ScannableStore {
   putIfAbsent(key: K, value: V): V | undefined {
     const present = this.get(key);
     if (present === undefined) this.put(key, value);
@@ -88,14 +58,25 @@ class LoggedKeyValueStore<K, V> implements KeyValueStore<K, V>, RestorableStore 
     return present;
   }
 
-  *range({ from, to, reverse }: Range<K>): Iterable<KeyedRow<K, V>> {
-    const bound = (key: K | undefined): Buffer | undefined =>
-      key === undefined ? undefined : this.#codec.keyBytes(key);
-    for (const [key, row] of this.#rows.range({ from: bound(from), to: bound(to), reverse }))
-      yield { key: this.#codec.key(key), ...this.#codec.row(row) };
+  range({ from, to, reverse }: Range<K>): Iterable<KeyedRow<K, V>> {
+    const bound = (key: K | undefined): Buffer | undefined => (key === undefined ? undefined : this.keyBytes(key));
+    return this.read(this.rows.range({ from: bound(from), to: bound(to), reverse }));
   }
 
   all(): Iterable<KeyedRow<K, V>> {
     return this.range({});
+  }
+
+  scan(scan: Scan): Scanned {
+    if (scan.key === undefined) this.logged.settle();
+    return scanKeys(scan, this.rows, (key) => this.logged.get(key));
+  }
+
+  protected keyBytes(key: K): Buffer {
+    return this.codec.keyBytes(key);
+  }
+
+  protected keyOf(bytes: Buffer): K {
+    return this.codec.key(bytes);
   }
 }

@@ -1,5 +1,7 @@
 import type { Window } from '../record.ts';
-import type { Range } from './rows.ts';
+import type { Range, Row, Rows } from './rows.ts';
+import type { Segments } from './segments.ts';
+import type { Span } from './timed-keys.ts';
 
 /** What a query asks of a store, in bytes. */
 export interface Scan extends Range<Buffer> {
@@ -31,8 +33,34 @@ export interface ScannableStore {
 }
 
 /** What is left of a range of places for a scan that may go on from an earlier one. */
-export function remaining({ from, to }: Range<Buffer>, { resume, reverse }: Scan): Range<Buffer> {
+function remaining({ from, to }: Range<Buffer>, { resume, reverse }: Scan): Range<Buffer> {
   if (resume === undefined) return { from, to, reverse };
   if (reverse === true) return { from, to: to !== undefined && to.compare(resume) < 0 ? to : resume, reverse };
   return { from: from !== undefined && from.compare(resume) > 0 ? from : resume, to };
+}
+
+/** Scans a store whose places are its keys. */
+export function* scanKeys(scan: Scan, rows: Rows, get: (key: Buffer) => Row<Buffer> | undefined): Scanned {
+  if (scan.key === undefined) {
+    for (const [key, row] of rows.range(remaining(scan, scan))) yield [key, { key, ...row }];
+    return;
+  }
+  const row = get(scan.key);
+  if (row !== undefined) yield [scan.key, { key: scan.key, ...row }];
+}
+
+/** Scans the rows of segments that have these times. `read` returns undefined for one that does not match. */
+export function* scanSegments(
+  scan: Scan,
+  segments: Segments,
+  times: Span,
+  read: (place: Buffer, row: Row<Buffer>) => FoundRow | undefined,
+): Scanned {
+  const span = { from: Math.max(times.from, segments.earliest), to: times.to };
+  const bounds = scan.key === undefined ? {} : segments.boundsOf(scan.key, span);
+  for (const [place, row] of segments.byKey(remaining(bounds, scan), span)) {
+    const time = segments.timeOf(place);
+    const found = time >= span.from && time <= span.to ? read(place, row) : undefined;
+    yield [place, scan.key === undefined || found?.key.length === scan.key.length ? found : undefined];
+  }
 }

@@ -1,24 +1,50 @@
-import type { Range, Row, Rows } from './rows.ts';
-import type { StoreHost } from './store-definition.ts';
+import { int64, readInt64 } from '../serialization/int64.ts';
+import type { Range, Row, Rows, StoreStorage } from './rows.ts';
+import { keyWithTime, type Span } from './timed-keys.ts';
 
-/** A part has at least this many milliseconds, as in Java. */
-const partMinMs = 60_000;
+type Found = readonly [key: Buffer, row: Row<Buffer>];
+
+/** A segment has at least this many milliseconds, as in Java. */
+const segmentMinMs = 60_000;
+const indexRow: Row<Buffer> = { value: Buffer.alloc(0), timestamp: 0 };
+
+interface Segment {
+  readonly start: number;
+  readonly rows: Rows;
+  /** The same keys with their suffix in front. Only stores that are read by time have it. */
+  index: Rows | undefined;
+}
 
 /**
- * Rows that have a time and are forgotten after a while. They are in parts by time, which are dropped as a whole. A row
- * counts as forgotten at the very millisecond, whether its part is still there or not: results depend on it.
+ * Rows whose keys have a suffix that begins with a time, and that are forgotten after a while. They are in segments by
+ * time, which are dropped as a whole. A row counts as forgotten at the very millisecond, whether its segment is still
+ * there or not: results depend on it.
  */
 export class Segments {
-  readonly #host: StoreHost;
+  readonly #storage: StoreStorage;
   readonly #retentionMs: number;
-  readonly #partMs: number;
-  readonly #parts = new Map<number, Rows>();
-  #latest = -1;
+  readonly #segmentMs: number;
+  readonly #suffixBytes: number;
+  /** By time. The list is replaced, never changed, so that it can be walked during writes. */
+  #segments: readonly Segment[];
+  #latest: number;
 
-  constructor(host: StoreHost, retentionMs: number) {
-    this.#host = host;
+  constructor(storage: StoreStorage, retentionMs: number, suffixBytes: number) {
+    this.#storage = storage;
     this.#retentionMs = retentionMs;
-    this.#partMs = Math.max(Math.floor(retentionMs / 2), partMinMs);
+    this.#suffixBytes = suffixBytes;
+    // Rows on disk stay in their segments when the application changes the retention.
+    this.#segmentMs = storage.numbers.get('segment') ?? Math.max(Math.floor(retentionMs / 2), segmentMinMs);
+    storage.numbers.set('segment', this.#segmentMs);
+    this.#latest = storage.numbers.get('latest') ?? -1;
+    const parts = storage.parts().sort((a, b) => a - b);
+    this.#segments = parts
+      .filter((part) => part >= 0)
+      .map((start) => ({
+        start,
+        rows: storage.openRows(start),
+        index: parts.includes(indexPart(start)) ? storage.openRows(indexPart(start)) : undefined,
+      }));
   }
 
   /** The earliest time that is not forgotten. */
@@ -26,37 +52,128 @@ export class Segments {
     return Math.max(0, this.#latest - this.#retentionMs + 1);
   }
 
-  get(time: number, key: Buffer): Row<Buffer> | undefined {
-    return time < this.earliest ? undefined : this.#parts.get(this.#partOf(time))?.get(key);
+  timeOf(key: Buffer): number {
+    return readInt64(key, -this.#suffixBytes);
   }
 
-  /** Sets or deletes a row. One that is too old is left out. */
-  set(time: number, key: Buffer, row: Row<Buffer> | null): void {
-    this.#latest = Math.max(this.#latest, time);
-    const part = this.#partOf(time);
-    const firstPart = this.#partOf(Math.max(0, this.#latest - this.#retentionMs));
-    for (const old of [...this.#parts.keys()].filter((id) => id < firstPart)) {
-      this.#parts.delete(old);
-      this.#host.dropRows(old);
-    }
-    if (part < firstPart) return;
-    let rows = this.#parts.get(part);
-    if (rows === undefined) {
-      rows = this.#host.openRows(part);
-      this.#parts.set(part, rows);
-    }
-    if (row === null) rows.delete(key);
-    else rows.set(key, row);
+  get(key: Buffer): Row<Buffer> | undefined {
+    const time = this.timeOf(key);
+    return time < this.earliest ? undefined : this.#find(time)?.rows.get(key);
   }
 
-  /** The rows in a range of keys: all of an earlier part come first. Those that are forgotten may be among them. */
-  *range(keys: Range<Buffer>): Iterable<readonly [Buffer, Row<Buffer>]> {
+  /** A row that is too old is left out. */
+  set(key: Buffer, row: Row<Buffer>): void {
+    const segment = this.#forWriting(this.timeOf(key));
+    segment?.rows.set(key, row);
+    segment?.index?.set(rotated(key, -this.#suffixBytes), indexRow);
+  }
+
+  delete(key: Buffer): void {
+    const segment = this.#forWriting(this.timeOf(key));
+    segment?.rows.delete(key);
+    segment?.index?.delete(rotated(key, -this.#suffixBytes));
+  }
+
+  /** The bounds of the rows of a key, given without its suffix. Longer keys can be between them, too. */
+  boundsOf(key: Buffer, { from, to }: Span, reverse = false): Range<Buffer> {
+    return { from: this.#bound(key, Math.ceil(from), 0), to: this.#bound(key, Math.floor(to), 0xff), reverse };
+  }
+
+  /** The rows of a key, given without its suffix, in the order of their times. */
+  *ofKey(key: Buffer, times: Span, reverse = false): Iterable<Found> {
+    const span = { from: Math.max(times.from, this.earliest), to: times.to };
+    const segments = this.#within(span);
+    if (segments.length === 0) return;
+    const bounds = this.boundsOf(key, span, reverse);
+    const length = key.length + this.#suffixBytes;
+    for (const { rows } of reverse ? segments.reverse() : segments)
+      for (const found of rows.range(bounds)) if (found[0].length === length) yield found;
+  }
+
+  /** Segment by segment, each in the order of its keys. */
+  *all(): Iterable<Found> {
+    for (const { rows } of this.#segments)
+      for (const found of rows.range({})) if (this.timeOf(found[0]) >= this.earliest) yield found;
+  }
+
+  /** The rows of all keys in the order of their times. The first call for a segment builds its index. */
+  *byTime(times: Span): Iterable<Found> {
+    const span = { from: Math.max(times.from, this.earliest), to: Math.min(times.to, Number.MAX_SAFE_INTEGER) };
+    for (const segment of this.#within(span)) {
+      if (!this.#segments.includes(segment)) continue;
+      segment.index ??= this.#buildIndex(segment);
+      for (const [indexed] of segment.index.range({ from: int64(span.from), to: int64(span.to + 1) })) {
+        const key = rotated(indexed, this.#suffixBytes);
+        const row = segment.rows.get(key);
+        if (row !== undefined) yield [key, row];
+      }
+    }
+  }
+
+  /** The rows of the segments that overlap some times, in the order of their keys. Forgotten ones are among them. */
+  *byKey(keys: Range<Buffer>, times: Span): Iterable<Found> {
     const direction = keys.reverse === true ? -1 : 1;
-    const parts = [...this.#parts].sort(([a], [b]) => (a - b) * direction);
-    for (const [, rows] of parts) yield* rows.range(keys);
+    const walks = this.#within(times).map(({ rows }) => rows.range(keys)[Symbol.iterator]());
+    const heads = walks.map((walk): Found | undefined => walk.next().value);
+    for (;;) {
+      let first: Found | undefined;
+      for (const head of heads) if (head && (!first || head[0].compare(first[0]) * direction < 0)) first = head;
+      if (first === undefined) return;
+      yield first;
+      const index = heads.indexOf(first);
+      heads[index] = walks[index]!.next().value;
+    }
   }
 
-  #partOf(time: number): number {
-    return Math.floor(time / this.#partMs) * this.#partMs;
+  #bound(key: Buffer, time: number, filler: number): Buffer {
+    const bytes = keyWithTime(key, Math.min(Math.max(0, time), Number.MAX_SAFE_INTEGER), this.#suffixBytes);
+    for (let i = key.length + 8; i < bytes.length; i++) bytes[i] = filler;
+    return bytes;
   }
+
+  #within({ from, to }: Span): Segment[] {
+    return this.#segments.filter(({ start }) => from <= to && start <= to && start + this.#segmentMs > from);
+  }
+
+  #find(time: number): Segment | undefined {
+    return this.#segments.findLast(({ start }) => start <= time && time < start + this.#segmentMs);
+  }
+
+  #forWriting(time: number): Segment | undefined {
+    if (time > this.#latest) this.#advance(time);
+    if (time < this.earliest) return undefined;
+    const known = this.#find(time);
+    if (known !== undefined) return known;
+    const start = time - (time % this.#segmentMs);
+    const segment: Segment = { start, rows: this.#storage.openRows(start), index: undefined };
+    if (this.#storage.numbers.has('indexed')) segment.index = this.#buildIndex(segment);
+    this.#segments = [...this.#segments, segment].sort((a, b) => a.start - b.start);
+    return segment;
+  }
+
+  #advance(time: number): void {
+    this.#latest = time;
+    this.#storage.numbers.set('latest', time);
+    for (const { start } of this.#segments) {
+      if (start + this.#segmentMs > time - this.#retentionMs) return;
+      this.#storage.dropRows(start);
+      this.#storage.dropRows(indexPart(start));
+      this.#segments = this.#segments.slice(1);
+    }
+  }
+
+  #buildIndex({ start, rows }: Segment): Rows {
+    this.#storage.numbers.set('indexed', 1);
+    const index = this.#storage.openRows(indexPart(start));
+    for (const [key] of rows.range({})) index.set(rotated(key, -this.#suffixBytes), indexRow);
+    return index;
+  }
+}
+
+function indexPart(start: number): number {
+  return -start - 1;
+}
+
+function rotated(bytes: Buffer, at: number): Buffer {
+  return Buffer.concat([bytes.subarray(at), bytes.subarray(0, at)]);
 }

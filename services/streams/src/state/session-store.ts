@@ -1,12 +1,14 @@
 import type { Window, Windowed } from '../record.ts';
-import { int64, readInt64 } from '../serialization/int64.ts';
+import { readInt64 } from '../serialization/int64.ts';
 import { compactedFor } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
+import { LoggedStore } from './logged-store.ts';
 import type { Row } from './rows.ts';
+import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
 import { Segments } from './segments.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
-import type { Span } from './timed-keys.ts';
+import type { StoreDefinition, StoreHost } from './store-definition.ts';
+import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
 /** Aggregates of sessions. A session is forgotten by its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
@@ -24,73 +26,68 @@ export function session<const Name extends string, K, V>(
 ): StoreDefinition<Name, SessionStore<K, V>> {
   const topicConfigs = compactedFor(retention);
   const open = (host: StoreHost) =>
-    new LoggedSessionStore(host, new StoreCodec(serdes, host.changelogTopic), retention);
-  return { name, topicConfigs, open };
+    new LoggedSessionStore(
+      host,
+      new StoreCodec(serdes, host.changelogTopic),
+      new Segments(host, retention, suffixBytes),
+    );
+  return { name, topicConfigs, queryable: { kind: 'session', serdes }, open };
 }
 
 /** The bytes after the key: end and start. */
 const suffixBytes = 16;
 
-class LoggedSessionStore<K, V> implements SessionStore<K, V>, RestorableStore {
-  readonly #host: StoreHost;
-  readonly #codec: StoreCodec<K, V>;
-  readonly #segments: Segments;
-
-  constructor(host: StoreHost, codec: StoreCodec<K, V>, retention: number) {
-    this.#host = host;
-    this.#codec = codec;
-    this.#segments = new Segments(host, retention);
-  }
-
-  get(key: Windowed<K>): V | undefined {
-    return this.row(key)?.value;
-  }
-
-  row({ key, window }: Windowed<K>): Row<V> | undefined {
-    const row = this.#segments.get(window.end, this.#bytesOf(key, window));
-    return row === undefined ? undefined : this.#codec.row(row);
-  }
-
+class LoggedSessionStore<K, V>
+  extends LoggedStore<Windowed<K>, K, V, Segments>
+  implements SessionStore<K, V>, ScannableStore
+{
   /** The time of a session is its end, that of the change is the time of the record. */
-  put({ key, window }: Windowed<K>, value: V | null): void {
-    const bytes = this.#bytesOf(key, window);
-    const written = this.#codec.valueBytes(value);
-    this.#segments.set(window.end, bytes, written === null ? null : { value: written, timestamp: window.end });
-    this.#host.logChange({ key: bytes, value: written, timestamp: this.#host.current().timestamp });
+  override put(key: Windowed<K>, value: V | null): void {
+    super.put(key, value);
+    // What the store has forgotten must not depend on when its cache is flushed.
+    this.logged.settle();
   }
 
-  restore: RestorableStore['restore'] = ({ key, value }) => {
-    const end = readInt64(key, -suffixBytes);
-    this.#segments.set(end, key, value === null ? null : { value, timestamp: end });
-  };
-
-  *findSessions(key: K, { from, to }: Span): Iterable<KeyedRow<Windowed<K>, V>> {
-    const bytes = this.#codec.keyBytes(key);
-    const earliest = Math.max(from, this.#segments.earliest);
-    const bounds = {
-      from: Buffer.concat([bytes, int64(earliest, 0)]),
-      to: Buffer.concat([bytes, int64(Number.MAX_SAFE_INTEGER, to)]),
-    };
-    for (const [found, row] of this.#segments.range(bounds))
-      if (found.length === bytes.length + suffixBytes && readInt64(found, -8) <= to) yield this.#read(found, row);
+  findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.#overlapping(this.codec.keyBytes(key), span));
   }
 
-  *endedIn({ from, to }: Span): Iterable<KeyedRow<Windowed<K>, V>> {
-    const found = Array.from(this.all()).filter(({ key: { window } }) => window.end >= from && window.end <= to);
-    yield* found.sort(({ key: { window: a } }, { key: { window: b } }) => a.end - b.end || a.start - b.start);
+  endedIn(ends: Span): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.rows.byTime(ends));
   }
 
-  *all(): Iterable<KeyedRow<Windowed<K>, V>> {
-    for (const [key, row] of this.#segments.range({}))
-      if (readInt64(key, -suffixBytes) >= this.#segments.earliest) yield this.#read(key, row);
+  all(): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.rows.all());
   }
 
-  #bytesOf(key: K, { start, end }: Window): Buffer {
-    return Buffer.concat([this.#codec.keyBytes(key), int64(end, start)]);
+  scan(scan: Scan): Scanned {
+    return scanSegments(scan, this.rows, { from: scan.timeFrom, to: Number.MAX_SAFE_INTEGER }, (place, { value }) => {
+      const window = windowOf(place);
+      if (window.start > scan.timeTo) return undefined;
+      return { key: place.subarray(0, -suffixBytes), value, timestamp: window.end, window };
+    });
   }
 
-  #read(bytes: Buffer, row: Row<Buffer>): KeyedRow<Windowed<K>, V> {
-    const window = { start: readInt64(bytes, -8), end: readInt64(bytes, -suffixBytes) };
-    return { key: { key: this.#codec.key(bytes.subarray(0, -suffixBytes)), window }, ...this.#codec.row(row) };
+  protected keyBytes({ key, window }: Windowed<K>): Buffer {
+    const bytes = keyWithTime(this.codec.keyBytes(key), window.end, suffixBytes);
+    writeTime(window.start, bytes, bytes.length - 8);
+    return bytes;
   }
+
+  protected keyOf(bytes: Buffer): Windowed<K> {
+    return { key: this.codec.key(bytes.subarray(0, -suffixBytes)), window: windowOf(bytes) };
+  }
+
+  protected override timeOf({ window }: Windowed<K>): number {
+    return window.end;
+  }
+
+  *#overlapping(key: Buffer, { from, to }: Span): Iterable<readonly [Buffer, Row<Buffer>]> {
+    for (const found of this.rows.ofKey(key, { from, to: Number.MAX_SAFE_INTEGER }))
+      if (readInt64(found[0], -8) <= to) yield found;
+  }
+}
+
+function windowOf(bytes: Buffer): Window {
+  return { start: readInt64(bytes, -8), end: readInt64(bytes, -suffixBytes) };
 }

@@ -12,6 +12,9 @@ export interface StoreSerdes<K, V> {
 export class StoreCodec<K, V> {
   readonly #serdes: StoreSerdes<K, V>;
   readonly #topic: string;
+  /** An aggregate reads and then writes the same key. Objects are not remembered: they can change. */
+  #lastKey: K | undefined;
+  #lastBytes: Buffer | undefined;
 
   constructor(serdes: StoreSerdes<K, V>, topic: string) {
     this.#serdes = serdes;
@@ -19,8 +22,12 @@ export class StoreCodec<K, V> {
   }
 
   keyBytes(key: K): Buffer {
+    if (this.#lastBytes !== undefined && Object.is(key, this.#lastKey)) return this.#lastBytes;
     const bytes = toBytes(this.#serdes.key, key as never, this.#context('key'));
     if (bytes === null) throw new TypeError('a key in a store cannot be null');
+    const isPrimitive = typeof key !== 'object';
+    this.#lastKey = isPrimitive ? key : undefined;
+    this.#lastBytes = isPrimitive ? bytes : undefined;
     return bytes;
   }
 
@@ -32,8 +39,12 @@ export class StoreCodec<K, V> {
     return this.#serdes.key.deserialize(bytes, this.#context('key'));
   }
 
+  value(bytes: Buffer | null): V | null {
+    return fromBytes(this.#serdes.value, bytes, this.#context('value'));
+  }
+
   row({ value, timestamp }: Row<Buffer>): Row<V> {
-    return { value: fromBytes(this.#serdes.value, value, this.#context('value')) as V, timestamp };
+    return { value: this.value(value) as V, timestamp };
   }
 
   #context<Part extends 'key' | 'value'>(part: Part): { topic: string; part: Part; headers: [] } {

@@ -1,14 +1,11 @@
 import type { ConsumedHeader } from '@naru/client';
-import type { Rows } from './rows.ts';
+import type { StoreStorage } from './rows.ts';
 import type { StoreSerdes } from './store-codec.ts';
 
 /** What a store gets from the task that it belongs to. */
-export interface StoreHost {
+export interface StoreHost extends StoreStorage {
   /** Name of the topic that keeps all changes of the store. */
   readonly changelogTopic: string;
-  /** Opens what the store has kept. A part, for example of windows of the same time, can be dropped as a whole. */
-  openRows(part?: number): Rows;
-  dropRows(part: number): void;
   /** The record that is being processed. */
   current(): CurrentRecord;
   /** Writes a change into the changelog topic. Null deletes the key. */

@@ -1,27 +1,20 @@
-import type { ConsumedHeader } from '@naru/client';
-import type { Change } from '../record.ts';
+import type { Change, StreamRecord } from '../record.ts';
+import { int64, readInt64 } from '../serialization/int64.ts';
+import { type ByteText, bytesOf, textOf } from '../storage/byte-text.ts';
 import { compacted } from './changelog-configs.ts';
 import { decodeHeld, encodeHeld, formatVersion } from './held-change-format.ts';
+import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
-
-/** The latest change of a row, which is held back. */
-export interface HeldChange<K, V> {
-  /** The changes are passed on in the order of this time. A row keeps its place when it changes again. */
-  readonly time: number;
-  readonly key: K;
-  readonly change: Change<V>;
-  readonly timestamp: number;
-  readonly headers: readonly ConsumedHeader[];
-}
+import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 
 /** The changes of a table that are held back, one for each row. */
 export interface SuppressionBuffer<K, V> {
   readonly size: number;
   readonly bytes: number;
-  readonly first: HeldChange<K, V> | undefined;
+  /** The changes are passed on in the order of `time`. A row keeps its place when it changes again. */
   put(time: number, key: K, change: Change<V>): void;
-  shift(): void;
+  /** Takes changes out, the earliest first, as long as their time is due. */
+  takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>>;
   /** The value that a row had before the changes that are held back; undefined if there are none. */
   before(key: K): { readonly value: V | null } | undefined;
   /** Writes what has changed since the last call into the changelog topic. */
@@ -36,100 +29,95 @@ export function suppressionBuffer<K, V>(
   return { name, topicConfigs: compacted, open };
 }
 
-interface Entry<K, V> extends HeldChange<K, V> {
-  readonly id: string;
-  readonly before: V | null;
-  /** Its value in the changelog topic. */
-  readonly written: Buffer;
-}
+const nothing: Row<Buffer> = { value: Buffer.alloc(0), timestamp: 0 };
 
 class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
-  bytes = 0;
   readonly #host: StoreHost;
   readonly #codec: StoreCodec<K, V>;
-  readonly #entries = new Map<string, Entry<K, V>>();
-  /** By time, then by key. */
-  readonly #order: Entry<K, V>[] = [];
-  readonly #changed = new Set<string>();
+  /** Key → its value in the changelog topic, with the time by which it waits. */
+  readonly #held: Rows;
+  /** Has only keys: that time and the key. */
+  readonly #order: Rows;
+  readonly #changed = new Set<ByteText>();
+  /** No change is earlier. It spares most records a look at the order. */
+  #earliest = 0;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>) {
     this.#host = host;
     this.#codec = codec;
+    this.#held = host.openRows();
+    this.#order = host.openRows(0);
   }
 
   get size(): number {
-    return this.#order.length;
+    return this.#host.numbers.get('size') ?? 0;
   }
 
-  get first(): HeldChange<K, V> | undefined {
-    return this.#order[0];
+  get bytes(): number {
+    return this.#host.numbers.get('bytes') ?? 0;
   }
 
   put(given: number, key: K, change: Change<V>): void {
-    const keyBytes = this.#codec.keyBytes(key);
-    const known = this.#entries.get(keyBytes.toString('latin1'));
-    const before = known === undefined ? change.oldValue : known.before;
-    const [prior, oldValue, newValue] = [before, change.oldValue, change.newValue].map((value) =>
-      this.#codec.valueBytes(value),
-    ) as [Buffer | null, Buffer | null, Buffer | null];
-    const record = this.#host.current();
-    const time = known?.time ?? given;
-    const written = encodeHeld({ record, before: prior, oldValue, newValue, time });
-    const { timestamp, headers } = record;
-    this.#set(keyBytes, { time, key, change, timestamp, headers, before, written });
-    this.#changed.add(keyBytes.toString('latin1'));
+    const bytes = this.#codec.keyBytes(key);
+    const known = this.#held.get(bytes);
+    const oldValue = this.#codec.valueBytes(change.oldValue);
+    const newValue = this.#codec.valueBytes(change.newValue);
+    const before = known === undefined ? oldValue : decodeHeld(known.value).before;
+    const time = known?.timestamp ?? given;
+    const value = encodeHeld({ record: this.#host.current(), before, oldValue, newValue, time });
+    this.#replace(bytes, known, { value, timestamp: time });
+    this.#changed.add(textOf(bytes));
   }
 
-  restore: RestorableStore['restore'] = ({ key, value: written }) => {
-    if (written === null) return this.#delete(key.toString('latin1'));
-    const { record, time, ...values } = decodeHeld(written);
-    const read = (value: Buffer | null): V | null =>
-      value === null ? null : this.#codec.row({ value, timestamp: 0 }).value;
-    const change = { newValue: read(values.newValue), oldValue: read(values.oldValue) };
-    const { timestamp, headers } = record;
-    const before = read(values.before);
-    this.#set(key, { time, key: this.#codec.key(key), change, timestamp, headers, before, written });
-  };
+  restore({ key, value, headers = [] }: RestoredChange): void {
+    const version = headers.findLast(([name]) => name === 'v')?.[1]?.[0] ?? formatVersion;
+    if (value !== null && version !== formatVersion)
+      throw new RangeError(
+        `${this.#host.changelogTopic} has a record of format ${version}; only ${formatVersion} can be read`,
+      );
+    this.#replace(key, this.#held.get(key), value === null ? undefined : { value, timestamp: decodeHeld(value).time });
+  }
 
-  shift(): void {
-    const id = this.#order[0]?.id;
-    if (id === undefined) return;
-    this.#delete(id);
-    this.#changed.add(id);
+  *takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>> {
+    if (!isDue(this.#earliest)) return;
+    for (const [place] of this.#order.range({})) {
+      this.#earliest = readInt64(place, 0);
+      if (!isDue(this.#earliest)) return;
+      const key = place.subarray(8);
+      const held = this.#held.get(key)!;
+      this.#replace(key, held, undefined);
+      this.#changed.add(textOf(key));
+      const { record, newValue, oldValue } = decodeHeld(held.value);
+      const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(oldValue) };
+      yield { key: this.#codec.key(key), value, timestamp: record.timestamp, headers: record.headers };
+    }
   }
 
   before(key: K): { readonly value: V | null } | undefined {
-    const entry = this.#entries.get(this.#codec.keyBytes(key).toString('latin1'));
-    return entry === undefined ? undefined : { value: entry.before };
+    const held = this.#held.get(this.#codec.keyBytes(key));
+    return held && { value: this.#codec.value(decodeHeld(held.value).before) };
   }
 
   flush(): void {
-    for (const id of this.#changed) {
-      const key = Buffer.from(id, 'latin1');
-      const entry = this.#entries.get(id);
-      if (entry === undefined) this.#host.logChange({ key, value: null });
-      else this.#host.logChange({ key, value: entry.written, headers: [['v', Buffer.of(formatVersion)]] });
+    for (const text of this.#changed) {
+      const key = bytesOf(text);
+      const held = this.#held.get(key);
+      if (held === undefined) this.#host.logChange({ key, value: null });
+      else this.#host.logChange({ key, value: held.value, headers: [['v', Buffer.of(formatVersion)]] });
     }
     this.#changed.clear();
   }
 
-  #set(key: Buffer, given: Omit<Entry<K, V>, 'id'>): void {
-    const id = key.toString('latin1');
-    this.#delete(id);
-    const entry = { ...given, id };
-    const index = this.#order.findIndex(
-      ({ time, id: other }) => time > entry.time || (time === entry.time && other > id),
-    );
-    this.#order.splice(index === -1 ? this.#order.length : index, 0, entry);
-    this.#entries.set(id, entry);
-    this.bytes += entry.written.length + id.length;
-  }
-
-  #delete(id: string): void {
-    const entry = this.#entries.get(id);
-    if (entry === undefined) return;
-    this.#entries.delete(id);
-    this.#order.splice(this.#order.indexOf(entry), 1);
-    this.bytes -= entry.written.length + id.length;
+  #replace(key: Buffer, old: Row<Buffer> | undefined, row: Row<Buffer> | undefined): void {
+    const sizeOf = (one: Row<Buffer> | undefined): number => (one === undefined ? 0 : key.length + one.value.length);
+    this.#host.numbers.set('bytes', this.bytes + sizeOf(row) - sizeOf(old));
+    this.#host.numbers.set('size', this.size + Number(row !== undefined) - Number(old !== undefined));
+    if (row === undefined) this.#held.delete(key);
+    else this.#held.set(key, row);
+    if (old?.timestamp === row?.timestamp) return;
+    if (old !== undefined) this.#order.delete(Buffer.concat([int64(old.timestamp), key]));
+    if (row === undefined) return;
+    this.#order.set(Buffer.concat([int64(row.timestamp), key]), nothing);
+    this.#earliest = Math.min(this.#earliest, row.timestamp);
   }
 }

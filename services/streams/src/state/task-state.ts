@@ -94,9 +94,11 @@ export class TaskState {
 
   /** Sends cached updates to the changelogs and to the children of their tables. */
   flush(): void {
-    // One round is enough unless a processor writes to a store that comes earlier.
-    do for (const store of this.#stores.values()) store.flush?.();
-    while (this.#cache.bytes > 0);
+    // The last round finds all caches empty, so it also logs what a cache has sent to a store that comes earlier.
+    for (let isLast = false; !isLast; ) {
+      isLast = this.#cache.bytes === 0;
+      for (const store of this.#stores.values()) store.flush?.();
+    }
     this.#options.storage.check();
   }
 

@@ -1,7 +1,3 @@
-import { int64, readInt64 } from '../serialization/int64.ts';
-import type { Row } from './rows.ts';
-import type { Segments } from './segments.ts';
-
 /** A span of times, both included. */
 export interface Span {
   readonly from: number;
@@ -13,25 +9,22 @@ export const timeBytes = 12;
 
 /** The key in a window that begins at `time`, or of a record with that time. */
 export function timedKey(key: Buffer, time: number, number = 0): Buffer {
-  const suffix = Buffer.alloc(4);
-  suffix.writeUInt32BE(number);
-  return Buffer.concat([key, int64(time), suffix]);
+  const bytes = keyWithTime(key, time, timeBytes);
+  bytes.writeUInt32BE(number, key.length + 8);
+  return bytes;
 }
 
-export function timeOf(timed: Buffer): number {
-  return readInt64(timed, -timeBytes);
+/** A key and a suffix that begins with a time. The caller writes the rest of the suffix. */
+export function keyWithTime(key: Buffer, time: number, suffixBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(key.length + suffixBytes);
+  bytes.set(key);
+  writeTime(time, bytes, key.length);
+  return bytes;
 }
 
-/** The rows of a key whose times are in a span and not forgotten. */
-export function* rowsOfKey(
-  segments: Segments,
-  key: Buffer,
-  { from, to }: Span,
-  reverse = false,
-): Iterable<readonly [Buffer, Row<Buffer>]> {
-  const earliest = Math.max(from, segments.earliest);
-  if (to < earliest) return;
-  const keys = { from: timedKey(key, earliest), to: timedKey(key, to, 0x7fff_ffff), reverse };
-  // Longer keys that begin with this one are between the bounds, too.
-  for (const found of segments.range(keys)) if (found[0].length === key.length + timeBytes) yield found;
+export function writeTime(time: number, target: Buffer, offset: number): void {
+  if (!(time >= 0 && time <= Number.MAX_SAFE_INTEGER))
+    throw new RangeError(`${time} is not a time in milliseconds since the epoch`);
+  target.writeUInt32BE(Math.floor(time / 2 ** 32), offset);
+  target.writeUInt32BE(time >>> 0, offset + 4);
 }

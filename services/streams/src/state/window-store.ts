@@ -1,11 +1,12 @@
-import type { Windowed } from '../record.ts';
+import type { Window, Windowed } from '../record.ts';
 import { compactedFor } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
-import type { Row } from './rows.ts';
+import { LoggedStore } from './logged-store.ts';
+import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
 import { Segments } from './segments.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
-import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
-import { rowsOfKey, type Span, timeBytes, timedKey, timeOf } from './timed-keys.ts';
+import type { StoreDefinition, StoreHost } from './store-definition.ts';
+import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** Aggregates of windows. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
@@ -29,63 +30,56 @@ export function window<const Name extends string, K, V>(
 ): StoreDefinition<Name, WindowStore<K, V>> {
   const topicConfigs = compactedFor(options.retention);
   const open = (host: StoreHost) => new LoggedWindowStore(host, new StoreCodec(serdes, host.changelogTopic), options);
-  return { name, topicConfigs, open };
+  return { name, topicConfigs, queryable: { kind: 'window', serdes }, open };
 }
 
-class LoggedWindowStore<K, V> implements WindowStore<K, V>, RestorableStore {
-  readonly #host: StoreHost;
-  readonly #codec: StoreCodec<K, V>;
-  readonly #segments: Segments;
+class LoggedWindowStore<K, V>
+  extends LoggedStore<Windowed<K>, K, V, Segments>
+  implements WindowStore<K, V>, ScannableStore
+{
   readonly #size: number;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>, { size, retention }: WindowStoreOptions) {
-    this.#host = host;
-    this.#codec = codec;
-    this.#segments = new Segments(host, retention);
+    super(host, codec, new Segments(host, retention, timeBytes));
     this.#size = size;
   }
 
-  get(key: Windowed<K>): V | undefined {
-    return this.row(key)?.value;
+  override put(key: Windowed<K>, value: V | null, timestamp?: number): void {
+    super.put(key, value, timestamp);
+    // What the store has forgotten must not depend on when its cache is flushed.
+    this.logged.settle();
   }
 
-  row({ key, window: { start } }: Windowed<K>): Row<V> | undefined {
-    const row = this.#segments.get(start, this.#bytesOf(key, start));
-    return row === undefined ? undefined : this.#codec.row(row);
+  fetch(key: K, starts: Span, reverse = false): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.rows.ofKey(this.codec.keyBytes(key), starts, reverse));
   }
 
-  put({ key, window: { start } }: Windowed<K>, value: V | null, timestamp = this.#host.current().timestamp): void {
-    const bytes = this.#bytesOf(key, start);
-    const written = this.#codec.valueBytes(value);
-    this.#segments.set(start, bytes, written === null ? null : { value: written, timestamp });
-    this.#host.logChange({ key: bytes, value: written, timestamp });
+  fetchAll(starts: Span): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.rows.byTime(starts));
   }
 
-  restore: RestorableStore['restore'] = ({ key, value, timestamp }) =>
-    this.#segments.set(timeOf(key), key, value === null ? null : { value, timestamp });
-
-  *fetch(key: K, starts: Span, reverse = false): Iterable<KeyedRow<Windowed<K>, V>> {
-    for (const [found, row] of rowsOfKey(this.#segments, this.#codec.keyBytes(key), starts, reverse))
-      yield this.#read(found, row);
+  all(): Iterable<KeyedRow<Windowed<K>, V>> {
+    return this.read(this.rows.all());
   }
 
-  *fetchAll({ from, to }: Span): Iterable<KeyedRow<Windowed<K>, V>> {
-    const found = Array.from(this.all()).filter(({ key: { window } }) => window.start >= from && window.start <= to);
-    yield* found.sort(({ key: { window: a } }, { key: { window: b } }) => a.start - b.start);
+  scan(scan: Scan): Scanned {
+    return scanSegments(scan, this.rows, { from: scan.timeFrom, to: scan.timeTo }, (place, row) => ({
+      ...row,
+      key: place.subarray(0, -timeBytes),
+      window: this.#windowOf(place),
+    }));
   }
 
-  *all(): Iterable<KeyedRow<Windowed<K>, V>> {
-    for (const [key, row] of this.#segments.range({}))
-      if (timeOf(key) >= this.#segments.earliest) yield this.#read(key, row);
+  protected keyBytes({ key, window }: Windowed<K>): Buffer {
+    return timedKey(this.codec.keyBytes(key), window.start);
   }
 
-  #bytesOf(key: K, start: number): Buffer {
-    return timedKey(this.#codec.keyBytes(key), start);
+  protected keyOf(bytes: Buffer): Windowed<K> {
+    return { key: this.codec.key(bytes.subarray(0, -timeBytes)), window: this.#windowOf(bytes) };
   }
 
-  #read(bytes: Buffer, row: Row<Buffer>): KeyedRow<Windowed<K>, V> {
-    const start = timeOf(bytes);
-    const key = { key: this.#codec.key(bytes.subarray(0, -timeBytes)), window: { start, end: start + this.#size } };
-    return { key, ...this.#codec.row(row) };
+  #windowOf(bytes: Buffer): Window {
+    const start = this.rows.timeOf(bytes);
+    return { start, end: start + this.#size };
   }
 }

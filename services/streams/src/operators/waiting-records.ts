@@ -1,0 +1,78 @@
+import type { LonelyKey, LonelyStore, Side } from '../state/join-stores.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
+import type { ProcessorContext } from '../topology/processor.ts';
+import type { JoinWindows } from './windows.ts';
+
+/** In the place of the earliest time: no record waits. */
+const never = Number.MAX_SAFE_INTEGER;
+
+/**
+ * The records of a left or outer join that wait for a partner. Both sides share their times through the task's
+ * metadata, which is committed with the offsets.
+ */
+export class WaitingRecords<K, L, R> {
+  readonly #context: ProcessorContext<never, never>;
+  readonly #store: LonelyStore<K, L, R>;
+  readonly #windows: JoinWindows;
+  readonly #timeName: string;
+  readonly #earliestName: string;
+  #isChecked = false;
+
+  constructor(
+    context: ProcessorContext<never, never>,
+    store: StoreDefinition<string, LonelyStore<K, L, R>>,
+    windows: JoinWindows,
+  ) {
+    this.#context = context;
+    this.#store = context.store(store);
+    this.#windows = windows;
+    this.#timeName = `${store.name}:time`;
+    this.#earliestName = `${store.name}:earliest`;
+  }
+
+  /** The store is searched again when the window of this time has closed. As in Java, it is where the last search ended. */
+  get earliest(): number {
+    return this.#context.metadata.get(this.#earliestName) ?? never;
+  }
+
+  /** Takes note of a record's time. Returns the highest time of both sides. */
+  advance(timestamp: number): number {
+    if (!this.#isChecked) this.#check();
+    const known = this.#context.metadata.get(this.#timeName) ?? -1;
+    if (timestamp > known) this.#context.metadata.set(this.#timeName, timestamp);
+    return Math.max(known, timestamp);
+  }
+
+  add(key: LonelyKey<K>, value: L | R): void {
+    if (key.time < this.earliest) this.#setEarliest(key.time);
+    this.#store.add(key, value);
+  }
+
+  remove(key: LonelyKey<K>): void {
+    this.#store.remove(key);
+  }
+
+  /** Takes out the records whose windows have closed without a partner. */
+  *takeClosed(streamTime: number): Iterable<LonelyKey<K> & { readonly values: readonly (L | R)[] }> {
+    const { before, after, grace } = this.#windows;
+    const open = new Set<Side>();
+    this.#setEarliest(never);
+    for (const { side, time, take } of this.#store.all()) {
+      this.#setEarliest(time);
+      if (open.size === 2) return;
+      if (time + (side === 'left' ? after : before) + grace >= streamTime) open.add(side);
+      else yield { side, time, ...take() };
+    }
+  }
+
+  /** The changelog may have records that the metadata does not know: Java's, or those written after the last commit. */
+  #check(): void {
+    this.#isChecked = true;
+    const [first] = this.earliest === never ? this.#store.all() : [];
+    if (first !== undefined) this.#setEarliest(first.time);
+  }
+
+  #setEarliest(time: number): void {
+    this.#context.metadata.set(this.#earliestName, time);
+  }
+}

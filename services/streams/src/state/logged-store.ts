@@ -1,0 +1,71 @@
+import { type FlushListener, type KeyedRows, type LoggedRows, UncachedRows, write } from './logged-rows.ts';
+import { RecordCache } from './record-cache.ts';
+import type { Row } from './rows.ts';
+import type { StoreCodec } from './store-codec.ts';
+import type { RestorableStore, RestoredChange, StoreHost } from './store-definition.ts';
+
+/** What key-value, window and session stores share: one row for each key of the changelog, and the record cache. */
+export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements RestorableStore {
+  protected readonly host: StoreHost;
+  protected readonly codec: StoreCodec<K, V>;
+  protected readonly rows: Kept;
+  protected readonly logged: LoggedRows;
+
+  constructor(host: StoreHost, codec: StoreCodec<K, V>, rows: Kept) {
+    this.host = host;
+    this.codec = codec;
+    this.rows = rows;
+    this.logged = host.cache === undefined ? new UncachedRows(host, rows) : new RecordCache(host, host.cache, rows);
+  }
+
+  /** The key in the changelog. */
+  protected abstract keyBytes(key: Key): Buffer;
+  protected abstract keyOf(bytes: Buffer): Key;
+
+  /** The time of a row, given that of its record in the changelog. */
+  protected timeOf(_key: Key, logged: number): number {
+    return logged;
+  }
+
+  get(key: Key): V | undefined {
+    return this.row(key)?.value;
+  }
+
+  row(key: Key): Row<V> | undefined {
+    const row = this.logged.get(this.keyBytes(key));
+    return row && { value: this.codec.value(row.value) as V, timestamp: this.timeOf(key, row.timestamp) };
+  }
+
+  put(key: Key, value: V | null, timestamp: number = this.host.current().timestamp): void {
+    this.logged.put(this.keyBytes(key), this.codec.valueBytes(value), timestamp);
+  }
+
+  restore({ key, value, timestamp }: RestoredChange): void {
+    write(this.rows, key, value, timestamp);
+  }
+
+  flush(): void {
+    this.logged.flush();
+  }
+
+  /** False: the store has no cache, so the caller forwards each update itself. */
+  listen(listener: FlushListener<Key, V>): boolean {
+    return this.logged.listen({
+      wantsOldValues: listener.wantsOldValues,
+      forward: ({ key: bytes, value: { newValue, oldValue }, timestamp, headers }) => {
+        const key = this.keyOf(bytes);
+        const value = { newValue: this.codec.value(newValue), oldValue: this.codec.value(oldValue) };
+        listener.forward({ key, value, timestamp: this.timeOf(key, timestamp), headers });
+      },
+    });
+  }
+
+  protected *read(found: Iterable<readonly [Buffer, Row<Buffer>]>): Iterable<Row<V> & { readonly key: Key }> {
+    this.logged.settle();
+    for (const [bytes, { value, timestamp }] of found) {
+      const key = this.keyOf(bytes);
+      yield { key, value: this.codec.value(value) as V, timestamp: this.timeOf(key, timestamp) };
+      this.logged.settle();
+    }
+  }
+}

@@ -1,0 +1,141 @@
+import { type Duration, milliseconds } from '../duration.ts';
+import { compactedAfter } from './changelog-configs.ts';
+import type { KeyedRow, TableStore } from './key-value-store.ts';
+import { write } from './logged-rows.ts';
+import type { Row, Rows } from './rows.ts';
+import { type Scan, type ScannableStore, type Scanned, scanKeys } from './scan.ts';
+import { Segments } from './segments.ts';
+import { StoreCodec, type StoreSerdes } from './store-codec.ts';
+import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
+import { keyWithTime } from './timed-keys.ts';
+
+/** A version of a row. It is valid from its timestamp on. */
+export interface VersionedRow<V> extends Row<V> {
+  /** The time of the next version; missing in the latest one. */
+  readonly validTo?: number | undefined;
+}
+
+/** A store that also has the earlier values of its keys. The highest timestamp wins, not the last write. */
+export interface VersionedStore<K, V> extends TableStore<K, V> {
+  /** The latest value, or the one that was valid at a time. Before the history begins, only the latest is found. */
+  get(key: K, asOf?: number): V | undefined;
+  /** The same with its times. */
+  row(key: K, asOf?: number): VersionedRow<V> | undefined;
+  /**
+   * Adds a version; null is a deletion. Returns the time of the next version, or -1 if this is the latest one. Returns
+   * undefined if it is older than the history and was left out.
+   */
+  put(key: K, value: V | null, timestamp?: number): number | undefined;
+  /** Deletes the key from a time on, and returns the value that it had then. */
+  delete(key: K, timestamp?: number): V | undefined;
+}
+
+/** Options of a versioned store. */
+export interface VersionedStoreOptions {
+  /** How far behind the store's highest timestamp versions can be read and written. */
+  readonly historyRetention: Duration;
+}
+
+/** What `put` returns for the latest version. */
+export const latestVersion = -1;
+
+/** Describes a store of keys with their history. It has no record cache: every version counts. */
+export function versioned<const Name extends string, K, V>(
+  name: Name,
+  serdes: StoreSerdes<K, V>,
+  { historyRetention }: VersionedStoreOptions,
+): StoreDefinition<Name, VersionedStore<K, V>> {
+  const historyMs = milliseconds(historyRetention);
+  return {
+    name,
+    topicConfigs: compactedAfter(historyMs),
+    queryable: { kind: 'versioned', serdes },
+    open: (host) => new LoggedVersionedStore(host, new StoreCodec(serdes, host.changelogTopic), historyMs),
+  };
+}
+
+/** In the history: the key had no value. */
+const absent: Row<Buffer> = { value: Buffer.alloc(0), timestamp: -1 };
+
+/**
+ * The history has a row for each key and time at which a version begins. That row holds the version that ends there, so
+ * it can be forgotten by its own time, and the first row after a time has the value at that time.
+ */
+export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, RestorableStore, ScannableStore {
+  readonly #host: StoreHost;
+  readonly #codec: StoreCodec<K, V>;
+  readonly #latest: Rows;
+  readonly #history: Segments;
+
+  constructor(host: StoreHost, codec: StoreCodec<K, V>, historyMs: number) {
+    this.#host = host;
+    this.#codec = codec;
+    this.#latest = host.openRows();
+    this.#history = new Segments(host, historyMs + 1, 8);
+  }
+
+  get(key: K, asOf?: number): V | undefined {
+    return this.row(key, asOf)?.value;
+  }
+
+  row(key: K, asOf?: number): VersionedRow<V> | undefined {
+    const row = this.#at(this.#codec.keyBytes(key), asOf);
+    return row && { ...row, value: this.#codec.value(row.value) as V };
+  }
+
+  put(key: K, value: V | null, timestamp: number = this.#host.current().timestamp): number | undefined {
+    const change = { key: this.#codec.keyBytes(key), value: this.#codec.valueBytes(value), timestamp };
+    const validTo = this.#insert(change);
+    // Java also logs a version that was left out.
+    this.#host.logChange(change);
+    return validTo;
+  }
+
+  delete(key: K, timestamp: number = this.#host.current().timestamp): V | undefined {
+    const present = this.get(key, timestamp);
+    return this.put(key, null, timestamp) === undefined ? undefined : present;
+  }
+
+  *all(): Iterable<KeyedRow<K, V>> {
+    for (const [key, row] of this.#latest.range({})) yield { key: this.#codec.key(key), ...this.#codec.row(row) };
+  }
+
+  restore(change: RestoredChange): void {
+    this.#insert(change);
+  }
+
+  scan(scan: Scan): Scanned {
+    return scanKeys(scan, this.#latest, (key) => this.#at(key, scan.asOf));
+  }
+
+  #at(key: Buffer, asOf: number | undefined): VersionedRow<Buffer> | undefined {
+    const latest = this.#latest.get(key);
+    if (asOf === undefined || (latest !== undefined && latest.timestamp <= asOf)) return latest;
+    const next = asOf < this.#history.earliest ? undefined : this.#after(key, asOf);
+    if (next === undefined || next[1].timestamp === absent.timestamp || next[1].timestamp > asOf) return undefined;
+    return { ...next[1], validTo: this.#history.timeOf(next[0]) };
+  }
+
+  #insert({ key, value, timestamp }: RestoredChange): number | undefined {
+    if (timestamp < this.#history.earliest) return undefined;
+    const latest = this.#latest.get(key);
+    const since = latest?.timestamp ?? Number.POSITIVE_INFINITY;
+    const next = since <= timestamp ? undefined : this.#after(key, timestamp);
+    // The retention was raised, and the history of this time is gone already.
+    if (next === undefined && latest !== undefined && since > timestamp) return undefined;
+    const beginning = keyWithTime(key, timestamp, 8);
+    if (since < timestamp || this.#history.get(beginning) === undefined)
+      this.#history.set(beginning, next?.[1] ?? latest ?? absent);
+    if (next === undefined) {
+      write(this.#latest, key, value, timestamp);
+      return latestVersion;
+    }
+    this.#history.set(next[0], value === null ? absent : { value, timestamp });
+    return this.#history.timeOf(next[0]);
+  }
+
+  #after(key: Buffer, time: number): readonly [Buffer, Row<Buffer>] | undefined {
+    const [next] = this.#history.ofKey(key, { from: time + 1, to: Number.MAX_SAFE_INTEGER });
+    return next;
+  }
+}
