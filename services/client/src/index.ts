@@ -45,12 +45,17 @@ export type {
   DeserializationErrorHandler,
   DeserializationPolicy,
 } from './consumer/deserialization.ts';
+export type * from './consumer/groups/application-member.ts';
 export type {
   Assignor,
+  GroupAssignment,
+  GroupAssignor,
   GroupMember,
+  MemberAssignment,
   OwnState,
   PartitionCounts,
   RebalanceProtocol,
+  ReceivedAssignment,
 } from './consumer/groups/assignors/assignor.ts';
 export type { CommittedOffset, OffsetToCommit } from './consumer/groups/committed-offset.ts';
 export type { ConsumerHealth, MemberIdentity, RebalanceListener } from './consumer/groups/group-host.ts';

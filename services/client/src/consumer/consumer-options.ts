@@ -2,7 +2,7 @@ import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { Deserializers } from './consumer-record.ts';
 import type { DeserializationCounters } from './deserialization.ts';
-import type { Assignor } from './groups/assignors/assignor.ts';
+import type { GroupAssignor } from './groups/assignors/assignor.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { DeadLetterWriter } from './record-runner.ts';
 
@@ -42,7 +42,7 @@ export type CommitCallback = (error: KafkaError | undefined, offsets: readonly O
 export interface ConsumerParts<K, V> {
   readonly deserializers: Deserializers<K, V> & { readonly counters: Readonly<DeserializationCounters> };
   /** Custom assignors, which `partition.assignment.strategy` can name. */
-  readonly assignors?: readonly Assignor[] | undefined;
+  readonly assignors?: readonly GroupAssignor[] | undefined;
   /** Returns a function that writes records that could not be processed to a topic. */
   readonly deadLetterTo?: ((topic: string) => DeadLetterWriter<K, V>) | undefined;
 }

@@ -22,6 +22,7 @@ import type {
 import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts';
 import type { DeserializationCounters } from './deserialization.ts';
 import { Fetcher } from './fetcher.ts';
+import type { ApplicationMember } from './groups/application-member.ts';
 import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
 import { ConsumerGroup } from './groups/consumer-group.ts';
 import type { ConsumerHealth, GroupHost, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
@@ -131,6 +132,19 @@ export class Consumer<K = Buffer, V = Buffer> {
     }
     checkTopics(topics);
     group.subscribe(topics, listener);
+  }
+
+  /** @internal Joins the group as a thread of a streams application. */
+  subscribeAs(member: ApplicationMember, listener: RebalanceListener): void {
+    this.#needGroup('subscribe').subscribeAs(member, listener);
+  }
+
+  /**
+   * Joins a classic group again. The group rebalances if this member is the leader or the user data of its assignor has
+   * changed. With `group.protocol=consumer` only a heartbeat is sent. Does nothing without a subscription.
+   */
+  enforceRebalance(reason = 'the application asked for a rebalance'): void {
+    this.#needGroup('enforceRebalance').enforceRebalance(reason);
   }
 
   /**

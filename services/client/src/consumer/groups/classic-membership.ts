@@ -29,6 +29,8 @@ export interface JoinPlan {
     protocolName: string,
     members: readonly groups.JoinedMember[],
   ): Promise<readonly { readonly memberId: string; readonly assignment: Uint8Array }[]>;
+  /** Called instead when a static leader has returned and the assignment stays (KIP-814). */
+  resumeLeading?(members: readonly groups.JoinedMember[]): Promise<unknown>;
 }
 
 export type JoinOutcome =
@@ -273,6 +275,7 @@ export class ClassicMembership implements GroupMembership {
 
   async #sync(plan: JoinPlan, joined: groups.JoinGroupResponse): Promise<JoinOutcome | 'again' | 'at-once'> {
     const isLeader = joined.leader === joined.memberId;
+    if (isLeader && joined.skipAssignment) await plan.resumeLeading?.(joined.members);
     const assignments =
       isLeader && !joined.skipAssignment ? await plan.assign(joined.protocolName, joined.members) : [];
     const request = {

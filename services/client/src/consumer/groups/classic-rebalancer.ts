@@ -3,9 +3,10 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import type { Assignor, RebalanceProtocol } from './assignors/assignor.ts';
+import type { ClassicProtocol } from './application-member.ts';
+import type { GroupAssignor, RebalanceProtocol } from './assignors/assignor.ts';
 import { ClassicMembership, type JoinOutcome, type JoinPlan } from './classic-membership.ts';
-import { assignGroup, protocolOf } from './group-assignment.ts';
+import { assignGroup, memberOf, protocolOf, topicsOf } from './group-assignment.ts';
 import type { GroupHost, Rebalancer } from './group-host.ts';
 import { type Handover, without } from './handover.ts';
 import type { SubscribedTopics } from './subscribed-topics.ts';
@@ -26,19 +27,26 @@ export class ClassicRebalancer implements Rebalancer {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #parts: RebalancerParts;
-  readonly #assignors: readonly Assignor[];
-  readonly #protocol: RebalanceProtocol;
+  readonly #assignors: readonly GroupAssignor[];
+  readonly #predecessor: GroupAssignor | undefined;
+  #protocol: RebalanceProtocol;
   #isStable = false;
   #rejoinReason: string | undefined;
   #onRejoinWanted: (() => void) | undefined;
   #lastAssigned: readonly TopicPartition[] = [];
   #assignedGeneration = -1;
 
-  constructor(cluster: Cluster, config: ConsumerConfig, assignors: readonly Assignor[], parts: RebalancerParts) {
+  constructor(
+    cluster: Cluster,
+    config: ConsumerConfig,
+    { assignors, predecessor }: ClassicProtocol,
+    parts: RebalancerParts,
+  ) {
     this.#cluster = cluster;
     this.#config = config;
     this.#parts = parts;
     this.#assignors = assignors;
+    this.#predecessor = predecessor;
     this.#protocol = protocolOf(assignors);
     this.membership = new ClassicMembership(cluster, config, {
       ...parts,
@@ -69,6 +77,7 @@ export class ClassicRebalancer implements Rebalancer {
     await topics.resolve();
     if (membership.isLost) await this.#removeLost();
     else await handover.revoke(this.#partitionsToRevoke());
+    if (!signal.aborted) await handover.announceJoin();
     if (signal.aborted || membership.isLost) return;
     this.#rejoinReason = undefined;
     const outcome = await membership.join(() => this.#plan());
@@ -92,9 +101,12 @@ export class ClassicRebalancer implements Rebalancer {
 
   async #applyAssignment(outcome: Extract<JoinOutcome, { kind: 'joined' }>): Promise<void> {
     const { topics, host, handover } = this.#parts;
-    const { partitions } = decodeAssignment(outcome.assignment);
+    const { partitions, userData } = decodeAssignment(outcome.assignment);
     topics.watch(outcome.isLeader);
     const { generation } = this.membership.identity;
+    const chosen = [...this.#assignors, this.#predecessor].find((one) => one?.name === outcome.protocolName);
+    this.#protocol = outcome.protocolName === this.#predecessor?.name ? 'eager' : protocolOf(this.#assignors);
+    chosen?.onAssignment?.({ partitions, userData, generation, isLeader: outcome.isLeader });
     const revoked = without(host.assignment(), partitions);
     await handover.revoke(revoked);
     await handover.assign(() => {
@@ -118,7 +130,10 @@ export class ClassicRebalancer implements Rebalancer {
       rackId: this.#config['client.rack'] || null,
     };
     const state = { topics: topics.topics, lastAssigned: this.#lastAssigned, generation: this.#assignedGeneration };
-    const protocols = this.#assignors.map((assignor) => ({
+    const offered = [...this.#assignors];
+    // An eager leader assumes that all partitions are free.
+    if (this.#predecessor !== undefined && host.assignment().length === 0) offered.push(this.#predecessor);
+    const protocols = offered.map((assignor) => ({
       name: assignor.name,
       metadata: encodeSubscription({ ...subscription, userData: assignor.userData?.(state) ?? null }),
     }));
@@ -126,10 +141,12 @@ export class ClassicRebalancer implements Rebalancer {
       protocols,
       reason: this.#rejoinReason ?? 'the consumer subscribed',
       assign: (name, members) =>
-        assignGroup(this.#assignors, name, members, {
+        assignGroup(offered, name, members, {
           count: (topicNames) => topics.count(topicNames),
           logger: this.#cluster.logger,
         }),
+      // Only the leader watches the topics for new partitions.
+      resumeLeading: (members) => topics.count(topicsOf(members.map((one) => memberOf(one, this.#cluster.logger)))),
     };
   }
 

@@ -5,8 +5,9 @@ import type { ConsumerConfig } from '../../config.ts';
 import { CommitFailedError, IllegalStateError, type KafkaError, RebalanceInProgressError } from '../../errors.ts';
 import { errorFromRpc } from '../../errors-from-wire.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
-import type { Assignor } from './assignors/assignor.ts';
-import { ClassicRebalancer } from './classic-rebalancer.ts';
+import type { ApplicationMember } from './application-member.ts';
+import type { GroupAssignor } from './assignors/assignor.ts';
+import { ClassicRebalancer, type RebalancerParts } from './classic-rebalancer.ts';
 import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 import { assignorsOf } from './group-assignment.ts';
 import type {
@@ -22,6 +23,7 @@ import { OffsetCommits } from './offset-commits.ts';
 import { PollGate } from './poll-gate.ts';
 import { ProcessedCommits, until } from './processed-commits.ts';
 import { ServerAssignedRebalancer } from './server-assigned-rebalancer.ts';
+import { StreamsRebalancer } from './streams-rebalancer.ts';
 import { SubscribedTopics } from './subscribed-topics.ts';
 
 const notAMember: MemberIdentity = { memberId: '', groupInstanceId: '', generation: -1, life: 0 };
@@ -33,6 +35,7 @@ interface Session {
   readonly handover: Handover;
   readonly topics: SubscribedTopics;
   readonly stop: AbortController;
+  readonly application: ApplicationMember | undefined;
   listener: RebalanceListener;
   /** The application has polled since it subscribed. */
   hasPolled: boolean;
@@ -47,7 +50,7 @@ export class ConsumerGroup {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #host: GroupHost;
-  readonly #assignors: readonly Assignor[];
+  readonly #assignors: readonly GroupAssignor[];
   readonly #link: CoordinatorLink;
   readonly #commits: OffsetCommits;
   readonly #processed: ProcessedCommits;
@@ -59,7 +62,7 @@ export class ConsumerGroup {
   #isLoading = false;
   #lastPollMs: number;
 
-  constructor(cluster: Cluster, config: ConsumerConfig, host: GroupHost, assignors: readonly Assignor[] = []) {
+  constructor(cluster: Cluster, config: ConsumerConfig, host: GroupHost, assignors: readonly GroupAssignor[] = []) {
     this.#cluster = cluster;
     this.#config = config;
     this.#host = host;
@@ -70,6 +73,7 @@ export class ConsumerGroup {
     this.#commits = new OffsetCommits(cluster, config, {
       link: this.#link,
       identity: () => this.identity,
+      isStreamsGroup: () => this.#session?.rebalancer instanceof StreamsRebalancer,
       holding: (partition) => host.holding(partition),
       onGroupError: (code, identity) => this.#session?.membership.onGroupError(code, identity),
       signal: this.#closing.signal,
@@ -129,6 +133,19 @@ export class ConsumerGroup {
     session.topics.set(subscription);
     if (isNew) void this.#run(session);
     else session.rebalancer.subscriptionChanged('the subscription changed');
+  }
+
+  subscribeAs(application: ApplicationMember, listener: RebalanceListener): void {
+    if (this.isSubscribed) throw new IllegalStateError('the consumer has subscribed already');
+    const session = this.#newSession(application);
+    this.#session = session;
+    session.listener = listener;
+    session.topics.set(application.topics);
+    void this.#run(session);
+  }
+
+  enforceRebalance(reason: string): void {
+    this.#session?.rebalancer.subscriptionChanged(reason);
   }
 
   /**
@@ -270,7 +287,7 @@ export class ConsumerGroup {
     return this.#session.rebalancer.isStable ? 'stable' : 'rebalancing';
   }
 
-  #newSession(): Session {
+  #newSession(application?: ApplicationMember): Session {
     const stop = new AbortController();
     const { signal } = stop;
     const topics = new SubscribedTopics(this.#cluster, {
@@ -293,20 +310,26 @@ export class ConsumerGroup {
     });
     const sincePollMs = (): number => this.#sincePollMs();
     const parts = { link: this.#link, host: this.#host, handover, topics, sincePollMs, signal };
-    const rebalancer: Rebalancer =
-      this.#config['group.protocol'] === 'consumer'
-        ? new ServerAssignedRebalancer(this.#cluster, this.#config, parts)
-        : new ClassicRebalancer(this.#cluster, this.#config, this.#assignors, parts);
+    const rebalancer: Rebalancer = this.#newRebalancer(parts, application?.protocol);
     const session: Session = {
       rebalancer,
       membership: rebalancer.membership,
       handover,
       topics,
       stop,
+      application,
       listener: {},
       hasPolled: false,
     };
     return session;
+  }
+
+  #newRebalancer(parts: RebalancerParts, protocol: ApplicationMember['protocol'] | undefined): Rebalancer {
+    const [cluster, config] = [this.#cluster, this.#config];
+    if (protocol?.kind === 'streams') return new StreamsRebalancer(cluster, config, protocol, parts);
+    if (protocol !== undefined) return new ClassicRebalancer(cluster, config, protocol, parts);
+    if (config['group.protocol'] === 'consumer') return new ServerAssignedRebalancer(cluster, config, parts);
+    return new ClassicRebalancer(cluster, config, { kind: 'classic', assignors: this.#assignors }, parts);
   }
 
   async #run(session: Session): Promise<void> {
@@ -321,7 +344,10 @@ export class ConsumerGroup {
         await rebalancer.rebalance();
       } catch (cause) {
         if (signal.aborted) return;
-        await this.#fail(signal, handover, membership, errorFromRpc(cause)).catch(() => undefined);
+        const error = errorFromRpc(cause);
+        await this.#fail(signal, handover, membership, session.application?.explain(error) ?? error).catch(
+          () => undefined,
+        );
       }
     }
   }

@@ -2,12 +2,12 @@ import { decodeSubscription, encodeAssignment } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
 import { ConfigError, InconsistentGroupProtocolError } from '../../errors.ts';
 import type { ClientLogger } from '../../logger.ts';
-import type { Assignor, GroupMember, PartitionCounts, RebalanceProtocol } from './assignors/assignor.ts';
+import type { GroupAssignor, GroupMember, PartitionCounts, RebalanceProtocol } from './assignors/assignor.ts';
 import { rangeAssignor } from './assignors/range.ts';
 import { kafkaJsRoundRobinAssignor, roundRobinAssignor } from './assignors/round-robin.ts';
 import { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts';
 
-const builtIn: readonly Assignor[] = [
+const builtIn: readonly GroupAssignor[] = [
   rangeAssignor,
   roundRobinAssignor,
   stickyAssignor,
@@ -24,7 +24,7 @@ const javaNames: Readonly<Record<string, string>> = {
 };
 
 /** Returns the assignors of `partition.assignment.strategy`, in its order. Throws `ConfigError`. */
-export function assignorsOf(names: readonly string[], own: readonly Assignor[] = []): readonly Assignor[] {
+export function assignorsOf(names: readonly string[], own: readonly GroupAssignor[] = []): readonly GroupAssignor[] {
   const known = new Map([...builtIn, ...own].map((assignor) => [assignor.name, assignor]));
   const found = names.map((name) => {
     const assignor = known.get(javaNames[name] ?? name);
@@ -41,7 +41,7 @@ export function assignorsOf(names: readonly string[], own: readonly Assignor[] =
  * Cooperative if all assignors support it. A group changes its protocol with a rolling change of the configured list
  * (KIP-429).
  */
-export function protocolOf(assignors: readonly Assignor[]): RebalanceProtocol {
+export function protocolOf(assignors: readonly GroupAssignor[]): RebalanceProtocol {
   if (assignors.every((assignor) => assignor.protocols.includes('cooperative'))) return 'cooperative';
   if (assignors.every((assignor) => assignor.protocols.includes('eager'))) return 'eager';
   throw new ConfigError("the assignors of 'partition.assignment.strategy' have no rebalance protocol in common");
@@ -49,7 +49,7 @@ export function protocolOf(assignors: readonly Assignor[]): RebalanceProtocol {
 
 /** Computes the group's assignment from the subscriptions of all members. Called by the leader. */
 export async function assignGroup(
-  assignors: readonly Assignor[],
+  assignors: readonly GroupAssignor[],
   protocolName: string,
   joined: readonly groups.JoinedMember[],
   parts: { readonly count: (topics: readonly string[]) => Promise<PartitionCounts>; readonly logger: ClientLogger },
@@ -57,16 +57,25 @@ export async function assignGroup(
   const assignor = assignors.find(({ name }) => name === protocolName);
   if (assignor === undefined) throw new InconsistentGroupProtocolError(`the group chose an assignor '${protocolName}'`);
   const members = joined.map((member) => memberOf(member, parts.logger));
-  const counts = await parts.count([...new Set(members.flatMap((member) => member.topics))]);
-  const assigned = assignor.assign(counts, members);
-  return members.map(({ memberId }) => ({
-    memberId,
-    assignment: encodeAssignment({ partitions: assigned.get(memberId) ?? [], userData: null }),
-  }));
+  const assigned = await assignor.assign(await parts.count(topicsOf(members)), members);
+  return members.map(({ memberId }) => {
+    const given = assigned.get(memberId) ?? [];
+    return {
+      memberId,
+      assignment: encodeAssignment('partitions' in given ? given : { partitions: given, userData: null }),
+    };
+  });
+}
+
+export function topicsOf(members: readonly GroupMember[]): string[] {
+  return [...new Set(members.flatMap((member) => member.topics))];
 }
 
 /** A member whose subscription cannot be parsed gets no partitions. It must not block the others. */
-function memberOf({ memberId, groupInstanceId, metadata }: groups.JoinedMember, logger: ClientLogger): GroupMember {
+export function memberOf(
+  { memberId, groupInstanceId, metadata }: groups.JoinedMember,
+  logger: ClientLogger,
+): GroupMember {
   const identity = { memberId, groupInstanceId: groupInstanceId === '' ? undefined : groupInstanceId };
   try {
     return { ...decodeSubscription(metadata), ...identity };

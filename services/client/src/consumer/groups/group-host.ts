@@ -8,6 +8,11 @@ import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
  */
 export interface RebalanceListener {
   /**
+   * Called before the member joins a classic group, also if it keeps its partitions. Commits still succeed. From then
+   * until the assignment arrives, the generation may change under a commit, which fails and aborts its transaction.
+   */
+  onJoining?(): void | Promise<void>;
+  /**
    * Called with the new partitions; only with the added ones when partitions can stay (cooperative and server-side
    * assignment). Call `seek` here to start elsewhere than at the committed offset.
    */

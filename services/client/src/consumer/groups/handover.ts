@@ -86,6 +86,19 @@ export class Handover {
     }
   }
 
+  /** Lets the listener commit before the generation changes. Without such a listener a join needs no poll. */
+  async announceJoin(): Promise<void> {
+    if (this.#parts.listener().onJoining === undefined) return;
+    await this.enter();
+    try {
+      if (!this.#parts.membership().isLost) await this.#parts.listener().onJoining?.();
+    } catch (cause) {
+      this.#parts.onFailure(errorFromRpc(cause));
+    } finally {
+      this.leave();
+    }
+  }
+
   async removeLost(): Promise<void> {
     const { host } = this.#parts;
     await this.enter();

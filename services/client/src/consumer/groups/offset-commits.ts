@@ -25,6 +25,7 @@ export interface OffsetCommitsParts {
   readonly holding: (partition: TopicPartition) => object | undefined;
   /** An answer contains an error that concerns the membership. */
   readonly onGroupError: (code: number, identity: MemberIdentity) => void;
+  readonly isStreamsGroup?: () => boolean;
   readonly signal: AbortSignal;
 }
 
@@ -135,7 +136,8 @@ export class OffsetCommits {
     const isSame = current.memberId === original.memberId && current.life === original.life;
     if (original.memberId !== '' && (current.generation < 0 || !isSame)) throw commitFailed();
     if (current.generation === original.generation) return original;
-    if (this.#config['group.protocol'] !== 'consumer' || original.memberId === '') throw rebalancing();
+    const hasEpochs = this.#config['group.protocol'] === 'consumer' || this.#parts.isStreamsGroup?.();
+    if (!hasEpochs || original.memberId === '') throw rebalancing();
     const isHeld = offsets.every((offset, index) => {
       const holding = this.#parts.holding(offset);
       return holding !== undefined && holding === holdings[index];

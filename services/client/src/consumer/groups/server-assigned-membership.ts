@@ -1,8 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { groupMethods, type groups } from '@naru/rpc';
 import { randomUuid, sleep, type Timer } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import {
   DisconnectError,
@@ -12,27 +10,17 @@ import {
   UnreleasedInstanceIdError,
 } from '../../errors.ts';
 import { errorFromCode, errorFromRpc } from '../../errors-from-wire.ts';
-import type { TopicPartition } from '../../topic-partition.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
-
-/** A partition of a topic that is identified by its id. */
-export interface MemberPartition extends TopicPartition {
-  /** The topic id, 22 characters of base64url. */
-  readonly topicId: string;
-}
+import { type HeartbeatAnswer, type HeartbeatFields, type Heartbeats, joinEpoch } from './heartbeats.ts';
 
 export interface ServerAssignedMembershipParts {
-  readonly link: CoordinatorLink;
+  readonly heartbeats: Heartbeats;
   /** Milliseconds since the application's last activity in poll. */
   readonly sincePollMs: () => number;
-  readonly topics: () => readonly string[];
-  /** The partitions that the member owns. */
-  readonly owned: () => readonly MemberPartition[];
   /** The target assignment or `isLost` has changed. */
   readonly onChange: () => void;
 }
 
-const joinEpoch = 0;
 const leaveEpoch = -1;
 const temporaryLeaveEpoch = -2;
 /** Kafka's defaults, until the coordinator returns its values. */
@@ -46,13 +34,10 @@ const waitsPerSession = 6;
 const leaveTimeoutMs = 5_000;
 
 /**
- * The member's side of KIP-848. Heartbeats carry the member's whole state, and their answers contain the target
- * assignment. No other requests are sent. One heartbeat is open at a time, and it waits at the coordinator for news.
- * This class does not assign or revoke partitions: `ServerAssignedRebalancer` does, and then requests an immediate
- * heartbeat (`requestHeartbeat`).
- *
- * Heartbeats name the partitions that the member owns and those of its target assignment, because the coordinator
- * assigns all others to other members.
+ * The member's side of KIP-848 and KIP-1071. Heartbeats carry the member's whole state, and their answers contain the
+ * target assignment. No other requests are sent. One heartbeat is open at a time, and it waits at the coordinator for
+ * news. This class does not assign or revoke partitions: the rebalancer does, and then requests an immediate heartbeat
+ * (`requestHeartbeat`).
  *
  * The client generates a new member id for each membership (KIP-1082), so that a join whose answer was lost does not
  * leave a second member behind.
@@ -72,7 +57,6 @@ export class ServerAssignedMembership implements GroupMembership {
   #epoch = joinEpoch;
   #life = 0;
   #sequence = 0;
-  #targetAssignment: readonly MemberPartition[] | undefined;
   #isLost = false;
   #fatal: KafkaError | undefined;
   #intervals = { sessionTimeoutMs, heartbeatIntervalMs };
@@ -89,11 +73,6 @@ export class ServerAssignedMembership implements GroupMembership {
     const generation = this.#epoch > joinEpoch ? this.#epoch : -1;
     const groupInstanceId = this.#config['group.instance.id'];
     return { memberId: this.#memberId, groupInstanceId, generation, life: this.#life };
-  }
-
-  /** The partitions that the coordinator wants the member to own; undefined before the first assignment. */
-  get targetAssignment(): readonly MemberPartition[] | undefined {
-    return this.#targetAssignment;
   }
 
   get isLost(): boolean {
@@ -166,7 +145,7 @@ export class ServerAssignedMembership implements GroupMembership {
     if (!isMember || timeoutMs <= 0) return;
     try {
       const options = { timeoutMs: Math.min(leaveTimeoutMs, timeoutMs) };
-      await this.#parts.link.call(groupMethods.consumerGroupHeartbeat, request, options);
+      await this.#parts.heartbeats.send(request, options);
     } catch (error) {
       this.#cluster.logger.debug({ err: error, reason }, 'leaving the group was not confirmed');
     }
@@ -194,7 +173,7 @@ export class ServerAssignedMembership implements GroupMembership {
     this.#life++;
     this.#memberId = '';
     this.#epoch = joinEpoch;
-    this.#targetAssignment = undefined;
+    this.#parts.heartbeats.forget();
     this.#sessionTimer?.cancel();
     this.#waiting?.abort(new DisconnectError('the membership has ended'));
   }
@@ -259,7 +238,7 @@ export class ServerAssignedMembership implements GroupMembership {
   }
 
   /** Returns true if the answer changed the member's state. */
-  #onAnswer(answer: groups.ConsumerGroupHeartbeatResponse, sentAtMs: number): boolean {
+  #onAnswer(answer: HeartbeatAnswer, sentAtMs: number): boolean {
     switch (answer.errorCode) {
       case errorCodes.NONE:
         return this.#onAlive(answer, sentAtMs);
@@ -281,14 +260,12 @@ export class ServerAssignedMembership implements GroupMembership {
     }
   }
 
-  #onAlive(answer: groups.ConsumerGroupHeartbeatResponse, sentAtMs: number): boolean {
-    const { memberEpoch, hasAssignment, assignment } = answer;
-    const targetAssignment = hasAssignment ? partitionsOf(assignment) : this.#targetAssignment;
-    const hasChanged = memberEpoch !== this.#epoch || !isSame(targetAssignment, this.#targetAssignment);
+  #onAlive(answer: HeartbeatAnswer, sentAtMs: number): boolean {
+    const { memberEpoch } = answer;
+    const hasChanged = this.#parts.heartbeats.accept(answer) || memberEpoch !== this.#epoch;
     const { sessionTimeoutMs: session, heartbeatIntervalMs: interval } = answer;
     if (session > 0 && interval > 0) this.#intervals = { sessionTimeoutMs: session, heartbeatIntervalMs: interval };
     this.#epoch = memberEpoch;
-    this.#targetAssignment = targetAssignment;
     this.#aliveAtMs = sentAtMs;
     this.#cluster.problems.clear('group');
     this.#watchSession();
@@ -310,30 +287,25 @@ export class ServerAssignedMembership implements GroupMembership {
     return this.#fatal;
   }
 
-  async #send(memberEpoch: number, maxWaitMs: number): Promise<groups.ConsumerGroupHeartbeatResponse> {
+  async #send(memberEpoch: number, maxWaitMs: number): Promise<HeartbeatAnswer> {
     const timeoutMs = this.#intervals.sessionTimeoutMs / (waitsPerSession / 2);
     const request = this.#request(memberEpoch, maxWaitMs);
     return this.#interruptible((signal) => {
       // The time limit is shorter than a check of the coordinator would take.
       const options = { timeoutMs, signal, isProbed: false };
-      return this.#parts.link.call(groupMethods.consumerGroupHeartbeat, request, options);
+      return this.#parts.heartbeats.send(request, options);
     });
   }
 
-  #request(memberEpoch: number, maxWaitMs: number): groups.ConsumerGroupHeartbeatRequest {
+  #request(memberEpoch: number, maxWaitMs: number): HeartbeatFields {
     const config = this.#config;
     const rebalanceTimeoutMs = config['rebalance.timeout.ms'];
     return {
       groupId: config['group.id'],
       memberId: this.#memberId,
       memberEpoch,
-      instanceId: config['group.instance.id'],
       rackId: config['client.rack'],
       rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? config['max.poll.interval.ms'] : rebalanceTimeoutMs,
-      subscribedTopics: [...this.#parts.topics()],
-      subscribedTopicRegex: '',
-      serverAssignor: config['group.remote.assignor'],
-      owned: memberEpoch > joinEpoch ? byTopic([...this.#parts.owned(), ...(this.#targetAssignment ?? [])]) : [],
       clientId: this.#cluster.config['client.id'],
       maxWaitMs,
       sequence: ++this.#sequence,
@@ -355,29 +327,4 @@ export class ServerAssignedMembership implements GroupMembership {
       if (this.#waiting === waiting) this.#waiting = undefined;
     }
   }
-}
-
-export function memberPartitionKey({ topicId, partition }: MemberPartition): string {
-  return `${topicId}/${partition}`;
-}
-
-function partitionsOf(assignment: readonly groups.MemberPartitions[]): readonly MemberPartition[] {
-  return assignment.flatMap(({ topicId, topic, partitions }) =>
-    partitions.map((partition) => ({ topicId, topic, partition })),
-  );
-}
-
-/** Contains each partition once. */
-function byTopic(partitions: readonly MemberPartition[]): groups.MemberPartitions[] {
-  const topics = new Map<string, Set<number>>();
-  for (const { topicId, partition } of partitions) {
-    topics.set(topicId, (topics.get(topicId) ?? new Set()).add(partition));
-  }
-  return [...topics].map(([topicId, numbers]) => ({ topicId, topic: '', partitions: [...numbers] }));
-}
-
-function isSame(one: readonly MemberPartition[] | undefined, other: readonly MemberPartition[] | undefined): boolean {
-  if (one === undefined || other === undefined) return one === other;
-  const keys = new Set(one.map(memberPartitionKey));
-  return one.length === other.length && other.every((partition) => keys.has(memberPartitionKey(partition)));
 }

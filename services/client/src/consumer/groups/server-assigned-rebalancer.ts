@@ -1,9 +1,11 @@
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import { keyOf } from './assignors/assignor.ts';
+import { ChangeFlag } from './change-flag.ts';
 import type { RebalancerParts } from './classic-rebalancer.ts';
+import { ConsumerHeartbeats, type MemberPartition, memberPartitionKey } from './consumer-heartbeats.ts';
 import type { Rebalancer } from './group-host.ts';
-import { type MemberPartition, memberPartitionKey, ServerAssignedMembership } from './server-assigned-membership.ts';
+import { ServerAssignedMembership } from './server-assigned-membership.ts';
 
 /**
  * A member under KIP-848, where the coordinator computes the assignment. The member revokes partitions as requested,
@@ -14,17 +16,20 @@ export class ServerAssignedRebalancer implements Rebalancer {
   readonly #parts: RebalancerParts;
   /** Topic ids of the assigned partitions, because a topic that was deleted and created again has the same name. */
   readonly #topicIds = new Map<string, string>();
+  readonly #heartbeats: ConsumerHeartbeats;
+  readonly #change = new ChangeFlag();
   #isStable = false;
-  #isChanged = false;
-  #onChanged: (() => void) | undefined;
 
   constructor(cluster: Cluster, config: ConsumerConfig, parts: RebalancerParts) {
     this.#parts = parts;
-    this.membership = new ServerAssignedMembership(cluster, config, {
+    this.#heartbeats = new ConsumerHeartbeats(config, {
       link: parts.link,
-      sincePollMs: parts.sincePollMs,
       topics: () => parts.topics.topics,
       owned: () => this.#owned(),
+    });
+    this.membership = new ServerAssignedMembership(cluster, config, {
+      heartbeats: this.#heartbeats,
+      sincePollMs: parts.sincePollMs,
       onChange: () => this.#changed(),
     });
   }
@@ -41,7 +46,7 @@ export class ServerAssignedRebalancer implements Rebalancer {
   async rebalance(): Promise<void> {
     const { membership } = this;
     const { topics, handover, signal } = this.#parts;
-    this.#isChanged = false;
+    this.#change.clear();
     if (membership.fatal !== undefined) {
       await handover.removeLost();
       throw membership.fatal;
@@ -54,16 +59,17 @@ export class ServerAssignedRebalancer implements Rebalancer {
     await membership.join();
     const isReached = await this.#reconcile();
     this.#isStable = isReached && !membership.isLost;
-    if (isReached && !membership.isLost) await this.#nextChange();
+    if (isReached && !membership.isLost) await this.#change.raised(signal);
   }
 
   /** Takes one step towards the target assignment. Returns true when it is reached. */
   async #reconcile(): Promise<boolean> {
     const { membership } = this;
     const { handover } = this.#parts;
-    const target = new Set(membership.targetAssignment?.map(memberPartitionKey));
+    const { targetAssignment } = this.#heartbeats;
+    const target = new Set(targetAssignment?.map(memberPartitionKey));
     const surplus = this.#owned().filter((partition) => !target.has(memberPartitionKey(partition)));
-    if (membership.targetAssignment === undefined) return true;
+    if (targetAssignment === undefined) return true;
     if (surplus.length > 0) {
       this.#isStable = false;
       await handover.revoke(surplus.map(({ topic, partition }) => ({ topic, partition })));
@@ -74,14 +80,14 @@ export class ServerAssignedRebalancer implements Rebalancer {
     const owned = new Set(this.#owned().map(memberPartitionKey));
     const isMissing = (partition: MemberPartition): boolean =>
       partition.topic !== '' && !owned.has(memberPartitionKey(partition));
-    if (!membership.targetAssignment.some(isMissing)) return true;
+    if (!targetAssignment.some(isMissing)) return true;
     await handover.assign(() => this.#newAssignment());
     return true;
   }
 
   /** Returns undefined if the target assignment has changed meanwhile; the next rebalance handles it. */
   #newAssignment(): readonly MemberPartition[] | undefined {
-    const { targetAssignment } = this.membership;
+    const { targetAssignment } = this.#heartbeats;
     const target = new Set(targetAssignment?.map(memberPartitionKey));
     if (
       targetAssignment === undefined ||
@@ -101,22 +107,7 @@ export class ServerAssignedRebalancer implements Rebalancer {
   }
 
   #changed(): void {
-    this.#isChanged = true;
-    this.#onChanged?.();
+    this.#change.raise();
     this.#parts.host.wake();
-  }
-
-  #nextChange(): Promise<void> {
-    const { signal } = this.#parts;
-    if (this.#isChanged || signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const done = (): void => {
-        signal.removeEventListener('abort', done);
-        this.#onChanged = undefined;
-        resolve();
-      };
-      this.#onChanged = done;
-      signal.addEventListener('abort', done, { once: true });
-    });
   }
 }

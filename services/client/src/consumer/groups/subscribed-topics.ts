@@ -3,6 +3,7 @@ import { sleep, type Timer } from '@naru/runtime';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { KafkaError } from '../../errors.ts';
 import { errorFromRpc } from '../../errors-from-wire.ts';
+import type { TopicFilter } from './application-member.ts';
 import type { PartitionCounts } from './assignors/assignor.ts';
 
 /** Interval at which the group's leader looks for subscribed topics that do not exist yet. */
@@ -29,7 +30,7 @@ export class SubscribedTopics {
   readonly #cluster: Cluster;
   readonly #options: SubscribedTopicsOptions;
   readonly #stopListening: () => void;
-  #pattern: RegExp | undefined;
+  #pattern: TopicFilter | undefined;
   #topics: readonly string[] = [];
   /** The numbers of partitions in the current assignment; undefined unless this member is the leader. */
   #watched: PartitionCounts | undefined;
@@ -47,11 +48,14 @@ export class SubscribedTopics {
     return this.#topics;
   }
 
-  set(subscription: readonly string[] | RegExp): void {
+  set(subscription: readonly string[] | TopicFilter): void {
     this.#watched = undefined;
     if (subscription instanceof RegExp) {
       // With the flags g and y, `test` would continue where the last match ended.
       this.#pattern = new RegExp(subscription.source, subscription.flags.replace(/[gy]/g, ''));
+      this.#topics = [];
+    } else if ('test' in subscription) {
+      this.#pattern = subscription;
       this.#topics = [];
     } else {
       this.#pattern = undefined;
@@ -173,7 +177,7 @@ export class SubscribedTopics {
     }
   }
 
-  async #matching(pattern: RegExp): Promise<string[]> {
+  async #matching(pattern: TopicFilter): Promise<string[]> {
     const answer = await this.#retryForever(() => this.#cluster.fetchMetadata({ topics: [], allTopics: true }));
     return answer.topics
       .filter(({ errorCode }) => errorCode === errorCodes.NONE)

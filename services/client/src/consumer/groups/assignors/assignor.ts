@@ -24,15 +24,38 @@ export interface OwnState {
   readonly generation: number;
 }
 
+/** The partitions of a member, and data from the leader's assignor to the member's. */
+export interface MemberAssignment {
+  readonly partitions: readonly TopicPartition[];
+  readonly userData: Uint8Array | null;
+}
+
+/** An assignment as its member receives it. */
+export interface ReceivedAssignment extends MemberAssignment {
+  readonly generation: number;
+  readonly isLeader: boolean;
+}
+
+/** What each member gets, by member id. */
+export type GroupAssignment = ReadonlyMap<string, readonly TopicPartition[] | MemberAssignment>;
+
 /**
  * Computes the assignment of a group. The leader calls it once per rebalance; all members must support an assignor of
- * this name. It must be pure: the same input gives the same result.
+ * this name. It may be asynchronous, and may send data to the members.
  */
-export interface Assignor {
+export interface GroupAssignor {
   readonly name: string;
   readonly protocols: readonly RebalanceProtocol[];
   /** Returns user data that the leader receives with the member's topics. */
   userData?(state: OwnState): Uint8Array | null;
+  /** Returns what each member gets. The whole group waits for it; heartbeats go on meanwhile. */
+  assign(partitions: PartitionCounts, members: readonly GroupMember[]): GroupAssignment | Promise<GroupAssignment>;
+  /** Called in each member when its assignment has arrived, before the rebalance listener. */
+  onAssignment?(assignment: ReceivedAssignment): void;
+}
+
+/** An assignor that only distributes partitions. It must be pure: the same input gives the same result. */
+export interface Assignor extends GroupAssignor {
   /**
    * Returns a list of partitions for each member. Every partition of a subscribed topic is assigned to exactly one
    * member (cooperative: at most one).

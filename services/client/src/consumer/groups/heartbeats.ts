@@ -1,0 +1,30 @@
+import type { groups } from '@naru/rpc';
+
+/** The epoch with which a member joins, and which it has outside of the group. */
+export const joinEpoch = 0;
+
+/** What the heartbeats of consumer groups and of streams groups have in common. */
+export type HeartbeatFields = Pick<
+  groups.ConsumerGroupHeartbeatRequest,
+  'groupId' | 'memberId' | 'memberEpoch' | 'rackId' | 'rebalanceTimeoutMs' | 'clientId' | 'maxWaitMs' | 'sequence'
+>;
+
+export type HeartbeatAnswer = Pick<
+  groups.ConsumerGroupHeartbeatResponse,
+  'errorCode' | 'errorMessage' | 'memberEpoch' | 'sessionTimeoutMs' | 'heartbeatIntervalMs'
+>;
+
+export interface HeartbeatOptions {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  readonly isProbed?: boolean;
+}
+
+/** The content of the heartbeats of one kind of group. Keeps the target assignment. */
+export interface Heartbeats<Answer extends HeartbeatAnswer = HeartbeatAnswer> {
+  send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Answer>;
+  /** Takes an answer without an error. Returns true if it has news. */
+  accept(answer: Answer): boolean;
+  /** The membership has ended. */
+  forget(): void;
+}
