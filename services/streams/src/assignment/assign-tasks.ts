@@ -1,0 +1,82 @@
+import { balance } from './balance.ts';
+import { placeStandbys } from './standbys.ts';
+import { lowest, Tally, type TaskToAssign, type ThreadState, type ThreadTasks } from './thread-state.ts';
+
+export interface AssignorSettings {
+  readonly numStandbyReplicas: number;
+  readonly maxWarmupReplicas: number;
+  readonly acceptableRecoveryLag: number;
+}
+
+interface Placement {
+  readonly task: TaskToAssign;
+  /** Where the task runs when the group is balanced. */
+  readonly target: ThreadState;
+  /** Where it runs until the target has caught up. */
+  readonly runner: ThreadState;
+}
+
+/**
+ * One round of the high-availability assignment (KIP-441). Returns the tasks of each thread, by its id. Pure.
+ *
+ * A stateful task runs on a thread that has its state, while the thread that should have it warms up. A task that
+ * changes threads is active nowhere for one round, in which its owner closes it (KIP-429).
+ */
+export function assignTasks(
+  tasks: readonly TaskToAssign[],
+  members: readonly ThreadState[],
+  settings: AssignorSettings,
+): Map<string, ThreadTasks> {
+  if (members.length === 0) return new Map();
+  const threads = [...members].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const placements = place(tasks, threads, settings.acceptableRecoveryLag);
+  const warmups = chooseWarmups(placements, settings.maxWarmupReplicas);
+  const given = new Map(
+    threads.map(({ id }) => [
+      id,
+      { active: new Set<string>(), standby: new Set<string>(), incoming: new Set<string>() },
+    ]),
+  );
+  const holders = new Map<string, ThreadState[]>();
+  for (const placement of placements) {
+    const { task, target, runner } = placement;
+    const isHeld = threads.some((thread) => thread !== runner && thread.active.has(task.id));
+    const isWarming = warmups.has(placement);
+    if (!isHeld) given.get(runner.id)?.active.add(task.id);
+    // Its state would be dropped just before it is needed.
+    else if (task.isStateful && runner.standby.has(task.id)) given.get(runner.id)?.standby.add(task.id);
+    if (isWarming) given.get(target.id)?.standby.add(task.id);
+    if (isHeld || target !== runner) given.get(target.id)?.incoming.add(task.id);
+    if (task.isStateful) holders.set(task.id, isWarming ? [runner, target] : [runner]);
+  }
+  for (const [taskId, standbys] of placeStandbys(holders, threads, settings.numStandbyReplicas))
+    for (const { id } of standbys) given.get(id)?.standby.add(taskId);
+  return given;
+}
+
+function place(tasks: readonly TaskToAssign[], threads: readonly ThreadState[], acceptableLag: number): Placement[] {
+  const targets = balance(tasks, threads);
+  const borrowed = new Tally<ThreadState>();
+  return tasks.map((task) => {
+    const target = targets.get(task) as ThreadState;
+    if (!task.isStateful) return { task, target, runner: target };
+    const best = lowest(threads, (thread) => [
+      Math.max(acceptableLag, thread.lagOf(task.id)),
+      Number(thread !== target),
+      Number(!thread.active.has(task.id)),
+      Number(!thread.standby.has(task.id)),
+      borrowed.of(thread),
+    ]) as ThreadState;
+    // A process has one copy of a task's state, so a thread cannot warm up beside the one that runs the task.
+    const runner = best.processId === target.processId ? target : best;
+    if (runner !== target) borrowed.add(runner);
+    return { task, target, runner };
+  });
+}
+
+/** Warm-ups that have begun go on. */
+function chooseWarmups(placements: readonly Placement[], max: number): Set<Placement> {
+  const hasBegun = ({ task, target }: Placement): number => Number(target.standby.has(task.id));
+  const waiting = placements.filter(({ target, runner }) => target !== runner);
+  return new Set(waiting.sort((a, b) => hasBegun(b) - hasBegun(a)).slice(0, max));
+}

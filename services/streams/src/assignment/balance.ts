@@ -1,0 +1,92 @@
+import { lowest, Tally, type TaskToAssign, type ThreadState } from './thread-state.ts';
+
+/** Tasks that are spread evenly: those of one sub-topology, the stateful ones, or all. */
+type Kind = number | 'stateful' | 'all';
+
+interface Load {
+  readonly thread: ThreadState;
+  readonly process: { threads: number; tasks: number };
+  readonly tasks: Set<TaskToAssign>;
+  readonly counts: Tally<Kind>;
+}
+
+/**
+ * Returns the thread on which each task should run in the end. For each kind of task, two threads differ by at most
+ * one. Tasks start where they are and move only to close a gap, so a balanced assignment stays as it is.
+ */
+export function balance(
+  tasks: readonly TaskToAssign[],
+  threads: readonly ThreadState[],
+): Map<TaskToAssign, ThreadState> {
+  const loads = emptyLoads(threads);
+  const free: TaskToAssign[] = [];
+  for (const task of tasks) {
+    const home =
+      loads.find(({ thread }) => thread.incoming.has(task.id)) ??
+      loads.find(({ thread }) => thread.active.has(task.id));
+    if (home === undefined) free.push(task);
+    else change(home, task, 1);
+  }
+  for (const task of free) {
+    const home = lowest(loads, (load) => [...costOf(task, load), ...weightOf(load, task.group, 1)]);
+    change(home as Load, task, 1);
+  }
+  for (const group of new Set(tasks.map((task) => task.group))) level(loads, group);
+  level(loads, 'stateful');
+  level(loads, 'all');
+  return new Map(loads.flatMap((load) => Array.from(load.tasks, (task) => [task, load.thread] as const)));
+}
+
+function emptyLoads(threads: readonly ThreadState[]): Load[] {
+  const processes = new Map<string, Load['process']>();
+  return threads.map((thread) => {
+    const process = processes.get(thread.processId) ?? { threads: 0, tasks: 0 };
+    processes.set(thread.processId, process);
+    process.threads++;
+    return { thread, process, tasks: new Set(), counts: new Tally() };
+  });
+}
+
+/** Moves tasks of a kind from the fullest thread to the emptiest. Narrower kinds stay balanced. */
+function level(loads: readonly Load[], kind: Kind): void {
+  for (;;) {
+    const from = lowest(loads, (load) => weightOf(load, kind, -1).map((value) => -value)) as Load;
+    const to = lowest(loads, (load) => weightOf(load, kind, 1)) as Load;
+    const gapOf = (one: Kind): number => from.counts.of(one) - to.counts.of(one);
+    const evensProcesses = kind === 'all' && gapOf(kind) === 1 && shareOf(from, -1) > shareOf(to, 1);
+    if (gapOf(kind) < 2 && !evensProcesses) return;
+    // There is such a task: the gap of a kind is the sum of the gaps of its parts.
+    const movable = [...from.tasks].filter((task) => {
+      const kinds = kindsOf(task);
+      return kinds.includes(kind) && kinds.slice(0, kinds.indexOf(kind)).every((narrower) => gapOf(narrower) > 0);
+    });
+    const task = lowest(movable, (one) => [Number(from.thread.active.has(one.id)), ...costOf(one, to)]) as TaskToAssign;
+    change(from, task, -1);
+    change(to, task, 1);
+  }
+}
+
+/** From narrow to wide. */
+function kindsOf({ group, isStateful }: TaskToAssign): Kind[] {
+  return isStateful ? [group, 'stateful', 'all'] : [group, 'all'];
+}
+
+function change(load: Load, task: TaskToAssign, amount: 1 | -1): void {
+  if (amount > 0) load.tasks.add(task);
+  else load.tasks.delete(task);
+  load.process.tasks += amount;
+  for (const kind of kindsOf(task)) load.counts.add(kind, amount);
+}
+
+function weightOf(load: Load, kind: Kind, amount: 1 | -1): number[] {
+  return [load.counts.of(kind), load.counts.of('all'), shareOf(load, amount)];
+}
+
+/** Tasks per thread of the process, halfway through a change. So a move and its reverse never both look good. */
+function shareOf({ process }: Load, amount: 1 | -1): number {
+  return (process.tasks + amount / 2) / process.threads;
+}
+
+function costOf({ id, isStateful }: TaskToAssign, { thread }: Load): number[] {
+  return [Number(!thread.active.has(id)), isStateful ? thread.lagOf(id) : -1, Number(!thread.standby.has(id))];
+}

@@ -1,0 +1,163 @@
+import { createHash } from 'node:crypto';
+import type { ClassicProtocol, Consumer, ReceivedAssignment } from '@naru/client';
+import type { Timer } from '@naru/runtime';
+import { TopologyError } from '../errors.ts';
+import { eagerAssignor } from './eager-assignor.ts';
+import { ApplicationStoppedError } from './errors.ts';
+import { GroupLeader } from './group-leader.ts';
+import type { GroupProtocol } from './group-protocol.ts';
+import { type MembershipOptions, runningOffsetSum, type TaskAssignment, type TaskPartitions } from './member.ts';
+import { settingsOf } from './settings.ts';
+import type { TaskHandover } from './task-handover.ts';
+import { tasksByHost, tasksOf } from './task-layout.ts';
+import {
+  type AssignmentInfo,
+  assignorErrors,
+  decodeAssignmentInfo,
+  emptyAssignmentInfo,
+  encodeSubscriptionInfo,
+} from './user-data.ts';
+
+/** Not Java's `stream`: tasks of the two may differ under the same numbers, so they must not share a group. */
+const assignorName = 'naru-streams-cooperative';
+/**
+ * A member misses an assignment if the next rebalance begins before it asks. So the member that stops the application
+ * stays until the group has been stable for this time.
+ */
+const stopLingerMs = 1_000;
+
+/** A thread in a classic group, where the leader assigns the tasks. */
+export class ClassicGroup implements GroupProtocol {
+  readonly joining: ClassicProtocol;
+  readonly #options: MembershipOptions;
+  readonly #consumer: Consumer;
+  readonly #handover: TaskHandover;
+  readonly #leader: GroupLeader;
+  #received: Pick<ReceivedAssignment, 'userData' | 'isLeader'> = { userData: null, isLeader: false };
+  #info: AssignmentInfo = emptyAssignmentInfo;
+  #deliveredAtMs: number | undefined;
+  /** Warm-ups that have reached the ends of their changelogs. */
+  #warm = new Set<string>();
+  #joins = 0;
+  #isStopping = false;
+  #isClosed = false;
+  #probe: Timer | undefined;
+
+  constructor(options: MembershipOptions, consumer: Consumer, handover: TaskHandover) {
+    this.#options = options;
+    this.#consumer = consumer;
+    this.#handover = handover;
+    this.#leader = new GroupLeader(options);
+    const onAssignment = (received: ReceivedAssignment): void => {
+      this.#received = received;
+    };
+    this.joining = {
+      kind: 'classic',
+      assignors: [
+        {
+          name: assignorName,
+          protocols: ['cooperative'],
+          userData: () => this.#subscription(),
+          assign: (_, members) => this.#leader.assign(members),
+          onAssignment,
+        },
+      ],
+      predecessor: { ...eagerAssignor(options), onAssignment },
+    };
+  }
+
+  get isStopKnown(): boolean {
+    if (this.#deliveredAtMs === undefined || this.#consumer.health().status !== 'stable') return false;
+    // The eager assignor cannot pass it on, so there is nothing to wait for.
+    const isTold = this.#info.errorCode === assignorErrors.shutdown || this.#received.userData === null;
+    return isTold && this.#options.runtime.clock.monotonicMs() - this.#deliveredAtMs >= stopLingerMs;
+  }
+
+  async deliver(): Promise<void> {
+    // A static member gets the assignment of its last run without a rebalance. It may be out of date.
+    const mayBeOld = this.#deliveredAtMs === undefined && this.#consumer.groupMetadata().groupInstanceId !== '';
+    this.#deliveredAtMs = this.#options.runtime.clock.monotonicMs();
+    const { userData } = this.#received;
+    const info = userData === null ? emptyAssignmentInfo : decodeAssignmentInfo(userData);
+    const active = tasksOf(this.#options, this.#consumer.assignment());
+    const error = userData === null ? undefined : errorOf(info, active);
+    this.#remember(info);
+    if (error !== undefined) {
+      if (mayBeOld) this.#rebalance('the last run has ended with an error');
+      else this.#handover.fail(error);
+      return;
+    }
+    // The leader may have a newer topology.
+    const standby = [...info.standby].filter(([id, partitions]) => tasksOf(this.#options, partitions).has(id));
+    const hosts = tasksByHost(this.#options, info.activeByHost, info.standbyByHost);
+    const assignment = { active, standby: new Set(standby.map(([id]) => id)), hosts };
+    await this.#handover.assign(assignment);
+    if (mayBeOld) void this.#renewIfOld(assignment);
+  }
+
+  caughtUp(taskId: string): void {
+    if (this.#warm.has(taskId) || !this.#info.incoming.includes(taskId)) return;
+    this.#warm.add(taskId);
+    this.#rebalance(`task ${taskId} has warmed up`);
+  }
+
+  requestStop(): void {
+    this.#isStopping = true;
+    this.#rebalance('the application must stop');
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#probe?.cancel();
+    return this.#leader.close();
+  }
+
+  #subscription(): Buffer {
+    const { processId, endpoint = '', offsetSums } = this.#options;
+    // A busy changelog grows by more than the acceptable lag during a join. By its offsets, the task would never move.
+    const warm = Array.from(this.#warm, (id) => [id, runningOffsetSum] as const);
+    return encodeSubscriptionInfo({
+      processId: createHash('sha256').update(processId).digest().toString('hex', 0, 16),
+      endpoint,
+      offsetSums: new Map(this.#isStopping ? [] : [...offsetSums(), ...warm]),
+      uniqueField: this.#joins++ % 128,
+      errorCode: this.#isStopping ? assignorErrors.shutdown : assignorErrors.none,
+      standby: [...this.#info.standby.keys()],
+      incoming: this.#info.incoming,
+    });
+  }
+
+  #remember(info: AssignmentInfo): void {
+    this.#info = info;
+    this.#warm = new Set(info.incoming.filter((id) => this.#warm.has(id) && info.standby.has(id)));
+    this.#probe?.cancel();
+    if (this.#isClosed || !Number.isFinite(info.nextRebalanceMs)) return;
+    // Counted here, because the leader's clock may differ.
+    const delayMs = settingsOf(this.#options).probingRebalanceIntervalMs;
+    this.#probe = this.#options.runtime.timers.after(delayMs, () => this.#rebalance('probing for warmed-up tasks'));
+  }
+
+  async #renewIfOld({ hosts }: TaskAssignment): Promise<void> {
+    const { endpoint } = this.#options;
+    const { userData, isLeader } = this.#received;
+    if (userData === null) this.#rebalance('the group may no longer need the eager assignor');
+    else if (endpoint !== undefined && !hosts.has(endpoint)) this.#rebalance('the endpoint has changed');
+    // If the check fails, the rebalance finds the cause and reports it.
+    else if (isLeader && !(await this.#leader.isAssignmentComplete().catch(() => false)))
+      this.#rebalance('topics have changed while the leader was away');
+  }
+
+  #rebalance(reason: string): void {
+    if (!this.#isClosed) this.#consumer.enforceRebalance(reason);
+  }
+}
+
+function errorOf(info: AssignmentInfo, active: TaskPartitions): Error | undefined {
+  if (info.errorCode === assignorErrors.shutdown) return new ApplicationStoppedError();
+  if (info.errorCode !== assignorErrors.none) return new TopologyError(info.errorMessage);
+  const own = [...active].flatMap(([id, partitions]) => partitions.map(() => id));
+  if (own.sort().join() === [...info.active].sort().join()) return undefined;
+  return new TopologyError(
+    "the group's leader runs another topology: stop all instances before you change input topics or sub-topologies",
+  );
+}

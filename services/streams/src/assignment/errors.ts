@@ -1,0 +1,8 @@
+/** Another instance has stopped the whole application after an error. */
+export class ApplicationStoppedError extends Error {
+  override readonly name = 'ApplicationStoppedError';
+
+  constructor() {
+    super('another instance has stopped the application: its log has the cause');
+  }
+}

@@ -1,0 +1,170 @@
+import { type Admin, type GroupMember, KafkaError, type MemberAssignment, type TopicPartition } from '@naru/client';
+import { groupBy, sleep } from '@naru/runtime';
+import { taskGroups } from '../application/plan.ts';
+import { TopologyError } from '../errors.ts';
+import { assignTasks } from './assign-tasks.ts';
+import { parseEndpoint } from './endpoint.ts';
+import { type MembershipOptions, runningOffsetSum } from './member.ts';
+import { settingsOf } from './settings.ts';
+import { areSamePartitions, type PlannedTask, partitionName, planTasks, tasksOf } from './task-layout.ts';
+import type { ThreadState, ThreadTasks } from './thread-state.ts';
+import { prepareTopics } from './topics.ts';
+import {
+  assignorErrors,
+  decodeSubscriptionInfo,
+  emptyAssignmentInfo,
+  encodeAssignmentInfo,
+  type HostPartitions,
+  type SubscriptionInfo,
+} from './user-data.ts';
+
+type Member = GroupMember & { readonly info: SubscriptionInfo };
+type Assignments = Map<string, MemberAssignment>;
+
+/** A broker may lag behind a change of topics. The leader looks twice before it stops all instances. */
+const secondLookMs = 1_000;
+/** The group waits for the ends of the changelogs at most so long. */
+const endOffsetsTimeoutMs = 5_000;
+
+/** The work of the thread that leads a classic group: looks at the cluster, and runs the assignor. */
+export class GroupLeader {
+  readonly #options: MembershipOptions;
+  readonly #admin: Admin;
+
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+    this.#admin = options.client.admin();
+  }
+
+  async assign(joined: readonly GroupMember[]): Promise<Assignments> {
+    const { members, refused } = readMembers(joined);
+    if (members.some(({ info }) => info.errorCode === assignorErrors.shutdown))
+      return failAll(joined, assignorErrors.shutdown, '');
+    const tasks = await this.#tasksOrError();
+    if (tasks instanceof TopologyError) return failAll(joined, assignorErrors.topics, tasks.message);
+    // A member alone gets all tasks, whatever its lag is.
+    const ends = members.length > 1 ? await this.#endOffsetSums(tasks) : undefined;
+    const threads = members.map((member) => this.#threadOf(member, ends));
+    const held = joined.flatMap((member) => (refused.has(member.memberId) ? member.ownedPartitions : []));
+    const heldTasks = tasksOf(this.#options, held);
+    const given = assignTasks(
+      tasks.filter(({ id }) => !heldTasks.has(id)),
+      threads,
+      settingsOf(this.#options),
+    );
+    return new Map([...refused, ...this.#encode(members, tasks, given)]);
+  }
+
+  /** Whether the members have exactly the partitions that exist. */
+  async isAssignmentComplete(): Promise<boolean> {
+    const [group] = await this.#admin.describeGroups([this.#options.applicationId]);
+    const assigned = group?.members.flatMap(({ assignment }) => assignment) ?? [];
+    return areSamePartitions(
+      assigned,
+      (await this.#tasks()).flatMap(({ partitions }) => partitions),
+    );
+  }
+
+  close(): Promise<void> {
+    return this.#admin.close();
+  }
+
+  async #tasks(): Promise<PlannedTask[]> {
+    const { topology, applicationId } = this.#options;
+    const counts = await prepareTopics(this.#admin, topology, applicationId);
+    return planTasks(taskGroups(topology, applicationId, counts.keys()), counts);
+  }
+
+  async #tasksOrError(isSecondLook = false): Promise<PlannedTask[] | TopologyError> {
+    try {
+      return await this.#tasks();
+    } catch (error) {
+      if (!(error instanceof TopologyError)) throw error;
+      if (isSecondLook) return error;
+      await sleep(this.#options.runtime.timers, secondLookMs);
+      return this.#tasksOrError(true);
+    }
+  }
+
+  /** Undefined if a changelog does not answer. That must not hold up the other tasks. */
+  async #endOffsetSums(tasks: readonly PlannedTask[]): Promise<Map<string, number> | undefined> {
+    const queries = tasks.flatMap(({ changelogs }) => changelogs.map((one) => ({ ...one, spec: 'latest' as const })));
+    try {
+      const found = await this.#admin.listOffsets(queries, { timeoutMs: endOffsetsTimeoutMs });
+      const ends = new Map(found.map((one) => [partitionName(one), Number(one.offset ?? 0)]));
+      const add = (sum: number, one: TopicPartition): number => sum + (ends.get(partitionName(one)) ?? 0);
+      return new Map(tasks.map(({ id, changelogs }) => [id, changelogs.reduce(add, 0)]));
+    } catch (error) {
+      if (error instanceof KafkaError) return undefined;
+      throw error;
+    }
+  }
+
+  #threadOf({ memberId, ownedPartitions, info }: Member, ends: ReadonlyMap<string, number> | undefined): ThreadState {
+    return {
+      id: memberId,
+      processId: info.processId,
+      active: new Set(tasksOf(this.#options, ownedPartitions).keys()),
+      standby: new Set(info.standby),
+      incoming: new Set(info.incoming),
+      // Without the ends, only running tasks are caught up, and the other threads still rank by their offsets.
+      lagOf: (id) => lagOf(info.offsetSums.get(id) ?? 0, ends?.get(id) ?? Number.MAX_SAFE_INTEGER),
+    };
+  }
+
+  #encode(members: readonly Member[], tasks: readonly PlannedTask[], given: Map<string, ThreadTasks>): Assignments {
+    const byId = new Map(tasks.map(({ id, partitions }) => [id, partitions]));
+    const partitionsOf = (ids: Iterable<string>): TopicPartition[] => [...ids].flatMap((id) => byId.get(id) ?? []);
+    const givenTo = ({ memberId }: Member): ThreadTasks => given.get(memberId) as ThreadTasks;
+    const byHost = (role: 'active' | 'standby'): HostPartitions[] =>
+      [...groupBy(members, ({ info }) => info.endpoint)].flatMap(([text, threads]) => {
+        const endpoint = parseEndpoint(text);
+        return endpoint
+          ? [{ ...endpoint, partitions: threads.flatMap((one) => partitionsOf(givenTo(one)[role])) }]
+          : [];
+      });
+    const common = { ...emptyAssignmentInfo, activeByHost: byHost('active'), standbyByHost: byHost('standby') };
+    const probeAtMs = this.#options.runtime.clock.wallMs() + settingsOf(this.#options).probingRebalanceIntervalMs;
+    return new Map(
+      members.map((member) => {
+        const { active, standby, incoming } = givenTo(member);
+        const userData = encodeAssignmentInfo({
+          ...common,
+          active: [...active].flatMap((id) => partitionsOf([id]).map(() => id)),
+          standby: new Map(Array.from(standby, (id) => [id, partitionsOf([id])])),
+          incoming: [...incoming],
+          nextRebalanceMs: incoming.size > 0 ? Math.floor(probeAtMs) : Number.POSITIVE_INFINITY,
+        });
+        return [member.memberId, { partitions: partitionsOf(active), userData }];
+      }),
+    );
+  }
+}
+
+function lagOf(offsetSum: number, endSum: number): number {
+  if (offsetSum === runningOffsetSum) return 0;
+  // State beyond the end is from a changelog that was deleted since.
+  return offsetSum < 0 || offsetSum > endSum ? endSum : endSum - offsetSum;
+}
+
+/** A member whose user data cannot be read gets an error. It must not block the others. */
+function readMembers(joined: readonly GroupMember[]): { members: Member[]; refused: Assignments } {
+  const members: Member[] = [];
+  const refused: Assignments = new Map();
+  for (const member of joined) {
+    try {
+      members.push({ ...member, info: decodeSubscriptionInfo(member.userData) });
+    } catch (error) {
+      const errorMessage = `the leader cannot read the subscription of this instance: ${(error as Error).message}`;
+      const info = { ...emptyAssignmentInfo, errorCode: assignorErrors.assignment, errorMessage };
+      refused.set(member.memberId, { partitions: [], userData: encodeAssignmentInfo(info) });
+    }
+  }
+  return { members, refused };
+}
+
+/** Members keep their partitions: revoking would start the next rebalance before all have heard of the error. */
+function failAll(members: readonly GroupMember[], errorCode: number, errorMessage: string): Assignments {
+  const userData = encodeAssignmentInfo({ ...emptyAssignmentInfo, errorCode, errorMessage });
+  return new Map(members.map(({ memberId, ownedPartitions }) => [memberId, { partitions: ownedPartitions, userData }]));
+}

@@ -1,0 +1,111 @@
+import type { Consumer, StreamsAssignment, StreamsProtocol, StreamsSubtopology, StreamsTopic } from '@naru/client';
+import type { Timer } from '@naru/runtime';
+import { type RepartitionTopic, type TaskGroup, taskGroups } from '../application/plan.ts';
+import { TopologyError } from '../errors.ts';
+import { parseEndpoint } from './endpoint.ts';
+import { ApplicationStoppedError } from './errors.ts';
+import type { GroupProtocol } from './group-protocol.ts';
+import type { MembershipOptions } from './member.ts';
+import type { TaskHandover } from './task-handover.ts';
+import { tasksByHost, tasksOf } from './task-layout.ts';
+
+/** The coordinator may lag behind a change of topics. A complaint about them is an error after this time. */
+const topicsGraceMs = 5_000;
+
+/** A thread in a streams group (KIP-1071), where the coordinator assigns the tasks. */
+export class StreamsGroup implements GroupProtocol {
+  readonly joining: StreamsProtocol;
+  readonly #options: MembershipOptions;
+  readonly #consumer: Consumer;
+  readonly #handover: TaskHandover;
+  #received: StreamsAssignment | undefined;
+  #hasStarted = false;
+  #isStopping = false;
+  #grace: Timer | undefined;
+  #isGraceOver = false;
+
+  constructor(options: MembershipOptions, consumer: Consumer, handover: TaskHandover) {
+    this.#options = options;
+    this.#consumer = consumer;
+    this.#handover = handover;
+    this.joining = {
+      kind: 'streams',
+      subtopologies: taskGroups(options.topology, options.applicationId).map(subtopologyOf),
+      processId: options.processId,
+      endpoint: parseEndpoint(options.endpoint ?? ''),
+      offsetSums: () => (this.#isStopping ? new Map() : options.offsetSums()),
+      isStopping: () => this.#isStopping,
+      onAssignment: (received) => {
+        this.#received = received;
+      },
+    };
+  }
+
+  get isStopKnown(): boolean {
+    return this.#received?.status.SHUTDOWN_APPLICATION !== undefined;
+  }
+
+  async deliver(): Promise<void> {
+    const { status, standby, activeByHost, standbyByHost } = this.#received as StreamsAssignment;
+    const error = this.isStopKnown ? new ApplicationStoppedError() : this.#topicsError(status);
+    if (error !== undefined) return this.#handover.fail(error);
+    const active = tasksOf(this.#options, this.#consumer.assignment());
+    // An empty assignment of a group that is not ready would tell the application that it is running.
+    this.#hasStarted ||= active.size + standby.length > 0 || Object.keys(status).length === 0;
+    if (!this.#hasStarted) return;
+    const hosts = tasksByHost(this.#options, activeByHost, standbyByHost);
+    await this.#handover.assign({ active, standby: new Set(standby), hosts });
+  }
+
+  /** The coordinator assigns no warm-ups. */
+  caughtUp(): void {}
+
+  requestStop(): void {
+    this.#isStopping = true;
+    this.#consumer.enforceRebalance();
+  }
+
+  async close(): Promise<void> {
+    this.#grace?.cancel();
+  }
+
+  #topicsError(status: StreamsAssignment['status']): Error | undefined {
+    const complaint = status.MISSING_SOURCE_TOPICS ?? status.INCORRECTLY_PARTITIONED_TOPICS;
+    if (complaint === undefined) {
+      this.#grace?.cancel();
+      this.#grace = undefined;
+      this.#isGraceOver = false;
+      return undefined;
+    }
+    this.#grace ??= this.#options.runtime.timers.after(topicsGraceMs, () => {
+      this.#isGraceOver = true;
+      this.#consumer.enforceRebalance();
+    });
+    return this.#isGraceOver ? new TopologyError(`the group cannot assign tasks: ${complaint}`) : undefined;
+  }
+}
+
+function subtopologyOf(group: TaskGroup): StreamsSubtopology {
+  const repartition = group.repartitionSources.map(({ topic }) => topic);
+  const sourceTopics = group.topics.filter((topic) => !repartition.includes(topic));
+  const indexes = (all: readonly string[], some: readonly string[]): number[] =>
+    all.flatMap((topic, index) => (some.includes(topic) ? [index] : []));
+  return {
+    subtopologyId: String(group.id),
+    sourceTopics,
+    sourceTopicRegex: [],
+    stateChangelogTopics: group.changelogs.map((changelog) => topicOf({ ...changelog, partitions: undefined })),
+    repartitionSinkTopics: [...group.repartitionSinks],
+    repartitionSourceTopics: group.repartitionSources.map(topicOf),
+    copartitionGroups: group.copartitionGroups.map(({ topics }) => ({
+      sourceTopics: indexes(sourceTopics, topics),
+      sourceTopicRegex: [],
+      repartitionSourceTopics: indexes(repartition, topics),
+    })),
+  };
+}
+
+function topicOf({ topic, partitions = 0, configs }: RepartitionTopic): StreamsTopic {
+  const topicConfigs = Object.entries(configs).map(([key, value]) => ({ key, value: String(value) }));
+  return { name: topic, partitions, replicationFactor: 0, topicConfigs };
+}

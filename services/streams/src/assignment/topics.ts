@@ -1,0 +1,92 @@
+import {
+  type Admin,
+  type NewTopic,
+  TopicExistsError,
+  type TopicFilter,
+  UnknownTopicOrPartitionError,
+} from '@naru/client';
+import { internalTopics, taskGroups } from '../application/plan.ts';
+import { TopologyError } from '../errors.ts';
+import { readsTopic, type Topology } from '../topology/topology.ts';
+
+/**
+ * Checks the input topics, and creates the repartition and changelog topics that are missing. Returns the numbers of
+ * partitions of all of them. Throws `TopologyError` if inputs are missing or the numbers do not fit.
+ */
+export async function prepareTopics(
+  admin: Admin,
+  topology: Topology,
+  applicationId: string,
+): Promise<Map<string, number>> {
+  const named = taskGroups(topology, applicationId);
+  const listed = named.some(({ patterns }) => patterns.length > 0) ? await admin.listTopics() : [];
+  const groups = taskGroups(
+    topology,
+    applicationId,
+    listed.map(({ name }) => name),
+  );
+  const globals = topology.globals.map(({ topic }) => topic);
+  const used = groups.flatMap(({ topics, changelogs }) => [...topics, ...changelogs.map(({ topic }) => topic)]);
+  const counts = await partitionCounts(admin, [...new Set([...used, ...globals])]);
+  const own = new Set(named.flatMap(({ repartitionSources }) => repartitionSources.map(({ topic }) => topic)));
+  const inputs = [...named.flatMap(({ topics }) => topics), ...globals].filter((topic) => !own.has(topic));
+  const missing = inputs.filter((topic) => !counts.has(topic));
+  if (missing.length > 0)
+    throw new TopologyError(`create the topics that the application reads: ${missing.join(', ')}`);
+  const needed = internalTopics(topology, applicationId, counts);
+  checkPartitions(needed, counts);
+  await create(
+    admin,
+    needed.filter(({ name }) => !counts.has(name)),
+  );
+  for (const { name, partitions } of needed) counts.set(name, partitions as number);
+  return counts;
+}
+
+/** What the consumers of the application subscribe to. */
+export function subscribedTopics(topology: Topology, applicationId: string): readonly string[] | TopicFilter {
+  const groups = taskGroups(topology, applicationId);
+  const named = new Set(groups.flatMap(({ topics }) => topics));
+  const patterns = groups.flatMap((group) => group.patterns);
+  if (patterns.length === 0) return [...named];
+  const sources = topology.nodes.filter((node) => node.kind === 'source');
+  return {
+    test: (topic) => named.has(topic) || sources.some((source) => readsTopic(source, topic)),
+    toString: () => [...named, ...patterns].join(', '),
+  };
+}
+
+async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> {
+  if (topics.length === 0) return;
+  for (const { error } of await admin.createTopics(topics))
+    if (error !== undefined && !(error instanceof TopicExistsError)) throw error;
+  // Another instance may have been first.
+  checkPartitions(
+    topics,
+    await partitionCounts(
+      admin,
+      topics.map(({ name }) => name),
+    ),
+  );
+}
+
+/** Of the topics that exist. A missing right is an error, and not a missing topic. */
+async function partitionCounts(admin: Admin, topics: readonly string[]): Promise<Map<string, number>> {
+  const counts = new Map<string, number>();
+  for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics)) {
+    if ('partitions' in topic) counts.set(topic.name, topic.partitions.length);
+    else if (!(topic.error instanceof UnknownTopicOrPartitionError)) throw topic.error;
+  }
+  return counts;
+}
+
+function checkPartitions(needed: readonly NewTopic[], existing: ReadonlyMap<string, number>): void {
+  for (const { name, partitions } of needed) {
+    const count = existing.get(name);
+    if (count !== undefined && count !== partitions)
+      throw new TopologyError(
+        `the topic ${name} has ${count} partitions, and the application needs ${partitions}. ` +
+          'If its input topics have changed, stop all instances and delete its internal topics',
+      );
+  }
+}
