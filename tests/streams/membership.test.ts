@@ -41,12 +41,13 @@ describe.each(['classic'] as const)('with the %s protocol', (groupProtocol) => {
     const builder = new StreamsBuilder();
     const rekeyed = builder.stream('small', text).selectKey(({ value }) => value);
     rekeyed.join(builder.table('in', text), (left) => left, { name: 'both', ...text });
-    const group = await TestGroup.start({ groupProtocol, topology: builder.build() });
+    const group = await TestGroup.start({ groupProtocol, topology: builder.build(), replicationFactor: 2 });
     await group.cluster.createTopic('small', 1, 3);
     const a = group.join('a');
     await group.until(5);
     const inputs = a.assignment?.active.get('1_3')?.map(({ topic, partition }) => `${topic}/${partition}`);
     expect(inputs?.sort()).toEqual(['app-both-repartition/3', 'in/3']);
+    expect(group.cluster.isrOf('app-both-repartition', 3)).toHaveLength(2);
   });
 
   test('a thread that is cut off loses its tasks before its standby gets them, and joins again', async () => {

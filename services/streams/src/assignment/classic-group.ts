@@ -1,5 +1,4 @@
-import { createHash } from 'node:crypto';
-import type { ClassicProtocol, Consumer, ReceivedAssignment } from '@naru/client';
+import { type ClassicProtocol, type Consumer, murmur2, type ReceivedAssignment } from '@naru/client';
 import type { Timer } from '@naru/runtime';
 import { TopologyError } from '../errors.ts';
 import { eagerAssignor } from './eager-assignor.ts';
@@ -117,7 +116,7 @@ export class ClassicGroup implements GroupProtocol {
     // A busy changelog grows by more than the acceptable lag during a join. By its offsets, the task would never move.
     const warm = Array.from(this.#warm, (id) => [id, runningOffsetSum] as const);
     return encodeSubscriptionInfo({
-      processId: createHash('sha256').update(processId).digest().toString('hex', 0, 16),
+      processId: fingerprint(processId),
       endpoint,
       offsetSums: new Map(this.#isStopping ? [] : [...offsetSums(), ...warm]),
       uniqueField: this.#joins++ % 128,
@@ -150,6 +149,12 @@ export class ClassicGroup implements GroupProtocol {
   #rebalance(reason: string): void {
     if (!this.#isClosed) this.#consumer.enforceRebalance(reason);
   }
+}
+
+/** The format has 16 bytes for the id of a process. The leader only compares them. */
+function fingerprint(processId: string): string {
+  const words = [0, 1, 2, 3].map((salt) => murmur2(Buffer.from(`${salt}${processId}`)) >>> 0);
+  return words.map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 
 function errorOf(info: AssignmentInfo, active: TaskPartitions): Error | undefined {

@@ -70,8 +70,8 @@ export class GroupLeader {
   }
 
   async #tasks(): Promise<PlannedTask[]> {
-    const { topology, applicationId } = this.#options;
-    const counts = await prepareTopics(this.#admin, topology, applicationId);
+    const { topology, applicationId, replicationFactor } = this.#options;
+    const counts = await prepareTopics(this.#admin, topology, applicationId, replicationFactor);
     return planTasks(taskGroups(topology, applicationId, counts.keys()), counts);
   }
 

@@ -59,6 +59,8 @@ export interface MembershipOptions {
   readonly acceptableRecoveryLag?: number | undefined;
   /** Default: 10 minutes. */
   readonly probingRebalanceIntervalMs?: number | undefined;
+  /** Of internal topics. Default, or -1: that of the brokers. */
+  readonly replicationFactor?: number | undefined;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   /**
    * For each task with state in this thread or on disk: the sum of the next offsets of its changelogs, or

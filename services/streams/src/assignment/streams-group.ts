@@ -30,7 +30,9 @@ export class StreamsGroup implements GroupProtocol {
     this.#handover = handover;
     this.joining = {
       kind: 'streams',
-      subtopologies: taskGroups(options.topology, options.applicationId).map(subtopologyOf),
+      subtopologies: taskGroups(options.topology, options.applicationId).map((group) =>
+        subtopologyOf(group, Math.max(0, options.replicationFactor ?? 0)),
+      ),
       processId: options.processId,
       endpoint: parseEndpoint(options.endpoint ?? ''),
       offsetSums: () => (this.#isStopping ? new Map() : options.offsetSums()),
@@ -85,7 +87,7 @@ export class StreamsGroup implements GroupProtocol {
   }
 }
 
-function subtopologyOf(group: TaskGroup): StreamsSubtopology {
+function subtopologyOf(group: TaskGroup, replicationFactor: number): StreamsSubtopology {
   const repartition = group.repartitionSources.map(({ topic }) => topic);
   const sourceTopics = group.topics.filter((topic) => !repartition.includes(topic));
   const indexes = (all: readonly string[], some: readonly string[]): number[] =>
@@ -94,9 +96,11 @@ function subtopologyOf(group: TaskGroup): StreamsSubtopology {
     subtopologyId: String(group.id),
     sourceTopics,
     sourceTopicRegex: [],
-    stateChangelogTopics: group.changelogs.map((changelog) => topicOf({ ...changelog, partitions: undefined })),
+    stateChangelogTopics: group.changelogs.map((changelog) =>
+      topicOf({ ...changelog, partitions: undefined }, replicationFactor),
+    ),
     repartitionSinkTopics: [...group.repartitionSinks],
-    repartitionSourceTopics: group.repartitionSources.map(topicOf),
+    repartitionSourceTopics: group.repartitionSources.map((topic) => topicOf(topic, replicationFactor)),
     copartitionGroups: group.copartitionGroups.map(({ topics }) => ({
       sourceTopics: indexes(sourceTopics, topics),
       sourceTopicRegex: [],
@@ -105,7 +109,7 @@ function subtopologyOf(group: TaskGroup): StreamsSubtopology {
   };
 }
 
-function topicOf({ topic, partitions = 0, configs }: RepartitionTopic): StreamsTopic {
+function topicOf({ topic, partitions = 0, configs }: RepartitionTopic, replicationFactor: number): StreamsTopic {
   const topicConfigs = Object.entries(configs).map(([key, value]) => ({ key, value: String(value) }));
-  return { name: topic, partitions, replicationFactor: 0, topicConfigs };
+  return { name: topic, partitions, replicationFactor, topicConfigs };
 }

@@ -17,6 +17,7 @@ export async function prepareTopics(
   admin: Admin,
   topology: Topology,
   applicationId: string,
+  replicationFactor = -1,
 ): Promise<Map<string, number>> {
   const named = taskGroups(topology, applicationId);
   const listed = named.some(({ patterns }) => patterns.length > 0) ? await admin.listTopics() : [];
@@ -31,9 +32,10 @@ export async function prepareTopics(
   const own = new Set(named.flatMap(({ repartitionSources }) => repartitionSources.map(({ topic }) => topic)));
   const inputs = [...named.flatMap(({ topics }) => topics), ...globals].filter((topic) => !own.has(topic));
   const missing = inputs.filter((topic) => !counts.has(topic));
-  if (missing.length > 0)
-    throw new TopologyError(`create the topics that the application reads: ${missing.join(', ')}`);
-  const needed = internalTopics(topology, applicationId, counts);
+  if (missing.length > 0) throw missingTopics(topology, missing);
+  const needed = internalTopics(topology, applicationId, counts).map((topic) =>
+    replicationFactor > 0 ? { ...topic, replicationFactor } : topic,
+  );
   checkPartitions(needed, counts);
   await create(
     admin,
@@ -54,6 +56,13 @@ export function subscribedTopics(topology: Topology, applicationId: string): rea
     test: (topic) => named.has(topic) || sources.some((source) => readsTopic(source, topic)),
     toString: () => [...named, ...patterns].join(', '),
   };
+}
+
+function missingTopics(topology: Topology, missing: readonly string[]): TopologyError {
+  const nodes = [...topology.nodes, ...topology.globals.flatMap((global) => global.nodes)];
+  const readers = nodes.filter((node) => node.kind === 'source' && missing.some((topic) => readsTopic(node, topic)));
+  const names = readers.map(({ name }) => name).join(', ');
+  return new TopologyError(`create the topics that the application reads: ${missing.join(', ')} (read by ${names})`);
 }
 
 async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> {

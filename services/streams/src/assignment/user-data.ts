@@ -1,6 +1,6 @@
 /**
  * What the threads of a classic group and their leader tell each other: version 11 of Kafka's `SubscriptionInfo` and
- * `AssignmentInfo`. Our own fields follow Kafka's, where Java's decoders ignore them. Later fields are ignored here, too.
+ * `AssignmentInfo`. Our own fields follow Kafka's. Bytes after them are ignored, so that fields can be added.
  */
 import type { TopicPartition } from '@naru/client';
 import type { Endpoint } from './endpoint.ts';
@@ -60,7 +60,7 @@ export function encodeSubscriptionInfo(info: SubscriptionInfo): Buffer {
   const [noTopologyName, noClientTags] = [-1, 0];
   const out = writer().bytes(Buffer.from(info.processId, 'hex')).text(4, info.endpoint);
   out.list(info.offsetSums, ([id, sum]) => out.taskId(id).long(sum).int(2, noTopologyName));
-  out.int(1, info.uniqueField).int(1, info.errorCode).int(4, noClientTags);
+  out.int(1, info.uniqueField).int(4, info.errorCode).int(4, noClientTags);
   for (const ids of [info.standby, info.incoming]) out.list(ids, (id) => out.taskId(id));
   return out.finish();
 }
@@ -71,7 +71,7 @@ export function decodeSubscriptionInfo(bytes: Uint8Array | null): SubscriptionIn
   const processId = input.bytes(16).toString('hex');
   const endpoint = input.text(4);
   const offsetSums = new Map(input.list(() => unnamed([input.taskId(), input.long()] as const, input.int(2))));
-  const [uniqueField, errorCode] = [input.int(1), input.int(1)];
+  const [uniqueField, errorCode] = [input.int(1), input.int(4)];
   // Client tags are not used.
   input.list(() => [input.text(4), input.text(4)]);
   return { processId, endpoint, offsetSums, uniqueField, errorCode, standby: ownIds(input), incoming: ownIds(input) };
