@@ -195,10 +195,16 @@ export class Accumulator {
    * Closes and removes the batches that can be sent now, up to `roomBytes` in total. With `isFirst`, the first one is
    * returned regardless of its size.
    */
-  drain(queue: PartitionQueue, nowMs: number, roomBytes: number, isFirst: boolean): ProducerBatch[] {
+  drain(
+    queue: PartitionQueue,
+    nowMs: number,
+    roomBytes: number,
+    isFirst: boolean,
+    batchesMax: number,
+  ): ProducerBatch[] {
     const drained: ProducerBatch[] = [];
     let room = roomBytes;
-    while (queue.batches.length > 0) {
+    while (queue.batches.length > 0 && drained.length < batchesMax) {
       const batch = queue.batches[0] as ProducerBatch;
       const isLast = queue.batches.length === 1;
       const waits = isLast && !batch.isClosed && !this.#mustHurry && batch.sizeBytes < this.#settings.batchBytes;

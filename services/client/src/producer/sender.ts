@@ -267,11 +267,13 @@ export class Sender {
     const parts: RequestPart[] = [];
     const partitions: broker.PartitionRecords[] = [];
     const bytesMax = Math.min(this.#settings.requestBytesMax, lane.requestBytesMax);
+    // Kafka accepts one batch per partition in a request.
+    const batchesMax = this.#cluster.transport.protocol === 'kafka' ? 1 : Number.POSITIVE_INFINITY;
     let room = bytesMax;
     let at = from;
     for (; at < queues.length && room > 0; at++) {
       const queue = queues[at] as PartitionQueue;
-      const batches = this.#accumulator.drain(queue, nowMs, room, parts.length === 0);
+      const batches = this.#accumulator.drain(queue, nowMs, room, parts.length === 0, batchesMax);
       if (batches.length === 0) break;
       const records = joined(batches);
       room -= records.length;
