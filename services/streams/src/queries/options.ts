@@ -16,7 +16,7 @@ export interface StoreLocation {
 
 /** Which state a query reads. */
 export interface QueryOptions {
-  /** Reads the newest state, which a crash can take back. Default: the state of the last commit. */
+  /** Reads the newest state, which a crash can take back. Default: true, but false with `exactly_once_v2`. */
   readonly uncommitted?: boolean | undefined;
   /** Lets standbys and restoring tasks answer, which may be behind. */
   readonly stale?: boolean | undefined;
