@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { Client, type ClientOptions } from '@naru/client';
+import { type ApacheBroker, loginMs, user } from './apache-broker.ts';
+import { createTopic, type Scenario, valuesOf } from './stage.ts';
+
+export function securityScenarios({ authority, servers }: ApacheBroker): Record<string, Scenario> {
+  const ca = authority.certificate;
+  const { certificate: cert, key } = authority.issue({ subject: [['CN', 'alice']] });
+  const port = { bootstrapServers: servers.SASL_SSL, ssl: { ca } };
+  const plain = { mechanism: 'PLAIN', ...user };
+  const bearer = (validSeconds: number): ClientOptions => ({
+    ...port,
+    sasl: { mechanism: 'OAUTHBEARER', oauthBearerProvider: async () => unsignedToken(validSeconds) },
+  });
+  return {
+    'TLS with a certificate of the client': admitted({ bootstrapServers: servers.SSL, ssl: { ca, cert, key } }),
+    PLAIN: admitted({ ...port, sasl: plain }),
+    'SCRAM, for longer than a login lasts': admitted(
+      { ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-512' } },
+      loginMs,
+    ),
+    OAUTHBEARER: admitted(bearer(600)),
+    'an expired token': refused(bearer(-600), /^AuthenticationError.*The token was of 'alice'/),
+    'a wrong password': refused({ ...port, sasl: { ...plain, password: 'x' } }, /^AuthenticationError.*check the name/),
+    'a mechanism that is off': refused({ ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-256' } }, /not offer SCRAM/),
+    'a missing login': refused(port, /set 'sasl'/),
+    'a login where there is none': refused({ bootstrapServers: servers.PLAINTEXT, sasl: plain }, /has no logins/),
+    'missing TLS': refused({ bootstrapServers: servers.SSL }, /expects TLS/),
+  };
+}
+
+function admitted(options: ClientOptions, pauseMs = 0): Scenario {
+  return async ({ pause }, topic) => {
+    await using client = new Client(options);
+    const stage = { client, pause };
+    const partitions = await createTopic(stage, topic, 1);
+    await valuesOf(stage, partitions);
+    // Without retries, a connection that the broker closes fails the record.
+    const producer = client.producer({ retries: 0 });
+    await producer.send({ topic, value: 'a' });
+    await pause(pauseMs);
+    await producer.send({ topic, value: 'b' });
+    assert.deepEqual(await valuesOf(stage, partitions), ['a', 'b']);
+  };
+}
+
+function refused(options: ClientOptions, reason: RegExp): Scenario {
+  return async () => {
+    await using client = new Client({ ...options, logger: false });
+    await assert.rejects(client.admin().describeCluster({ timeoutMs: 1_000 }), reason);
+  };
+}
+
+/** Kafka accepts such tokens unless it is given a validator. */
+function unsignedToken(validSeconds: number): string {
+  const parts = [{ alg: 'none' }, { sub: user.username, exp: Math.floor(Date.now() / 1_000) + validSeconds }];
+  return parts.map((part) => `${Buffer.from(JSON.stringify(part)).toString('base64url')}.`).join('');
+}

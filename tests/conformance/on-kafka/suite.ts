@@ -1,0 +1,34 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { Client } from '@naru/client';
+import type { OwnSuite } from '../suite.ts';
+import { ApacheBroker } from './apache-broker.ts';
+import { scenarios, scenariosSinceKafka4 } from './scenarios.ts';
+import { securityScenarios } from './security.ts';
+import { wordCount } from './word-count.ts';
+
+/** The SDK and Streams against a release of Apache Kafka, which they must recognize by themselves. */
+export function sdkOnKafka(version: string, only = /./): OwnSuite {
+  return {
+    name: `sdk-on-kafka-${version}`,
+    runAlone: async (list) => {
+      await using broker = await ApacheBroker.install(version);
+      await broker.format();
+      await broker.start();
+      const isRecent = !version.startsWith('3.');
+      const all = {
+        ...scenarios,
+        ...(isRecent && scenariosSinceKafka4),
+        ...securityScenarios(broker),
+        'Streams counts exactly once through a restart and a killed broker': wordCount(broker),
+      };
+      for (const [i, [title, scenario]] of Object.entries(all).entries()) {
+        if (!only.test(title)) continue;
+        const client = new Client({ bootstrapServers: broker.servers.PLAINTEXT, logger: false });
+        const failure = await scenario({ client, pause }, `case${i}`).catch((error: Error) => String(error.stack));
+        list.verdict(title, failure === undefined, failure ?? '');
+        await client.close({ timeoutMs: 1_000 });
+      }
+      return version;
+    },
+  };
+}
