@@ -112,6 +112,10 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['kafka-protocol'],
     within: ['groups/records', 'groups/classic', 'groups/server-assigned'],
   },
+  'services/broker/src/groups/streams': {
+    packages: ['kafka-protocol', 'runtime'],
+    within: ['groups/records', 'groups/classic', 'groups/server-assigned'],
+  },
   'services/broker/src/groups': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['groups', 'coordination', 'replication', 'metadata', 'log'],
@@ -137,6 +141,8 @@ export const layers: Readonly<Record<string, Layer>> = {
       'log',
       'traffic',
       'security',
+      'config/group-bounds.ts',
+      'config/streams-group-settings.ts',
     ],
   },
   'services/broker/src/operations': {
@@ -172,7 +178,10 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: ['state/rows.ts'],
     node: ['node:fs', 'node:sqlite', 'node:process'],
   },
-  'services/streams/src/state': { packages: ['client'], within: ['record.ts', 'serialization', 'storage'] },
+  'services/streams/src/state': {
+    packages: ['client'],
+    within: ['record.ts', 'duration.ts', 'serialization', 'storage'],
+  },
   'services/streams/src/queries': {
     packages: ['client'],
     within: ['record.ts', 'serialization', 'state', 'storage'],

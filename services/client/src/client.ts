@@ -20,7 +20,7 @@ import {
   type DeserializationPolicy,
   PolicedDeserializers,
 } from './consumer/deserialization.ts';
-import type { Assignor } from './consumer/groups/assignors/assignor.ts';
+import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
 import type { DeadLetterWriter } from './consumer/record-runner.ts';
 import { ConfigError, IllegalStateError } from './errors.ts';
 import { type ClientLogger, loggerOf } from './logger.ts';
@@ -62,7 +62,7 @@ export interface ConsumerOptions<K, V> extends ConsumerConfigInput {
   /** What happens to records that cannot be deserialized; default: `fail`. */
   readonly onDeserializationError?: DeserializationPolicy | DeserializationErrorHandler | undefined;
   /** Custom assignors, which `partition.assignment.strategy` can name. */
-  readonly assignors?: readonly Assignor[] | undefined;
+  readonly assignors?: readonly GroupAssignor[] | undefined;
 }
 
 /**

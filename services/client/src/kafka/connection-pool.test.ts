@@ -32,7 +32,9 @@ async function startBroker(reply: Reply, grpcRefusals = 0): Promise<{ address: A
       const offer = { errorCode: 0, apiKeys: [{ apiKey: apis.heartbeat.key, minVersion: 0, maxVersion: 2 }] };
       const isGreeting = apiKey === apis.apiVersions.key;
       if (isGreeting) visits.push('kafka');
-      socket.write(isGreeting ? encodeResponse(apis.apiVersions, apiVersion, correlationId, offer) : reply(correlationId));
+      socket.write(
+        isGreeting ? encodeResponse(apis.apiVersions, apiVersion, correlationId, offer) : reply(correlationId),
+      );
     };
     socket.handle({ onData, onClose: () => {} });
   };
@@ -42,7 +44,13 @@ async function startBroker(reply: Reply, grpcRefusals = 0): Promise<{ address: A
 }
 
 function poolOf(address: Address): ConnectionPool {
-  const pool = new ConnectionPool(address, { runtime, clientId: 'test', connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs, logIn: undefined });
+  const pool = new ConnectionPool(address, {
+    runtime,
+    clientId: 'test',
+    connectTimeoutMs: timeoutMs,
+    requestTimeoutMs: timeoutMs,
+    logIn: undefined,
+  });
   onTestFinished(() => pool.close());
   return pool;
 }
