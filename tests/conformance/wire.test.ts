@@ -55,6 +55,8 @@ describe('ApiVersions', () => {
       DeleteGroups: { groupsNames: ['g'] },
       ConsumerGroupHeartbeat: { groupId: 'g', memberId: 'm', memberEpoch: 0 },
       ConsumerGroupDescribe: { groupIds: ['g'], includeAuthorizedOperations: false },
+      StreamsGroupHeartbeat: { groupId: 'g', memberId: 'm', memberEpoch: 0 },
+      StreamsGroupDescribe: { groupIds: ['g'], includeAuthorizedOperations: false },
       DeleteRecords: { topics: [], timeoutMs: 100 },
       DescribeLogDirs: { topics: null },
       AlterReplicaLogDirs: { dirs: [] },

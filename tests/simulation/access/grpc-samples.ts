@@ -1,3 +1,4 @@
+import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { names, type Sample, type Samples } from './samples.ts';
 
 const { topic, group, offsets, transaction } = names;
@@ -105,6 +106,14 @@ export const grpcSamples: Samples = {
   DescribeGroups: [{ request: { groupIds: [group] } }],
   DeleteGroups: [{ request: { groupIds: ['absent'] } }],
   OffsetDelete: [{ request: { groupId: offsets, partitions: [{ topic, partition: 1 }] } }],
+  StreamsGroupHeartbeat: [
+    { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
+    {
+      request: { groupId: group, memberId: 'unknown', memberEpoch: 5, topology: topologyOf({ sourceTopics: [topic] }) },
+      when: ['of its topology'],
+    },
+  ],
+  StreamsGroupDescribe: [{ request: { groupIds: [group] } }],
   ConsumerGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
     {

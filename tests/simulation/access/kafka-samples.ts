@@ -1,3 +1,4 @@
+import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { names, type Sample, type Samples } from './samples.ts';
 
 const { topic, group, offsets, transaction } = names;
@@ -51,6 +52,14 @@ const groupSamples: Samples = {
   ListGroups: [{ request: {}, shows: group }],
   DeleteGroups: [{ request: { groupsNames: ['absent'] } }],
   OffsetDelete: [{ request: { groupId: offsets, topics: [{ name: topic, partitions: [{ partitionIndex: 1 }] }] } }],
+  StreamsGroupHeartbeat: [
+    { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
+    {
+      request: { groupId: group, memberId: 'unknown', memberEpoch: 5, topology: topologyOf({ sourceTopics: [topic] }) },
+      when: ['of its topology'],
+    },
+  ],
+  StreamsGroupDescribe: [{ request: { groupIds: [group], includeAuthorizedOperations: false } }],
   ConsumerGroupHeartbeat: [
     { request: { groupId: group, memberId: 'unknown', memberEpoch: 5 } },
     {

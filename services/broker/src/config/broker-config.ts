@@ -12,11 +12,13 @@ import { type AccessConfig, accessOf, accessRemarks, accessSettings } from './ac
 import { brokerIdOf } from './broker-id.ts';
 import { brokerPrincipalsOf, brokerTrustSettings } from './broker-trust.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
+import { boundedGroupSettings, checkGroupBounds } from './group-bounds.ts';
 import { type Listeners, listenerKeys, parseListeners } from './listener-config.ts';
 import { type ListenerLimits, listenerLimitsOf, separateListenerLimits } from './listener-limits.ts';
 import { listenerSettings } from './listener-settings.ts';
 import { type ListenerLogin, loginRemarks, loginSettings, loginsOf, separateLogins } from './login-config.ts';
 import { quotaSettings } from './quota-settings.ts';
+import { streamsGroupSettings } from './streams-group-settings.ts';
 import {
   clientAuthRemarks,
   type ListenerTlsValues,
@@ -352,6 +354,7 @@ export const brokerConfigDefinition = defineConfig({
     anyCase: true,
     doc: 'Whether a group with members may change from the classic protocol to server-side assignment (upgrade), back (downgrade), or both.',
   },
+  ...streamsGroupSettings,
   'offset.metadata.max.bytes': {
     type: 'int',
     default: 4_096,
@@ -504,8 +507,7 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
   problems.add([...refused, ...wrong]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   problems.attempt(() => checkDirectory(parsed['log.dirs']));
-  problems.attempt(() => checkWithin(parsed, 'session.timeout.ms'));
-  problems.attempt(() => checkWithin(parsed, 'heartbeat.interval.ms'));
+  for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // With an invalid listener setting, further errors about listeners would only confuse.
   const listening = problems.concerns(listenerKeys) ? undefined : problems.attempt(() => parseListeners(parsed));
   const listenerTls = listening && problems.attempt(() => listenerTlsOf(parsed, ofListeners, listening.bound));
@@ -548,14 +550,6 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
 
 function checkDirectory(directory: string): void {
   if (directory.includes(',')) throw new ConfigError('log.dirs', "'log.dirs' must name one directory");
-}
-
-function checkWithin(parsed: Parsed, setting: 'session.timeout.ms' | 'heartbeat.interval.ms'): void {
-  const name = `group.consumer.${setting}` as const;
-  const [min, max] = [parsed[`group.consumer.min.${setting}`], parsed[`group.consumer.max.${setting}`]];
-  const value = parsed[name];
-  if (value >= min && value <= max) return;
-  throw new ConfigError(name, `${name}=${value} must be between group.consumer.min.${setting}=${min} and max ${max}`);
 }
 
 const minuteMs = 60_000;

@@ -52,13 +52,20 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'the partitions of a transaction are always verified, and nothing about it needs tuning',
   },
   {
-    keys: 'share.* group.share.* group.streams.* errors.deadletterqueue.*',
-    reason: 'only classic and consumer groups are supported',
+    keys: 'share.* group.share.* errors.deadletterqueue.*',
+    reason: 'there are no share groups',
+  },
+  {
+    keys: `
+      group.streams.acceptable.recovery.lag group.streams.assignment.interval.ms group.streams.assignor.offload.enable
+      group.streams.assignors group.streams.min.assignment.interval.ms group.streams.max.assignment.interval.ms
+      group.streams.num.warmup.replicas group.streams.max.warmup.replicas group.streams.task.offset.interval.ms
+      group.streams.min.task.offset.interval.ms group.streams.rack.aware.assignment.tags group.streams.topology.*`,
+    reason: 'streams groups have one sticky assignor, which runs at once and has no warm-up tasks, tags or plugins',
   },
   {
     keys: 'group.coordinator.new.enable group.coordinator.rebalance.protocols',
-    reason:
-      'classic and consumer groups are always enabled; group.consumer.migration.policy controls the change between them',
+    reason: 'classic, consumer and streams groups are always enabled; see also group.consumer.migration.policy',
   },
   {
     keys: `

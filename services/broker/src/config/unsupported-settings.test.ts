@@ -47,7 +47,7 @@ share.coordinator.state.topic.min.isr=1
     'without effect: socket.send.buffer.bytes, socket.receive.buffer.bytes (the operating system sizes socket buffers)',
     'without effect: process.roles (this process is a broker; coordinators are separate processes)',
     'without effect: controller.quorum.bootstrap.servers, controller.listener.names (there is no KRaft; coordinator.connect and session.timeout.ms are used instead)',
-    'without effect: share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr (only classic and consumer groups are supported)',
+    'without effect: share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr (there are no share groups)',
   ]);
 });
 

@@ -28,6 +28,7 @@ type Unaudited =
   | 'commitTransactionOffsets'
   | 'endTransaction'
   | 'consumerGroupHeartbeat'
+  | 'streamsGroupHeartbeat'
   | 'findCoordinator'
   | Extract<keyof ClientCalls, `list${string}` | `describe${string}` | `${string}Describe`>;
 

@@ -23,6 +23,7 @@ import { checkWith } from './authorization/client-call.ts';
 import { fromBroker } from './authorization/from-broker.ts';
 import type { ServedRequests } from './client-calls.ts';
 import type { FetchHandler } from './fetch/fetch.ts';
+import { withTopicCreation } from './groups/streams-group-heartbeat.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { TransactionPeer } from './transactions/transaction-peer.ts';
 import { entry, type UnaryEntry } from './unary-entry.ts';
@@ -93,6 +94,12 @@ export function requestTable({ produce, fetch, calls }: ServedRequests): Request
       entry(groupMethods.offsetDelete, calls.offsetDelete, smallCost),
       entry(groupMethods.consumerGroupHeartbeat, calls.consumerGroupHeartbeat, smallCost),
       entry(groupMethods.consumerGroupDescribe, calls.consumerGroupDescribe, largeCost),
+      entry(
+        groupMethods.streamsGroupHeartbeat,
+        withTopicCreation(calls.streamsGroupHeartbeat, calls.createTopics),
+        smallCost,
+      ),
+      entry(groupMethods.streamsGroupDescribe, calls.streamsGroupDescribe, largeCost),
     ],
   };
 }

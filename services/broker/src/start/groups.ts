@@ -5,7 +5,7 @@ import type { GroupCoordinatorSettings } from '../groups/coordinator/coordinator
 import { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
 import { offsetsTopic } from '../groups/coordinator/offsets-topic.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { serverAssignedGroupTimes } from '../requests/admin/group-configs.ts';
+import { serverAssignedGroupTimes, streamsSettingsOf } from '../requests/admin/group-configs.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
@@ -50,8 +50,7 @@ export function coordinateGroups(
 }
 
 function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordinator): void {
-  const groups = () =>
-    coordinator.shards.flatMap((shard) => [...shard.classicGroups.values(), ...shard.serverAssignedGroups.values()]);
+  const groups = () => coordinator.shards.flatMap((shard) => shard.groups);
   metrics.gauge('naru_groups', 'Groups with members that this broker coordinates', () => {
     return groups().filter((group) => group.membersCount > 0).length;
   });
@@ -79,6 +78,7 @@ function coordinatorSettings(config: BrokerConfig, publisher: MetadataPublisher)
       migrationPolicy: config['group.consumer.migration.policy'],
       timesOf: (groupId) => serverAssignedGroupTimes(publisher.image, groupId, config),
     },
+    streams: (groupId) => streamsSettingsOf(publisher.image, groupId, config),
     offsetMetadataBytesMax: config['offset.metadata.max.bytes'],
     offsetsRetentionMs: config['offsets.retention.minutes'] * minuteMs,
     offsetsRetentionCheckIntervalMs: config['offsets.retention.check.interval.ms'],

@@ -2,7 +2,9 @@ import type { Marker, Origin } from '../../coordination/transactional-writes.ts'
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import type { ConsumerGroupRecord, GroupRecord } from '../records/group-record.ts';
 import type { OffsetCommitValue } from '../records/offset-commit-value.ts';
+import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { ServerAssignedGroupState } from '../server-assigned/group-state.ts';
+import { StreamsGroupState } from '../streams/group-state.ts';
 import { UndecidedOffsets } from './undecided-offsets.ts';
 
 export interface CommittedOffset {
@@ -24,6 +26,7 @@ const ofNoTransaction: Origin = { offset: Number.POSITIVE_INFINITY, producerId: 
 export class CommittedState {
   readonly #classicGroups = new Map<string, GroupMetadataValue>();
   readonly #serverAssignedGroups = new Map<string, ServerAssignedGroupState>();
+  readonly #streamsGroups = new Map<string, StreamsGroupState>();
   readonly #offsets = new Map<string, Map<string, Map<number, OffsetCommitValue>>>();
   /** Offsets of open transactions. */
   readonly undecided = new UndecidedOffsets();
@@ -38,8 +41,12 @@ export class CommittedState {
     return this.#serverAssignedGroups;
   }
 
+  get streamsGroups(): ReadonlyMap<string, StreamsGroupState> {
+    return this.#streamsGroups;
+  }
+
   get groupIds(): readonly string[] {
-    return [...this.#classicGroups.keys(), ...this.#serverAssignedGroups.keys()];
+    return [...this.#classicGroups.keys(), ...this.#serverAssignedGroups.keys(), ...this.#streamsGroups.keys()];
   }
 
   /** Ids of the groups that have committed offsets. */
@@ -49,7 +56,7 @@ export class CommittedState {
 
   has(group: string): boolean {
     if (this.#classicGroups.has(group) || this.#serverAssignedGroups.has(group)) return true;
-    return this.#offsets.has(group) || this.undecided.has(group);
+    return this.#streamsGroups.has(group) || this.#offsets.has(group) || this.undecided.has(group);
   }
 
   offset(group: string, topic: string, partition: number): OffsetCommitValue | undefined {
@@ -69,7 +76,7 @@ export class CommittedState {
   /** Tombstones for all records of a group except its offsets. */
   tombstonesOf(group: string): readonly GroupRecord[] {
     if (this.#classicGroups.has(group)) return [{ kind: 'group', group, value: null }];
-    const records = this.#serverAssignedGroups.get(group)?.records(group) ?? [];
+    const records = (this.#serverAssignedGroups.get(group) ?? this.#streamsGroups.get(group))?.records(group) ?? [];
     return records.map((record) => ({ ...record, value: null }));
   }
 
@@ -98,7 +105,8 @@ export class CommittedState {
         else this.#setOffset(record.group, record.topic, record.partition, record.value);
         return;
       default:
-        this.#applyToServerAssignedGroup(record);
+        if (isOfStreamsGroup(record)) this.#applyToStreamsGroup(record);
+        else this.#applyToServerAssignedGroup(record);
     }
   }
 
@@ -107,6 +115,13 @@ export class CommittedState {
     state.apply(record);
     if (state.isBlank) this.#serverAssignedGroups.delete(record.group);
     else this.#serverAssignedGroups.set(record.group, state);
+  }
+
+  #applyToStreamsGroup(record: StreamsGroupRecord): void {
+    const state = this.#streamsGroups.get(record.group) ?? new StreamsGroupState();
+    state.apply(record);
+    if (state.isBlank) this.#streamsGroups.delete(record.group);
+    else this.#streamsGroups.set(record.group, state);
   }
 
   #setOffset(group: string, topic: string, partition: number, value: OffsetCommitValue): void {

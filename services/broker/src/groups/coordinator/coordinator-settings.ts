@@ -1,9 +1,12 @@
 import type { GroupSettings } from '../classic/group-types.ts';
 import type { ServerAssignedGroupSettings } from '../server-assigned/group-types.ts';
+import type { StreamsGroupSettings } from '../streams/group-types.ts';
 
 export interface GroupCoordinatorSettings extends GroupSettings {
   /** `group.consumer.*`, for server-assigned groups. */
   readonly serverAssigned: ServerAssignedGroupSettings;
+  /** The current settings of a streams group. */
+  readonly streams: (groupId: string) => StreamsGroupSettings;
   /** `offset.metadata.max.bytes`. */
   readonly offsetMetadataBytesMax: number;
   /** `offsets.retention.minutes`, in milliseconds. */

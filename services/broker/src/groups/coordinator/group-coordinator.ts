@@ -38,6 +38,7 @@ import { expired } from './offset-expiry.ts';
 import { offsetsTopic } from './offsets-topic.ts';
 import { ServerAssignedGroups } from './server-assigned-groups.ts';
 import type { CoordinatorError, Refused, ShardLookup } from './shard-lookup.ts';
+import { StreamsGroups } from './streams-groups.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface GroupCoordinatorOptions {
@@ -77,8 +78,9 @@ export class GroupCoordinator {
   readonly publisher: MetadataPublisher;
   readonly clock: Clock;
   readonly catalog: ImageCatalog;
-  /** Server-assigned groups. The rest of this class is about classic groups, or about both kinds. */
+  /** Server-assigned groups. The rest of this class is about classic groups, or about all kinds. */
   readonly serverAssignedGroups: ServerAssignedGroups;
+  readonly streamsGroups: StreamsGroups;
   readonly #options: GroupCoordinatorOptions;
   readonly #surroundings: GroupSurroundings;
   readonly #shards: Shards<GroupShard>;
@@ -104,6 +106,7 @@ export class GroupCoordinator {
     };
     this.catalog = new ImageCatalog(options, () => {
       this.serverAssignedGroups.onTopicsChanged();
+      this.streamsGroups.onTopicsChanged();
       this.#waiting.allChanged();
     });
     this.serverAssignedGroups = new ServerAssignedGroups({
@@ -118,6 +121,13 @@ export class GroupCoordinator {
       logger: options.logger,
       onChanged: (groupId) => this.#waiting.changed(groupId),
       onDowngraded: (group) => this.#alarm.by(group.nextDeadlineMs),
+    });
+    this.streamsGroups = new StreamsGroups({
+      ...options,
+      shardFor: (groupId) => this.shardForMembers(groupId),
+      activeShards: () => this.shards,
+      olderBrokers: () =>
+        [...publisher.image.brokers.values()].filter((one) => !one.knowsTransactions).map(({ id }) => id),
     });
     this.#waiting = new WaitingHeartbeats(timers, turnEnd);
     this.#alarm = new Alarm(clock, timers, (nowMs) => this.#tick(nowMs));
@@ -147,6 +157,7 @@ export class GroupCoordinator {
       turnEnd,
       surroundings: this.#surroundings,
       serverAssignedSettings: settings.serverAssigned,
+      streamsSettings: settings.streams,
       catalog: this.catalog,
       commitTimeoutMs: settings.offsetsCommitTimeoutMs,
       logger,
@@ -154,9 +165,11 @@ export class GroupCoordinator {
       onActive: (active) => {
         for (const group of active.classicGroups.values()) this.#alarm.by(group.nextDeadlineMs);
         this.serverAssignedGroups.onActive(active);
+        this.streamsGroups.onActive(active);
       },
       onClosed: (closed) => {
         this.serverAssignedGroups.onClosed(closed);
+        this.streamsGroups.onClosed(closed);
         this.#waiting.endGroups([...closed.classicGroups.keys(), ...closed.serverAssignedGroups.keys()]);
         this.#shards.closed(closed);
       },
@@ -200,8 +213,15 @@ export class GroupCoordinator {
     if (!found.ok) return found;
     const { shard } = found;
     const serverAssigned = shard.serverAssignedGroups.get(groupId);
-    if (serverAssigned !== undefined && !removeIfEmpty(shard, serverAssigned)) {
+    if (serverAssigned !== undefined && !shard.removeIfEmpty(serverAssigned)) {
       return this.serverAssignedGroups.join(shard, serverAssigned, request);
+    }
+    const streams = shard.streamsGroups.get(groupId);
+    if (streams !== undefined && !shard.removeIfEmpty(streams)) {
+      return {
+        ok: false,
+        error: streams.membersCount > 0 ? 'INCONSISTENT_GROUP_PROTOCOL' : 'COORDINATOR_NOT_AVAILABLE',
+      };
     }
     const group = shard.groupOf(groupId);
     const token = ++this.#token;
@@ -340,7 +360,7 @@ export class GroupCoordinator {
     const groupIds = new Set([...shard.committed.groupIds, ...shard.committed.groupsWithOffsets]);
     const records: GroupRecord[] = [];
     for (const groupId of groupIds) {
-      const group = shard.classicGroups.get(groupId) ?? shard.serverAssignedGroups.get(groupId);
+      const group = shard.find(groupId);
       const { committed } = shard;
       const retentionMs = this.settings.offsetsRetentionMs;
       const tombstones = expired({ committed, groupId, group, nowWallMs, retentionMs });
@@ -374,24 +394,11 @@ export class GroupCoordinator {
     this.#unsubscribe();
     this.#alarm.close();
     this.serverAssignedGroups.close();
+    this.streamsGroups.close();
     this.catalog.close();
     this.#expiryTimer?.cancel();
     this.#shards.close();
   }
-}
-
-/**
- * Deletes a server-assigned group without members, so that a classic one can replace it. Returns false when the group
- * remains.
- */
-function removeIfEmpty(shard: GroupShard, group: ServerAssignedGroup): boolean {
-  if (group.membersCount > 0) return false;
-  shard.write(
-    group.tombstones(),
-    () => undefined,
-    () => shard.serverAssignedGroups.delete(group.id),
-  );
-  return !shard.serverAssignedGroups.has(group.id);
 }
 
 function answer<Answer>(waiting: Map<number, (answer: Answer) => void>, token: number, value: Answer): void {

@@ -1,8 +1,8 @@
 import { consumerProtocolType } from '@naru/kafka-protocol';
 import type { GroupState } from '../classic/group-types.ts';
 import { type Member, metadataFor, noBytes } from '../classic/member.ts';
-import type { ServerAssignedStateName } from '../server-assigned/group-types.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
+import type { StreamsStateName } from '../streams/group-types.ts';
 import type { GroupCoordinator } from './group-coordinator.ts';
 import type { GroupShard } from './group-shard.ts';
 import type { CoordinatorError, Refused } from './shard-lookup.ts';
@@ -10,9 +10,9 @@ import type { CoordinatorError, Refused } from './shard-lookup.ts';
 export interface GroupListing {
   readonly groupId: string;
   readonly protocolType: string;
-  readonly state: GroupState | ServerAssignedStateName;
+  readonly state: GroupState | StreamsStateName;
   /** Kafka's names of the group types. */
-  readonly type: 'Classic' | 'Consumer';
+  readonly type: 'Classic' | 'Consumer' | 'Streams';
 }
 
 export interface GroupDescription extends GroupListing {
@@ -35,16 +35,14 @@ export interface MemberDescription {
 /** The groups that this broker coordinates, including those that have only offsets. */
 export function listGroups(coordinator: GroupCoordinator): readonly GroupListing[] {
   return coordinator.shards.flatMap((shard) => {
-    const ids = new Set([
-      ...shard.classicGroups.keys(),
-      ...shard.serverAssignedGroups.keys(),
-      ...shard.committed.groupsWithOffsets,
-    ]);
+    const ids = new Set([...shard.groups.map(({ id }) => id), ...shard.committed.groupsWithOffsets]);
     return [...ids].map((groupId) => listing(shard, groupId));
   });
 }
 
 function listing(shard: GroupShard, groupId: string): GroupListing {
+  const streams = shard.streamsGroups.get(groupId);
+  if (streams !== undefined) return { groupId, protocolType: 'streams', state: streams.name, type: 'Streams' };
   const serverAssigned = shard.serverAssignedGroups.get(groupId);
   if (serverAssigned !== undefined) {
     return { groupId, protocolType: consumerProtocolType, state: serverAssigned.name, type: 'Consumer' };
@@ -63,7 +61,7 @@ export function describeGroup(
   const { shard } = found;
   const group = shard.classicGroups.get(groupId);
   const isKnown = group !== undefined || shard.committed.has(groupId);
-  if (!isKnown || shard.serverAssignedGroups.has(groupId)) return { ok: true, group: undefined };
+  if (!isKnown || shard.find(groupId) !== group) return { ok: true, group: undefined };
   const protocol = group?.state === 'Stable' ? (group.protocol ?? '') : '';
   const members = [...(group?.members ?? [])].map((member) => describeMember(member, protocol));
   const generation = group?.generation ?? 0;

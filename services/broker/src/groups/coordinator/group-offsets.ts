@@ -40,7 +40,7 @@ export async function commitOffsets(
   const all = (error: KafkaErrorName): readonly KafkaErrorName[] => offsets.map(() => error);
   const found = coordinator.shardFor(groupId);
   if (!found.ok) return all(found.error);
-  const error = checkCommit(found.shard, groupId, claim, coordinator.clock.monotonicMs());
+  const error = checkCommit(found.shard, groupId, claim, offsets, coordinator.clock.monotonicMs());
   if (error !== undefined) return all(error);
   const { errors, records } = recordsOf(coordinator, groupId, offsets, retentionMs);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
@@ -64,7 +64,7 @@ export async function commitOffsetsInTransaction(
   const { shard } = found;
   const isMember = claim.generation >= 0 || claim.memberId !== '' || claim.instanceId !== '';
   const group = shard.find(groupId);
-  const error = isMember ? (group === undefined ? 'ILLEGAL_GENERATION' : group.checkClaim(claim)) : undefined;
+  const error = isMember ? (group === undefined ? 'ILLEGAL_GENERATION' : group.checkClaim(claim, offsets)) : undefined;
   if (error !== undefined) return all(error);
   const { errors, records } = recordsOf(coordinator, groupId, offsets);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
@@ -91,7 +91,15 @@ function recordsOf(
   return { errors, records };
 }
 
-function checkCommit(shard: GroupShard, groupId: string, claim: Claim, nowMs: number): KafkaErrorName | undefined {
+function checkCommit(
+  shard: GroupShard,
+  groupId: string,
+  claim: Claim,
+  offsets: readonly TopicPartition[],
+  nowMs: number,
+): KafkaErrorName | undefined {
+  const streams = shard.streamsGroups.get(groupId);
+  if (streams !== undefined) return streams.checkCommit(claim, offsets);
   const serverAssigned = shard.serverAssignedGroups.get(groupId);
   if (serverAssigned !== undefined) return serverAssigned.checkCommit(claim);
   const group = shard.groupOf(groupId);

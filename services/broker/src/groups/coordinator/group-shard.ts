@@ -9,9 +9,12 @@ import { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupEffect, GroupSurroundings } from '../classic/group-types.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import { type ConsumerGroupRecord, decodeRecord, encodeRecord, type GroupRecord } from '../records/group-record.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
 import type { ServerAssignedGroupSettings } from '../server-assigned/group-types.ts';
 import { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
+import type { StreamsGroupSettings } from '../streams/group-types.ts';
+import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
 
 export interface GroupShardOptions {
@@ -21,6 +24,7 @@ export interface GroupShardOptions {
   readonly turnEnd: TurnEnd;
   readonly surroundings: GroupSurroundings;
   readonly serverAssignedSettings: ServerAssignedGroupSettings;
+  readonly streamsSettings: (groupId: string) => StreamsGroupSettings;
   readonly catalog: TopicCatalog;
   readonly commitTimeoutMs: number;
   readonly logger: Logger;
@@ -39,10 +43,11 @@ export class GroupShard {
   readonly leaderEpoch: number;
   /** The contents of the log up to the high watermark. */
   readonly committed = new CommittedState();
-  /** Classic groups. A group id is in this map or in the next one, never in both. */
+  /** Classic groups. A group id is in at most one of these three maps. */
   readonly classicGroups = new Map<string, ClassicGroup>();
   /** Server-assigned groups. */
   readonly serverAssignedGroups = new Map<string, ServerAssignedGroup>();
+  readonly streamsGroups = new Map<string, StreamsGroup>();
   readonly #options: GroupShardOptions;
   readonly #log: StateLog<GroupRecord>;
 
@@ -93,7 +98,11 @@ export class GroupShard {
     for (const [id, state] of this.committed.serverAssignedGroups) {
       this.serverAssignedGroups.set(id, this.newServerAssignedGroup(id, state.records(id)));
     }
-    const groups = this.classicGroups.size + this.serverAssignedGroups.size;
+    for (const [id, state] of this.committed.streamsGroups) {
+      // An earlier release skips these records, and may have given the id to another group since. That one counts.
+      if (this.find(id) === undefined) this.streamsGroups.set(id, this.newStreamsGroup(id, state.records(id)));
+    }
+    const groups = this.classicGroups.size + this.serverAssignedGroups.size + this.streamsGroups.size;
     logger.info({ partition: this.partition.index, leaderEpoch: this.leaderEpoch, groups }, 'coordinating groups');
     onActive(this);
   }
@@ -106,9 +115,13 @@ export class GroupShard {
     return group;
   }
 
-  /** Finds a group of either kind. */
-  find(id: string): ClassicGroup | ServerAssignedGroup | undefined {
-    return this.classicGroups.get(id) ?? this.serverAssignedGroups.get(id);
+  /** Finds a group of any kind. */
+  find(id: string): ClassicGroup | ServerAssignedGroup | StreamsGroup | undefined {
+    return this.classicGroups.get(id) ?? this.serverAssignedGroups.get(id) ?? this.streamsGroups.get(id);
+  }
+
+  get groups(): readonly (ClassicGroup | ServerAssignedGroup | StreamsGroup)[] {
+    return [...this.classicGroups.values(), ...this.serverAssignedGroups.values(), ...this.streamsGroups.values()];
   }
 
   /**
@@ -117,6 +130,28 @@ export class GroupShard {
   newServerAssignedGroup(id: string, records: readonly ConsumerGroupRecord[]): ServerAssignedGroup {
     const { serverAssignedSettings, catalog, clock } = this.#options;
     return ServerAssignedGroup.restore(id, records, serverAssignedSettings, catalog, clock.monotonicMs());
+  }
+
+  /** As `newServerAssignedGroup`. */
+  newStreamsGroup(id: string, records: readonly StreamsGroupRecord[]): StreamsGroup {
+    const { streamsSettings, catalog, clock } = this.#options;
+    const group = new StreamsGroup(id, () => streamsSettings(id), catalog);
+    group.apply(records, clock.monotonicMs());
+    return group;
+  }
+
+  /**
+   * Deletes a group without members and keeps its offsets, so that a group of another kind can replace it. Returns
+   * false when the group remains.
+   */
+  removeIfEmpty(group: ServerAssignedGroup | StreamsGroup): boolean {
+    if (group.membersCount > 0) return false;
+    this.write(
+      group.tombstones(),
+      () => undefined,
+      () => this.endGroup(group.id),
+    );
+    return this.find(group.id) === undefined;
   }
 
   /** Adds a classic group with the contents of its record. */
@@ -134,6 +169,7 @@ export class GroupShard {
   /** Removes the group: later requests get a new one. */
   endGroup(id: string): void {
     this.serverAssignedGroups.delete(id);
+    this.streamsGroups.delete(id);
     this.endClassicGroup(id, 'UNKNOWN_MEMBER_ID');
   }
 

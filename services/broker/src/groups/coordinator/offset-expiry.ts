@@ -1,13 +1,12 @@
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupRecord } from '../records/group-record.ts';
-import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { CommittedState } from './committed-state.ts';
 
 export interface ExpiryInput {
   readonly committed: CommittedState;
   readonly groupId: string;
   /** Undefined for a group that has offsets only. */
-  readonly group: ClassicGroup | ServerAssignedGroup | undefined;
+  readonly group: Pick<ClassicGroup, 'subscribedTopics' | 'membersCount'> | undefined;
   readonly nowWallMs: number;
   /** `offsets.retention.minutes`. */
   readonly retentionMs: number;

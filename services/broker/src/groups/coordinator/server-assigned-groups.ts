@@ -16,6 +16,7 @@ import type {
 import { downgrade } from '../migration/downgrade.ts';
 import { upgrade } from '../migration/upgrade.ts';
 import type { ConsumerGroupRecord, GroupRecord } from '../records/group-record.ts';
+import { isOfStreamsGroup } from '../records/streams-group-records.ts';
 import {
   type ClassicDecision,
   heartbeatClassic,
@@ -32,7 +33,7 @@ import type {
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import type { GroupShard } from './group-shard.ts';
-import type { CoordinatorError, Refused, ShardLookup } from './shard-lookup.ts';
+import { type CoordinatorError, errorOf, type Refused, type ShardLookup } from './shard-lookup.ts';
 import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 
 export interface ServerAssignedGroupsOptions {
@@ -181,6 +182,11 @@ export class ServerAssignedGroups {
     const classic = shard.classicGroups.get(groupId);
     // The member was removed, and the group was downgraded to a classic one.
     if (!isJoin) return { ok: false, error: classic === undefined ? 'GROUP_ID_NOT_FOUND' : 'UNKNOWN_MEMBER_ID' };
+    const streams = shard.streamsGroups.get(groupId);
+    if (streams !== undefined && !shard.removeIfEmpty(streams)) {
+      if (streams.membersCount === 0) return { ok: false, error: 'COORDINATOR_NOT_AVAILABLE' };
+      return { ok: false, error: 'GROUP_ID_NOT_FOUND', message: `Group ${groupId} is a streams group with members.` };
+    }
     if (classic === undefined || classic.isEmpty) {
       return { ok: true, shard, group: shard.newServerAssignedGroup(groupId, []) };
     }
@@ -216,7 +222,7 @@ export class ServerAssignedGroups {
           shard.serverAssignedGroups.set(group.id, group);
         }
         for (const record of appended) {
-          if (record.kind !== 'group' && record.kind !== 'offset')
+          if (record.kind !== 'group' && record.kind !== 'offset' && !isOfStreamsGroup(record))
             group.apply([record], this.#options.clock.monotonicMs());
         }
         this.#changed(group);
@@ -299,9 +305,3 @@ function firstRecords(shard: GroupShard, group: ServerAssignedGroup): readonly G
   const taken = group.state.isBlank ? [] : group.state.records(group.id);
   return shard.classicGroups.has(group.id) ? [{ kind: 'group', group: group.id, value: null }, ...taken] : taken;
 }
-
-const errorOf = {
-  'not-available': 'COORDINATOR_NOT_AVAILABLE',
-  'not-coordinator': 'NOT_COORDINATOR',
-  'too-large': 'MESSAGE_TOO_LARGE',
-} as const satisfies Record<Exclude<WriteOutcome, 'committed'>, string>;

@@ -1,3 +1,4 @@
+import type { WriteOutcome } from '../../coordination/write-queue.ts';
 import type { GroupShard } from './group-shard.ts';
 
 /** Errors that concern the coordinator, not the group. */
@@ -16,3 +17,10 @@ export interface Refused<Code> {
 
 /** The result of looking for the shard of a group. */
 export type ShardLookup = { readonly ok: true; readonly shard: GroupShard } | Refused<CoordinatorError>;
+
+/** What a member is told when its records were not replicated. */
+export const errorOf = {
+  'not-available': 'COORDINATOR_NOT_AVAILABLE',
+  'not-coordinator': 'NOT_COORDINATOR',
+  'too-large': 'MESSAGE_TOO_LARGE',
+} as const satisfies Record<Exclude<WriteOutcome, 'committed'>, string>;

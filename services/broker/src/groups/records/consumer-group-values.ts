@@ -1,18 +1,9 @@
-import {
-  bytesOf,
-  type Decoded,
-  type Encodable,
-  type Fields,
-  Message,
-  ProtocolError,
-  Reader,
-  schema,
-} from '@naru/kafka-protocol';
+import { type Decoded, schema } from '@naru/kafka-protocol';
+import { valueCodec } from './value-codec.ts';
 
 const { array, bytes, int8, int32, int64, optionalStruct, string, structs, uuid } = schema;
 
-/** Kafka's record values of server-assigned groups (KIP-848), all in version 0, which is flexible. */
-const version = 0;
+// Kafka's record values of server-assigned groups (KIP-848).
 
 const partitions = structs({ topicId: uuid(), partitions: array(int32()) });
 
@@ -72,31 +63,3 @@ export const consumerMemberValue: typeof memberCodec = {
     return { ...value, classic: { ...value.classic, protocols } };
   },
 };
-
-export interface ValueCodec<F extends Fields> {
-  readonly fields: F;
-  encode(value: Encodable<F>): Uint8Array;
-  /** Throws `ProtocolError`. */
-  decode(bytes: Uint8Array): Decoded<F>;
-}
-
-function valueCodec<const F extends Fields>(fields: F): ValueCodec<F> {
-  const message = new Message(fields, { min: 0, max: version });
-  return {
-    fields,
-    encode: (value) => {
-      return bytesOf((writer) => {
-        writer.int16(version);
-        message.encode(writer, version, value);
-      });
-    },
-    decode: (bytes) => {
-      const reader = new Reader(bytes);
-      const written = reader.int16();
-      if (written !== version) throw new ProtocolError('malformed', `value version ${written}`);
-      const value = message.decode(reader, version);
-      reader.finish();
-      return value;
-    },
-  };
-}

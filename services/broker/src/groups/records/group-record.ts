@@ -1,4 +1,3 @@
-import { unreachable } from '@naru/runtime';
 import type { RecordBytes } from '../../coordination/record-codec.ts';
 import {
   type ConsumerGroupValue,
@@ -15,6 +14,7 @@ import {
 import { decodeGroupMetadata, encodeGroupMetadata, type GroupMetadataValue } from './group-metadata-value.ts';
 import { decodeOffsetCommit, encodeOffsetCommit, type OffsetCommitValue } from './offset-commit-value.ts';
 import { decodeKey, encodeKey } from './record-key.ts';
+import { decodeStreamsRecord, encodeStreamsValue, type StreamsGroupRecord } from './streams-group-records.ts';
 
 /** One record of `__consumer_offsets`. A null value is a tombstone. */
 export type GroupRecord =
@@ -26,7 +26,8 @@ export type GroupRecord =
       readonly value: OffsetCommitValue | null;
     }
   | { readonly kind: 'group'; readonly group: string; readonly value: GroupMetadataValue | null }
-  | ConsumerGroupRecord;
+  | ConsumerGroupRecord
+  | StreamsGroupRecord;
 
 /** Records of a server-assigned group (KIP-848). */
 export type ConsumerGroupRecord =
@@ -68,7 +69,7 @@ function encodeValue(record: GroupRecord): Uint8Array | null {
     case 'current-assignment':
       return currentAssignmentValue.encode(record.value);
     default:
-      return unreachable(record);
+      return encodeStreamsValue(record);
   }
 }
 
@@ -93,6 +94,6 @@ export function decodeRecord(key: Uint8Array, value: Uint8Array | null): GroupRe
     case 'unknown':
       return undefined;
     default:
-      return unreachable(decoded);
+      return decodeStreamsRecord(decoded, value);
   }
 }

@@ -8,12 +8,17 @@ export type RecordKey =
   | { readonly kind: 'offset'; readonly group: string; readonly topic: string; readonly partition: number }
   | { readonly kind: GroupKind; readonly group: string }
   | { readonly kind: MemberKind; readonly group: string; readonly member: string }
+  | { readonly kind: StreamsGroupKind; readonly group: string }
+  | { readonly kind: StreamsMemberKind; readonly group: string; readonly member: string }
   | { readonly kind: 'unknown'; readonly version: number };
 
 /** A classic group; a server-assigned group (KIP-848); the epoch of its target assignment. */
 export type GroupKind = 'group' | 'consumer-group' | 'target-epoch';
 /** A member of a server-assigned group: its metadata, its target assignment, its current assignment. */
 export type MemberKind = 'consumer-member' | 'target-assignment' | 'current-assignment';
+/** The same for a streams group (KIP-1071), and its topology. */
+export type StreamsGroupKind = 'streams-group' | 'streams-target-epoch' | 'streams-topology';
+export type StreamsMemberKind = 'streams-member' | 'streams-target' | 'streams-current';
 
 /** The versions that are written. Offsets can have version 0 or 1. */
 const versions = {
@@ -24,17 +29,29 @@ const versions = {
   'target-epoch': 6,
   'target-assignment': 7,
   'current-assignment': 8,
+  'streams-group': 17,
+  'streams-member': 19,
+  'streams-target-epoch': 20,
+  'streams-target': 21,
+  'streams-current': 22,
+  'streams-topology': 23,
 } as const;
 
-const groupKinds = new Map<number, GroupKind>([
+const groupKinds = new Map<number, GroupKind | StreamsGroupKind>([
   [versions.group, 'group'],
   [versions['consumer-group'], 'consumer-group'],
   [versions['target-epoch'], 'target-epoch'],
+  [versions['streams-group'], 'streams-group'],
+  [versions['streams-target-epoch'], 'streams-target-epoch'],
+  [versions['streams-topology'], 'streams-topology'],
 ]);
-const memberKinds = new Map<number, MemberKind>([
+const memberKinds = new Map<number, MemberKind | StreamsMemberKind>([
   [versions['consumer-member'], 'consumer-member'],
   [versions['target-assignment'], 'target-assignment'],
   [versions['current-assignment'], 'current-assignment'],
+  [versions['streams-member'], 'streams-member'],
+  [versions['streams-target'], 'streams-target'],
+  [versions['streams-current'], 'streams-current'],
 ]);
 
 export function encodeKey(key: Exclude<RecordKey, { kind: 'unknown' }>): Uint8Array {

@@ -1,10 +1,13 @@
-import { defineConfig, formatValue, type Settings } from '@naru/config';
+import { defineConfig, type Settings } from '@naru/config';
+import { type BrokerValues, boundedGroupSettings, boundsProblem, groupBounds } from '../../config/group-bounds.ts';
+import { streamsGroupSettings } from '../../config/streams-group-settings.ts';
 import type { ServerAssignedGroupTimes } from '../../groups/server-assigned/group-types.ts';
+import type { StreamsGroupSettings } from '../../groups/streams/group-types.ts';
 import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';
 
 const ownPace = 'the group coordinator chooses these times itself';
 const noShare = 'there are no share groups';
-const noStreams = 'there are no streams groups';
+const onlySticky = 'streams groups have one sticky assignor, which runs at once and has no warm-up tasks or tags';
 
 /**
  * Settings of a single group (KIP-848, KIP-932, KIP-1071), with Kafka's names. Most of them default to the broker's
@@ -79,17 +82,12 @@ export const groupConfigDefinition = defineConfig({
       doc: 'Whether assignments have their own threads.',
     },
   }),
-  ...without('streams.', noStreams, {
-    'session.timeout.ms': {
-      type: 'int',
-      default: 45_000,
-      min: 1,
-      doc: 'Time without heartbeats after which a member is removed.',
-    },
-    'heartbeat.interval.ms': { type: 'int', default: 5_000, min: 1, doc: 'Time between heartbeats.' },
+  'streams.session.timeout.ms': streamsGroupSettings['group.streams.session.timeout.ms'],
+  'streams.heartbeat.interval.ms': streamsGroupSettings['group.streams.heartbeat.interval.ms'],
+  'streams.initial.rebalance.delay.ms': streamsGroupSettings['group.streams.initial.rebalance.delay.ms'],
+  'streams.num.standby.replicas': streamsGroupSettings['group.streams.num.standby.replicas'],
+  ...without('streams.', onlySticky, {
     'assignment.interval.ms': { type: 'int', default: 1_000, min: 0, doc: 'Minimum time between two assignments.' },
-    'initial.rebalance.delay.ms': { type: 'int', default: 3_000, min: 0, doc: 'Delay of the first assignment.' },
-    'num.standby.replicas': { type: 'int', default: 0, min: 0, doc: 'Standby copies of each task.' },
     'num.warmup.replicas': {
       type: 'int',
       isOutdated: true,
@@ -130,32 +128,40 @@ export function groupConfigKey(groupId: string): string {
   return `group:${groupId}`;
 }
 
-type Bounds = Readonly<Record<`group.consumer.${'' | 'min.' | 'max.'}${TimeName}`, number>>;
-type TimeName = 'session.timeout.ms' | 'heartbeat.interval.ms';
+/** A number of a group: its own, within the broker's limits, or the broker's default. */
+function numberOf(image: MetadataImage, groupId: string, name: string, broker: BrokerValues): number {
+  const own = Number(image.resourceConfigs.get(groupConfigKey(groupId))?.get(name));
+  if (!Number.isSafeInteger(own)) return Number(broker[`group.${name}`]);
+  const { min, max } = groupBounds(name, broker);
+  return Math.min(Math.max(own, min), max);
+}
 
-/** The times of a server-assigned group: its own, within the broker's limits, or the broker's defaults. */
 export function serverAssignedGroupTimes(
   image: MetadataImage,
   groupId: string,
-  broker: Bounds,
+  broker: BrokerValues,
 ): ServerAssignedGroupTimes {
-  const own = image.resourceConfigs.get(groupConfigKey(groupId));
-  const time = (name: TimeName): number => {
-    const given = Number(own?.get(`consumer.${name}`) ?? broker[`group.consumer.${name}`]);
-    if (!Number.isSafeInteger(given)) return broker[`group.consumer.${name}`];
-    return Math.min(Math.max(given, broker[`group.consumer.min.${name}`]), broker[`group.consumer.max.${name}`]);
+  return {
+    sessionTimeoutMs: numberOf(image, groupId, 'consumer.session.timeout.ms', broker),
+    heartbeatIntervalMs: numberOf(image, groupId, 'consumer.heartbeat.interval.ms', broker),
   };
-  return { sessionTimeoutMs: time('session.timeout.ms'), heartbeatIntervalMs: time('heartbeat.interval.ms') };
 }
 
-/** Checks the times of a group against the broker's limits. Returns undefined when they are valid. */
-export function groupTimeError(set: ConfigOverrides, broker: Readonly<Record<string, unknown>>): string | undefined {
-  for (const name of ['session.timeout.ms', 'heartbeat.interval.ms']) {
-    const value = set.get(`consumer.${name}`);
-    const [min, max] = [broker[`group.consumer.min.${name}`], broker[`group.consumer.max.${name}`]];
-    if (value === undefined || min === undefined || (Number(value) >= Number(min) && Number(value) <= Number(max)))
-      continue;
-    return `consumer.${name} must be from ${formatValue(undefined, min)} to ${formatValue(undefined, max)} (group.consumer.min.${name}, group.consumer.max.${name})`;
+export function streamsSettingsOf(image: MetadataImage, groupId: string, broker: BrokerValues): StreamsGroupSettings {
+  return {
+    sessionTimeoutMs: numberOf(image, groupId, 'streams.session.timeout.ms', broker),
+    heartbeatIntervalMs: numberOf(image, groupId, 'streams.heartbeat.interval.ms', broker),
+    initialRebalanceDelayMs: numberOf(image, groupId, 'streams.initial.rebalance.delay.ms', broker),
+    standbyReplicas: numberOf(image, groupId, 'streams.num.standby.replicas', broker),
+    membersMax: Number(broker['group.streams.max.size']),
+  };
+}
+
+/** Checks the settings of a group against the broker's limits. Returns undefined when they are valid. */
+export function groupBoundsError(set: ConfigOverrides, broker: BrokerValues): string | undefined {
+  for (const name of boundedGroupSettings) {
+    const problem = set.has(name) ? boundsProblem(name, Number(set.get(name)), broker) : undefined;
+    if (problem !== undefined) return `${name} ${problem}`;
   }
   return undefined;
 }

@@ -3,7 +3,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { configProblem } from '../../controller/core/topic-config-change.ts';
 import { type ConfigOverrides, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
-import { groupConfigDefinition, groupTimeError } from './group-configs.ts';
+import { groupBoundsError, groupConfigDefinition } from './group-configs.ts';
 
 type BrokerValues = Readonly<Record<string, unknown>>;
 
@@ -59,7 +59,7 @@ const kinds: Readonly<Record<string, ResourceKind>> = {
     definition: groupConfigDefinition,
     source: 8,
     brokerSetting: (name) => `group.${name}`,
-    errorIn: groupTimeError,
+    errorIn: groupBoundsError,
   },
   'client-metrics': {
     definition: clientMetricsDefinition,

@@ -13,6 +13,8 @@ import { listGroups, listGroupsRule } from './list-groups.ts';
 import { offsetCommit, offsetCommitRule } from './offset-commit.ts';
 import { offsetDelete, offsetDeleteRule } from './offset-delete.ts';
 import { offsetFetch, offsetFetchRule } from './offset-fetch.ts';
+import { streamsGroupDescribe, streamsGroupDescribeRule } from './streams-group-describe.ts';
+import { type CreateTopicsCall, streamsGroupHeartbeat, streamsGroupHeartbeatRule } from './streams-group-heartbeat.ts';
 import { syncGroup, syncGroupRule } from './sync-group.ts';
 
 /** The group APIs of both protocols, as a part of `clientCalls`. */
@@ -34,5 +36,9 @@ export function groupCalls(deps: GroupDependencies, check: Check, authorizer: Au
       consumerGroupHeartbeat(deps, request, memberOf(caller, authorizer)),
     ),
     consumerGroupDescribe: check(consumerGroupDescribeRule, (request) => consumerGroupDescribe(deps, request)),
+    streamsGroupHeartbeat: check(streamsGroupHeartbeatRule, (request, caller, createTopics: CreateTopicsCall) =>
+      streamsGroupHeartbeat(deps, request, caller, createTopics),
+    ),
+    streamsGroupDescribe: check(streamsGroupDescribeRule, (request) => streamsGroupDescribe(deps, request)),
   };
 }

@@ -9,6 +9,7 @@ import { groupAdministrationApis } from './group-administration.ts';
 import { groupOffsetApis } from './group-offsets.ts';
 import { answeredApi, type KafkaApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
+import { streamsGroupApis } from './streams-groups.ts';
 import { unexpected } from './unexpected.ts';
 import { orNull } from './wire-values.ts';
 
@@ -33,6 +34,7 @@ export function groupApis(deps: KafkaDependencies): readonly KafkaApi[] {
     ...groupOffsetApis(deps),
     ...groupAdministrationApis(deps),
     ...consumerGroupApis(deps),
+    ...streamsGroupApis(deps),
   ];
 }
 

@@ -99,7 +99,7 @@ function* membersOf({
   shards,
 }: GroupCoordinator): Generator<{ readonly group: string; readonly membersCount: number }> {
   for (const shard of shards) {
-    for (const groups of [shard.classicGroups, shard.serverAssignedGroups]) {
+    for (const groups of [shard.classicGroups, shard.serverAssignedGroups, shard.streamsGroups]) {
       for (const [group, { membersCount }] of groups) yield { group, membersCount };
     }
   }

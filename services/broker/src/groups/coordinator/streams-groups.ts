@@ -1,0 +1,189 @@
+import type { Logger } from '@naru/observability';
+import { Alarm, type Clock, type Timers, type TurnEnd } from '@naru/runtime';
+import type { WriteOutcome } from '../../coordination/write-queue.ts';
+import type { GroupRecord } from '../records/group-record.ts';
+import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
+import { tombstonesFor } from '../streams/group-state.ts';
+import type { StreamsAnswer, StreamsDecision, StreamsHeartbeat, StreamsRefusal } from '../streams/group-types.ts';
+import type { StreamsGroup } from '../streams/streams-group.ts';
+import type { InternalTopic } from '../streams/topology.ts';
+import type { GroupShard } from './group-shard.ts';
+import { errorOf, type ShardLookup } from './shard-lookup.ts';
+import { WaitingHeartbeats } from './waiting-heartbeats.ts';
+
+export interface StreamsGroupsOptions {
+  readonly shardFor: (groupId: string) => ShardLookup;
+  readonly activeShards: () => readonly GroupShard[];
+  /** The running brokers whose release does not know streams groups. */
+  readonly olderBrokers: () => readonly number[];
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly turnEnd: TurnEnd;
+  readonly logger: Logger;
+}
+
+export type StreamsResult = (StreamsAnswer & { readonly ok: true }) | StreamsRefusal;
+
+/** Creates topics with the rights of a member. Returns the problem, or undefined. */
+export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<string | undefined>;
+
+interface Found {
+  readonly shard: GroupShard;
+  readonly group: StreamsGroup;
+}
+
+/** Pause after an attempt to create topics, so that a large group does not flood the controller. */
+const creationPauseMs = 1_000;
+
+/**
+ * The streams groups of this broker (KIP-1071): passes events to their state machines, writes the records that these
+ * return, answers when the records are replicated, and has missing internal topics created.
+ */
+export class StreamsGroups {
+  readonly #options: StreamsGroupsOptions;
+  readonly #alarm: Alarm;
+  readonly #waiting: WaitingHeartbeats;
+  readonly #nextCreationMs = new WeakMap<StreamsGroup, number>();
+
+  constructor(options: StreamsGroupsOptions) {
+    this.#options = options;
+    this.#waiting = new WaitingHeartbeats(options.timers, options.turnEnd);
+    this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
+  }
+
+  /** An answer without news is delayed by up to `maxWaitMs`. */
+  async heartbeat(
+    groupId: string,
+    request: StreamsHeartbeat,
+    maxWaitMs: number,
+    createTopics: CreateTopics,
+  ): Promise<StreamsResult> {
+    const found = this.#groupFor(groupId, request.memberEpoch === 0);
+    if (!found.ok) return found;
+    const { group } = found;
+    // A new heartbeat replaces the member's waiting one.
+    if (!group.isOvertaken(request)) this.#waiting.end(groupId, request.memberId);
+    const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
+    this.#alarm.by(group.nextDeadlineMs);
+    const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.isNews;
+    const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#carryOut(found, decision));
+    // The answer does not wait for the controller: a slow one must not end sessions.
+    if (result.ok && result.memberEpoch > 0) void this.#createMissing(group, createTopics);
+    return result;
+  }
+
+  /** Topics were created or deleted, or have more partitions. */
+  onTopicsChanged(): void {
+    this.#waiting.allChanged();
+  }
+
+  onActive(shard: GroupShard): void {
+    for (const [id, state] of shard.committed.streamsGroups) {
+      const group = shard.streamsGroups.get(id);
+      if (group === undefined) shard.write(tombstonesFor(state.records(id)), () => undefined);
+      else this.#alarm.by(group.nextDeadlineMs);
+    }
+  }
+
+  onClosed(shard: GroupShard): void {
+    this.#waiting.endGroups(shard.streamsGroups.keys());
+  }
+
+  close(): void {
+    this.#alarm.close();
+  }
+
+  /** Finds the group, or creates one that is not in the shard yet. */
+  #groupFor(groupId: string, isJoin: boolean): (Found & { readonly ok: true }) | StreamsRefusal {
+    const found = this.#options.shardFor(groupId);
+    if (!found.ok) return found;
+    const { shard } = found;
+    const group = shard.streamsGroups.get(groupId);
+    if (group !== undefined) return { ok: true, shard, group };
+    if (!isJoin) return { ok: false, error: 'UNKNOWN_MEMBER_ID' };
+    if ((shard.find(groupId)?.membersCount ?? 0) > 0) {
+      const message = `Group ${groupId} is not a streams group. It can become one when its members have left.`;
+      return { ok: false, error: 'GROUP_ID_NOT_FOUND', message };
+    }
+    // The application would stop as soon as such a broker became its coordinator.
+    const older = this.#options.olderBrokers();
+    if (older.length > 0) {
+      const message = `Streams groups need an upgrade of broker ${older.join(', ')}.`;
+      return { ok: false, error: 'UNSUPPORTED_VERSION', message };
+    }
+    return { ok: true, shard, group: shard.newStreamsGroup(groupId, []) };
+  }
+
+  /** Writes even without records: the answer may depend on earlier records that are not replicated yet. */
+  async #carryOut(found: Found, decision: StreamsDecision): Promise<StreamsResult> {
+    if (!decision.ok) return decision;
+    const outcome = await this.#write(found, decision.records);
+    return outcome === 'committed' ? { ok: true, ...decision.answer } : { ok: false, error: errorOf[outcome] };
+  }
+
+  #write({ shard, group }: Found, records: readonly StreamsGroupRecord[]): Promise<WriteOutcome> {
+    const isNew = shard.streamsGroups.get(group.id) !== group;
+    const onAppended = (appended: readonly GroupRecord[]): void => {
+      if (isNew) {
+        shard.endGroup(group.id);
+        shard.streamsGroups.set(group.id, group);
+      }
+      group.apply(appended.filter(isOfStreamsGroup), this.#options.clock.monotonicMs());
+      this.#alarm.by(group.nextDeadlineMs);
+      this.#waiting.changed(group.id);
+    };
+    const all = isNew ? [...replacedRecords(shard, group.id), ...records] : records;
+    return new Promise((resolve) => shard.write(all, resolve, onAppended, isNew));
+  }
+
+  #wait(found: Found, request: StreamsHeartbeat, maxWaitMs: number): Promise<StreamsResult> {
+    const { shard, group } = found;
+    return new Promise((resolve) => {
+      this.#waiting.add(group.id, request.memberId, maxWaitMs, (occasion) => {
+        if (occasion === 'over') {
+          resolve({ ok: false, error: shard.isActive ? 'STALE_MEMBER_EPOCH' : 'NOT_COORDINATOR' });
+          return true;
+        }
+        const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
+        if (occasion === 'changed' && decision.ok && !decision.answer.isNews) return false;
+        resolve(this.#carryOut(found, decision));
+        return true;
+      });
+    });
+  }
+
+  async #createMissing(group: StreamsGroup, createTopics: CreateTopics): Promise<void> {
+    const { clock, logger } = this.#options;
+    const { missing } = group.plan;
+    if (missing.length === 0) group.creationProblem = undefined;
+    if (missing.length === 0 || clock.monotonicMs() < (this.#nextCreationMs.get(group) ?? 0)) return;
+    this.#nextCreationMs.set(group, Number.POSITIVE_INFINITY);
+    const problem = await createTopics(missing).catch((error: unknown) => `They could not be created: ${error}`);
+    this.#nextCreationMs.set(group, clock.monotonicMs() + creationPauseMs);
+    if (problem === group.creationProblem) return;
+    if (problem !== undefined)
+      logger.warn({ group: group.id, problem }, 'could not create the topics of a streams group');
+    group.creationProblem = problem;
+    this.#waiting.changed(group.id);
+  }
+
+  #tick(nowMs: number): void {
+    for (const shard of this.#options.activeShards()) {
+      for (const group of shard.streamsGroups.values()) {
+        // The initial delay ends without a record.
+        if (group.nextDeadlineMs <= nowMs) this.#waiting.changed(group.id);
+        const records = group.tick(nowMs);
+        if (records.length > 0) void this.#write({ shard, group }, records);
+        this.#alarm.by(group.nextDeadlineMs);
+      }
+    }
+  }
+}
+
+/** Tombstones for what the log has under the id of a new streams group, except the offsets. */
+function replacedRecords(shard: GroupShard, group: string): readonly GroupRecord[] {
+  const classic: readonly GroupRecord[] = shard.classicGroups.has(group) ? [{ kind: 'group', group, value: null }] : [];
+  const serverAssigned = shard.serverAssignedGroups.get(group)?.tombstones() ?? [];
+  const outdated = tombstonesFor(shard.committed.streamsGroups.get(group)?.records(group) ?? []);
+  return [...classic, ...serverAssigned, ...outdated];
+}

@@ -1,0 +1,145 @@
+import type { TaskOffset } from './group-types.ts';
+import type { TaskGroup } from './task-plan.ts';
+import { inRole, type TaskSet, taskKey } from './task-set.ts';
+
+export interface Assignee {
+  readonly id: string;
+  readonly processId: string;
+  /** Its target assignment so far. */
+  readonly previous: TaskSet;
+  readonly taskOffsets: readonly TaskOffset[];
+}
+
+/** A member and what it has been given so far. */
+interface Share extends Assignee {
+  readonly tasks: Set<string>;
+  /** The tasks of its process in any role, by their active keys. */
+  readonly ofProcess: Set<string>;
+  standbys: number;
+}
+
+/**
+ * Computes the target assignment by member id. The goals, in order:
+ *
+ * 1. A process has a task at most once, in any role.
+ * 2. The members' numbers of active tasks differ by at most one, and so do those of stateful ones.
+ * 3. A task stays with its member, or else goes to a process that has its state.
+ */
+export function assignTasks(
+  members: readonly Assignee[],
+  taskGroups: readonly TaskGroup[],
+  standbyReplicas: number,
+): ReadonlyMap<string, TaskSet> {
+  const placement = new Placement(members);
+  const stateful = taskGroups.filter(({ isStateful }) => isStateful);
+  placement.placeActive(stateful);
+  placement.placeActive(taskGroups.filter(({ isStateful }) => !isStateful));
+  placement.placeStandbys(
+    tasksOf(stateful).map(({ key }) => key),
+    standbyReplicas,
+  );
+  return new Map(placement.shares.map(({ id, tasks }) => [id, tasks]));
+}
+
+class Placement {
+  readonly shares: readonly Share[];
+  readonly #processes = new Map<string, Share[]>();
+  /** By task in its role. */
+  readonly #previous = new Map<string, Share[]>();
+  /** By task, then process. */
+  readonly #offsets = new Map<string, Map<string, number>>();
+  readonly #owners = new Map<string, Share>();
+
+  constructor(members: readonly Assignee[]) {
+    // Sorted, because compaction changes the order of the members.
+    this.shares = members.toSorted((a, b) => (a.id < b.id ? -1 : 1)).map((member) => this.#add(member));
+  }
+
+  #add(member: Assignee): Share {
+    const ofProcess = this.#processes.get(member.processId)?.[0]?.ofProcess ?? new Set<string>();
+    const share = { ...member, tasks: new Set<string>(), ofProcess, standbys: 0 };
+    append(this.#processes, member.processId, share);
+    for (const key of member.previous) append(this.#previous, key, share);
+    for (const { subtopologyId, partition, offset } of member.taskOffsets) {
+      const key = taskKey('active', subtopologyId, partition);
+      if (offset >= 0) this.#offsets.set(key, (this.#offsets.get(key) ?? new Map()).set(member.processId, offset));
+    }
+    return share;
+  }
+
+  placeActive(taskGroups: readonly TaskGroup[]): void {
+    const { shares } = this;
+    const tasks = tasksOf(taskGroups);
+    const total = this.#owners.size + tasks.length;
+    const quota = Math.floor(total / shares.length);
+    let extras = (total % shares.length) - shares.filter((share) => share.tasks.size > quota).length;
+    const hasRoom = (share: Share): boolean => share.tasks.size < quota + (extras > 0 ? 1 : 0);
+    const place = (key: string, candidates: readonly Share[]): void => {
+      const share = this.#owners.has(key) ? undefined : leastLoaded(candidates.filter(hasRoom));
+      if (share === undefined) return;
+      if (share.tasks.size === quota) extras--;
+      this.#owners.set(key, share);
+      share.tasks.add(key);
+      share.ofProcess.add(key);
+    };
+    // By partition, so that a member with too many tasks keeps some of each subtopology.
+    for (const { key } of tasks.toSorted((a, b) => a.partition - b.partition)) place(key, this.#formerHolders(key));
+    const homeless = tasks.map(({ key }) => key).filter((key) => !this.#owners.has(key));
+    for (const key of homeless) place(key, this.#formerHolders(inRole('standby', key)));
+    for (const key of homeless) for (const process of this.#processesWithState(key)) place(key, process);
+    for (const key of homeless) place(key, shares);
+  }
+
+  placeStandbys(tasks: readonly string[], replicas: number): void {
+    const copies = Math.min(replicas, this.#processes.size - 1);
+    if (copies <= 0) return;
+    const quota = Math.ceil((tasks.length * copies) / this.shares.length);
+    const lacking = new Map(tasks.map((key) => [key, copies]));
+    const place = (key: string, candidates: readonly Share[], limit: number): void => {
+      const count = lacking.get(key) ?? 0;
+      const isEligible = (share: Share): boolean => share.standbys < limit && !share.ofProcess.has(key);
+      const share = count === 0 ? undefined : leastLoaded(candidates.filter(isEligible));
+      if (share === undefined) return;
+      lacking.set(key, count - 1);
+      share.standbys++;
+      share.tasks.add(inRole('standby', key));
+      share.ofProcess.add(key);
+    };
+    for (const key of tasks)
+      for (const share of this.#formerHolders(inRole('standby', key))) place(key, [share], quota);
+    for (const key of tasks) for (const process of this.#processesWithState(key)) place(key, process, quota);
+    // Owner by owner, so that the standbys of one member are spread, and several members can take over from it.
+    for (const key of this.shares.flatMap((share) => [...share.tasks])) {
+      for (let i = 0; i < copies; i++) place(key, this.shares, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  #formerHolders(key: string): readonly Share[] {
+    return this.#previous.get(key) ?? [];
+  }
+
+  /** The members of each such process, the one with the most recent state first. */
+  #processesWithState(key: string): readonly (readonly Share[])[] {
+    const holders = [...this.#formerHolders(key), ...this.#formerHolders(inRole('standby', key))];
+    const onDisk = [...(this.#offsets.get(key) ?? [])].sort(([, a], [, b]) => b - a);
+    const ids = [...holders.map(({ processId }) => processId), ...onDisk.map(([processId]) => processId)];
+    return ids.map((id) => this.#processes.get(id) ?? []);
+  }
+}
+
+function tasksOf(taskGroups: readonly TaskGroup[]): readonly { readonly key: string; readonly partition: number }[] {
+  return taskGroups.flatMap(({ subtopologyId, count }) =>
+    Array.from({ length: count }, (_, partition) => ({ key: taskKey('active', subtopologyId, partition), partition })),
+  );
+}
+
+function leastLoaded(shares: readonly Share[]): Share | undefined {
+  const compare = (a: Share, b: Share): number => a.tasks.size - b.tasks.size || a.ofProcess.size - b.ofProcess.size;
+  return shares.length === 0 ? undefined : shares.reduce((best, share) => (compare(share, best) < 0 ? share : best));
+}
+
+function append(lists: Map<string, Share[]>, key: string, share: Share): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [share]);
+  else list.push(share);
+}

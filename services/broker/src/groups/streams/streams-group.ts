@@ -1,0 +1,338 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { KafkaErrorName } from '@naru/kafka-protocol';
+import type { Claim } from '../classic/group-types.ts';
+import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
+import { memberStates } from '../server-assigned/group-state.ts';
+import { MemberDeadlines } from '../server-assigned/member-deadlines.ts';
+import { isSameSet } from '../server-assigned/partition-set.ts';
+import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
+import { contentHash } from './content-hash.ts';
+import { currentValue, reconcileTasks } from './current-tasks.ts';
+import { type Endpoints, endpointsOf } from './endpoints.ts';
+import { type CommittedPartition, claimError, heartbeatRefusal } from './fencing.ts';
+import { memberRecords, newMember, StreamsGroupState, type StreamsMember, tombstonesFor } from './group-state.ts';
+import type {
+  MemberMetadata,
+  Status,
+  StreamsAnswer,
+  StreamsDecision,
+  StreamsGroupSettings,
+  StreamsHeartbeat,
+  StreamsStateName,
+  TaskOffset,
+} from './group-types.ts';
+import { assignTasks } from './sticky-assignor.ts';
+import { planTasks, type TaskPlan } from './task-plan.ts';
+import { noTasks, type TaskSet, taskLists } from './task-set.ts';
+import type { Topology } from './topology.ts';
+
+/** What is known of a member besides the log. The next coordinator can do without it. */
+interface Session {
+  sequence: number;
+  taskOffsets: readonly TaskOffset[];
+  /** Of the last answer. */
+  status: readonly Status[];
+}
+
+/** A plan with its inputs. */
+interface Planned extends TaskPlan {
+  readonly topology: Topology;
+  readonly catalogVersion: number;
+  readonly standbyReplicas: number;
+  /** Changes when the same members would get another assignment. */
+  readonly hash: number;
+}
+
+type Catalog = Pick<TopicCatalog, 'version' | 'find'>;
+
+const leaveEpoch = -1;
+/** The hash of an epoch in which the first assignment is delayed. */
+const delayedHash = -1;
+const left: StreamsAnswer = {
+  memberEpoch: leaveEpoch,
+  assignment: undefined,
+  status: [],
+  endpointInformationEpoch: 0,
+  endpoints: undefined,
+  isNews: true,
+  isWaiting: false,
+};
+
+/**
+ * A streams group (KIP-1071): a state machine without clocks, disks or promises. It has the three epochs of
+ * `ServerAssignedGroup` and assigns the tasks of a topology instead of partitions. Each event returns records, and the
+ * caller applies them when they are in the log.
+ *
+ * Many records are written in several batches, of which a failover may keep only the first. So a new group epoch
+ * precedes the changes that cause it, and the target epoch follows the targets: the next heartbeat completes the work.
+ */
+export class StreamsGroup {
+  readonly id: string;
+  readonly state = new StreamsGroupState();
+  /** Why the last attempt to create internal topics failed. Members are told. */
+  creationProblem: string | undefined;
+  readonly #settings: () => StreamsGroupSettings;
+  readonly #catalog: Catalog;
+  readonly #deadlines = new MemberDeadlines();
+  readonly #sessions = new Map<string, Session>();
+  #delayEndMs: number | undefined;
+  #planned: Planned | undefined;
+  #endpoints: Endpoints | undefined;
+
+  constructor(id: string, settings: () => StreamsGroupSettings, catalog: Catalog) {
+    this.id = id;
+    this.#settings = settings;
+    this.#catalog = catalog;
+  }
+
+  get name(): StreamsStateName {
+    const { members, metadata, targetEpoch } = this.state;
+    if (members.size === 0) return 'Empty';
+    if (this.plan.obstacle !== undefined) return 'NotReady';
+    const isOutdated = metadata.metadataHash !== this.#plan(this.state.topology).hash;
+    if (isOutdated || metadata.epoch !== targetEpoch) return 'Assigning';
+    const isStable = ({ current }: StreamsMember): boolean =>
+      current.state === memberStates.stable && current.epoch === targetEpoch;
+    return [...members.values()].every(isStable) ? 'Stable' : 'Reconciling';
+  }
+
+  get membersCount(): number {
+    return this.state.members.size;
+  }
+
+  /** The topics whose offsets are in use. */
+  get subscribedTopics(): ReadonlySet<string> {
+    return new Set(this.membersCount === 0 ? [] : this.state.inputTopics);
+  }
+
+  get plan(): TaskPlan {
+    return this.#plan(this.state.topology);
+  }
+
+  /** `tick` has nothing to do before this time. */
+  get nextDeadlineMs(): number {
+    return Math.min(this.#deadlines.nextMs, this.#delayEndMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  taskOffsetsOf(memberId: string): readonly TaskOffset[] {
+    return this.#sessions.get(memberId)?.taskOffsets ?? [];
+  }
+
+  /** Called with records that were appended to the log or read from it. Members that were read get a new session. */
+  apply(records: readonly StreamsGroupRecord[], nowMs: number): void {
+    for (const record of records) this.state.apply(record);
+    for (const record of records) if ('member' in record) this.#watch(record.member, nowMs);
+    this.#endpoints = undefined;
+  }
+
+  #watch(id: string, nowMs: number): void {
+    const member = this.state.members.get(id);
+    if (!this.#deadlines.has('session', id)) this.#extendSession(id, nowMs);
+    if (member?.current.state !== memberStates.unrevoked) this.#deadlines.clear('revocation', id);
+    else if (!this.#deadlines.has('revocation', id)) {
+      this.#deadlines.set('revocation', id, nowMs + member.metadata.rebalanceTimeoutMs);
+    }
+  }
+
+  #extendSession(id: string, nowMs: number): void {
+    this.#deadlines.set('session', id, nowMs + this.#settings().sessionTimeoutMs);
+  }
+
+  /** The member's next heartbeat has overtaken this one, so its tasks may be outdated. */
+  isOvertaken({ memberId, memberEpoch, sequence }: StreamsHeartbeat): boolean {
+    return memberEpoch !== leaveEpoch && sequence !== 0 && sequence < (this.#sessions.get(memberId)?.sequence ?? 0);
+  }
+
+  heartbeat(request: StreamsHeartbeat, nowMs: number): StreamsDecision {
+    const { memberId } = request;
+    if (this.isOvertaken(request)) return { ok: false, error: 'STALE_MEMBER_EPOCH' };
+    if (request.memberEpoch === leaveEpoch) return this.#leave(request);
+    const { membersMax, initialRebalanceDelayMs: delayMs } = this.#settings();
+    const refusal = heartbeatRefusal(this.state, request, membersMax);
+    if (refusal !== undefined) return refusal;
+    if (this.membersCount === 0) this.#delayEndMs = delayMs > 0 ? nowMs + delayMs : undefined;
+    this.#extendSession(memberId, nowMs);
+    const session = this.#sessions.get(memberId) ?? { sequence: 0, taskOffsets: [], status: [] };
+    this.#sessions.set(memberId, session);
+    session.sequence = request.sequence;
+    session.taskOffsets = request.taskOffsets ?? session.taskOffsets;
+    // A later member has the same tasks, and may have corrected the settings of a topic that could not be created.
+    const isOther = request.topology !== undefined && !isDeepStrictEqual(request.topology, this.state.topology);
+    const plan = this.#plan(isOther ? request.topology : this.state.topology);
+    const { records, member } = this.#step(request, plan);
+    const answer = this.#answer(request, member, plan, records.length > 0);
+    session.status = answer.status;
+    return { ok: true, records, answer };
+  }
+
+  /** Returns the records of a heartbeat, and the member as it is after them. */
+  #step(request: StreamsHeartbeat, plan: Planned): { records: StreamsGroupRecord[]; member: StreamsMember } {
+    const { id: group, state } = this;
+    const before = state.members.get(request.memberId) ?? newMember(request.memberId);
+    const member = { ...before, metadata: updated(before.metadata, request) };
+    const records: StreamsGroupRecord[] = [];
+    const metadataHash = this.#delayEndMs === undefined ? plan.hash : delayedHash;
+    const isChanged = !state.members.has(member.id) || metadataHash !== state.metadata.metadataHash;
+    const epoch = state.metadata.epoch + (isChanged ? 1 : 0);
+    const stoppedBy = this.#stoppedBy(request);
+    if (isChanged || stoppedBy !== state.metadata.stoppedBy) {
+      records.push({ kind: 'streams-group', group, value: { epoch, metadataHash, stoppedBy } });
+    }
+    if (plan.topology !== state.topology) records.push({ kind: 'streams-topology', group, value: plan.topology });
+    if (!isDeepStrictEqual(before.metadata, member.metadata)) {
+      records.push({ kind: 'streams-member', group, member: member.id, value: member.metadata });
+    }
+    if (epoch !== state.targetEpoch) {
+      for (const [id, target] of this.#changedTargets(member, plan)) {
+        records.push({ kind: 'streams-target', group, member: id, value: taskLists(target) });
+        if (id === member.id) member.target = target;
+      }
+      records.push({ kind: 'streams-target-epoch', group, value: { assignmentEpoch: epoch } });
+    }
+    // A member that has not heard of its epoch takes no further step. Its heartbeat may be a delayed one without the
+    // tasks that were assigned since, and another lost answer would leave it two epochs behind.
+    if (request.memberEpoch !== 0 && request.memberEpoch !== before.current.epoch) return { records, member };
+    member.current = reconcileTasks({
+      current: before.current,
+      target: member.target,
+      targetEpoch: epoch,
+      // A join of a known member may be a delayed one, too.
+      owned: request.memberEpoch === 0 ? undefined : request.owned,
+      isFree: (key) => state.isFreeFor(member, key),
+    });
+    if (member.current !== before.current) {
+      records.push({ kind: 'streams-current', group, member: member.id, value: currentValue(member.current) });
+    }
+    return { records, member };
+  }
+
+  #changedTargets(caller: StreamsMember, plan: Planned): readonly (readonly [string, TaskSet])[] {
+    const assignees = this.#membersWith(caller).map(({ id, metadata, target }) => {
+      return { id, processId: metadata.processId, previous: target, taskOffsets: this.taskOffsetsOf(id) };
+    });
+    const targets = assignTasks(assignees, this.#delayEndMs === undefined ? plan.taskGroups : [], plan.standbyReplicas);
+    return [...targets].filter(([id, target]) => !isSameSet(target, this.state.members.get(id)?.target ?? noTasks));
+  }
+
+  #answer(request: StreamsHeartbeat, member: StreamsMember, plan: Planned, isChanged: boolean): StreamsAnswer {
+    const { epoch: memberEpoch, assigned, state } = member.current;
+    const before = this.state.members.get(member.id)?.current.assigned ?? noTasks;
+    const knowsTasks =
+      request.memberEpoch === memberEpoch &&
+      isSameSet(assigned, before) &&
+      isSameSet(assigned, request.owned ?? assigned);
+    const cached = isChanged ? undefined : this.#endpoints;
+    const endpoints = cached ?? endpointsOf(this.#membersWith(member), plan.topology, plan);
+    if (!isChanged) this.#endpoints = endpoints;
+    const knowsEndpoints = request.memberEpoch !== 0 && request.endpointInformationEpoch === endpoints.epoch;
+    const status = this.#status(request, plan);
+    const knowsStatus = isDeepStrictEqual(status, this.#sessions.get(member.id)?.status);
+    const isPreparing = plan.obstacle === undefined ? this.#delayEndMs !== undefined : plan.missing.length > 0;
+    return {
+      memberEpoch,
+      assignment: knowsTasks ? undefined : assigned,
+      status,
+      endpointInformationEpoch: endpoints.epoch,
+      endpoints: knowsEndpoints ? undefined : endpoints.list,
+      isNews: isChanged || !knowsTasks || !knowsEndpoints || !knowsStatus,
+      isWaiting: state === memberStates.unreleased || (isPreparing && this.creationProblem === undefined),
+    };
+  }
+
+  #status(request: StreamsHeartbeat, { obstacle, missing }: TaskPlan): readonly Status[] {
+    const status: Status[] = [];
+    if (obstacle !== undefined) {
+      const progress = missing.length === 0 ? '' : ` ${this.creationProblem ?? 'They are being created.'}`;
+      status.push({ ...obstacle, detail: `${obstacle.detail}${progress}` });
+    }
+    if (this.#delayEndMs !== undefined) {
+      status.push({ name: 'ASSIGNMENT_DELAYED', detail: 'The first assignment waits for more members.' });
+    }
+    const stoppedBy = this.#stoppedBy(request);
+    if (stoppedBy !== '') {
+      status.push({ name: 'SHUTDOWN_APPLICATION', detail: `Member ${stoppedBy} has asked the application to stop.` });
+    }
+    return status;
+  }
+
+  /** A request to stop holds until the group is empty. */
+  #stoppedBy({ memberId, shutdownApplication }: StreamsHeartbeat): string {
+    const earlier = this.membersCount === 0 ? '' : this.state.metadata.stoppedBy;
+    return earlier === '' && shutdownApplication ? memberId : earlier;
+  }
+
+  #membersWith(member: StreamsMember): readonly StreamsMember[] {
+    return [...new Map(this.state.members).set(member.id, member).values()];
+  }
+
+  #plan(topology: Topology): Planned {
+    const { standbyReplicas } = this.#settings();
+    const catalogVersion = this.#catalog.version;
+    const last = this.#planned;
+    const isCurrent = last?.catalogVersion === catalogVersion && last.standbyReplicas === standbyReplicas;
+    if (isCurrent && last.topology === topology) return last;
+    const plan = planTasks(topology, (topic) => this.#catalog.find(topic)?.partitions);
+    // A smaller source may grow without a new task. The new epoch tells the members to look at their partitions.
+    const hash = contentHash([plan.taskGroups, [...plan.partitions], standbyReplicas]);
+    this.#endpoints = undefined;
+    this.#planned = { ...plan, topology, catalogVersion, standbyReplicas, hash };
+    return this.#planned;
+  }
+
+  #leave(request: StreamsHeartbeat): StreamsDecision {
+    const member = this.state.members.get(request.memberId);
+    if (member === undefined) return { ok: false, error: 'UNKNOWN_MEMBER_ID' };
+    return { ok: true, records: this.#removal([member], this.#stoppedBy(request)), answer: left };
+  }
+
+  /** Ends the initial delay, and removes members whose session or rebalance timeout has expired. */
+  tick(nowMs: number): readonly StreamsGroupRecord[] {
+    if (this.#delayEndMs !== undefined && this.#delayEndMs <= nowMs) this.#delayEndMs = undefined;
+    const due = this.#deadlines.takeDue(nowMs);
+    for (const id of due) if (!this.state.members.has(id)) this.#sessions.delete(id);
+    const late = due.flatMap((id) => this.state.members.get(id) ?? []);
+    for (const { id, current } of late) {
+      // If the removal cannot be written, it is retried. Heartbeats do not save a member that keeps revoked tasks.
+      const reason = current.state === memberStates.unrevoked ? 'revocation' : 'session';
+      this.#deadlines.set(reason, id, nowMs + this.#settings().heartbeatIntervalMs);
+    }
+    return late.length === 0 ? [] : this.#removal(late, this.state.metadata.stoppedBy);
+  }
+
+  #removal(members: readonly StreamsMember[], stoppedBy: string): readonly StreamsGroupRecord[] {
+    const { metadata } = this.state;
+    return [
+      { kind: 'streams-group', group: this.id, value: { ...metadata, epoch: metadata.epoch + 1, stoppedBy } },
+      ...members.flatMap((member) => tombstonesFor(memberRecords(this.id, member))),
+    ];
+  }
+
+  /** Commits from outside are accepted only while the group has no members. */
+  checkCommit(claim: Claim, committed: readonly CommittedPartition[]): KafkaErrorName | undefined {
+    return claim.generation < 0 && this.membersCount === 0 ? undefined : this.checkClaim(claim, committed);
+  }
+
+  checkClaim(claim: Claim, committed: readonly CommittedPartition[] = []): KafkaErrorName | undefined {
+    return claimError(this.state, claim, committed);
+  }
+
+  /** Tombstones for all records of the group. */
+  tombstones(): readonly StreamsGroupRecord[] {
+    return tombstonesFor(this.state.records(this.id));
+  }
+}
+
+/** Fields that the heartbeat leaves out are unchanged. */
+function updated(before: MemberMetadata, request: StreamsHeartbeat): MemberMetadata {
+  return {
+    instanceId: null,
+    rackId: (request.rackId ?? before.rackId) || null,
+    clientId: request.clientId,
+    clientHost: request.clientHost,
+    rebalanceTimeoutMs: request.rebalanceTimeoutMs ?? before.rebalanceTimeoutMs,
+    topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
+    processId: request.processId ?? before.processId,
+    userEndpoint: request.userEndpoint ?? before.userEndpoint,
+    clientTags: request.clientTags ?? before.clientTags,
+  };
+}

@@ -1,0 +1,99 @@
+import type { groups } from '@naru/rpc';
+import type { StreamsGroup } from '../../groups/streams/streams-group.ts';
+import { taskLists } from '../../groups/streams/task-set.ts';
+import { need } from '../authorization/needs.ts';
+import { eachItem, errorFields, mapAnswer, type Rule } from '../authorization/rule.ts';
+import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
+import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
+
+type Request = groups.StreamsGroupDescribeRequest;
+type Response = groups.StreamsGroupDescribeResponse;
+
+const ofGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], {
+  of: ['groupIds', 'groups'],
+  resources: (group) => ({ group }),
+  refused: (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
+});
+
+/** A group with topics that the client may not describe is refused as a whole, without the names of these. */
+export const streamsGroupDescribeRule: Rule<Request, Response> = {
+  needs: [...ofGroups.needs, topologyNeed],
+  apply: (access, request, handle) =>
+    mapAnswer(ofGroups.apply(access, request, handle), (described) => ({
+      groups: described.groups.map((group) => {
+        if (topologyRefusal(access, group.topology) === undefined) return group;
+        const message = 'The description of a streams group needs Describe on all topics of its topology.';
+        return { ...wireError('TOPIC_AUTHORIZATION_FAILED', message), ...nothingOf(group.groupId) };
+      }),
+    })),
+};
+
+/** StreamsGroupDescribe: the topology, the members and the tasks of streams groups. */
+export function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Response {
+  // A description can be large, so an id that is repeated gets only one.
+  const seen = new Set<string>();
+  return {
+    groups: groupIds.map((groupId) => {
+      const isRepeated = seen.has(groupId);
+      seen.add(groupId);
+      if (!isRepeated) return describe(deps, groupId);
+      return { ...wireError('INVALID_REQUEST', 'The group occurs more than once.'), ...nothingOf(groupId) };
+    }),
+  };
+}
+
+function describe({ coordinator, brokerId }: GroupDependencies, groupId: string): groups.DescribedStreamsGroup {
+  const found = coordinator.shardFor(groupId);
+  const group = found.ok ? found.shard.streamsGroups.get(groupId) : undefined;
+  if (group === undefined) {
+    const error = found.ok
+      ? wireError('GROUP_ID_NOT_FOUND', `There is no streams group ${groupId}.`)
+      : wireError(found.error);
+    return { ...error, ...nothingOf(groupId), coordinatorId: brokerId };
+  }
+  return {
+    ...noError,
+    groupId,
+    state: group.name,
+    groupEpoch: group.state.metadata.epoch,
+    assignmentEpoch: group.state.targetEpoch,
+    topology: sizedTopology(group),
+    coordinatorId: brokerId,
+    members: [...group.state.members.values()].map(({ id, metadata, target, current }) => ({
+      memberId: id,
+      memberEpoch: current.epoch,
+      rackId: metadata.rackId ?? '',
+      clientId: metadata.clientId,
+      clientHost: metadata.clientHost,
+      topologyEpoch: metadata.topologyEpoch,
+      processId: metadata.processId,
+      userEndpoint: metadata.userEndpoint ?? undefined,
+      clientTags: [...metadata.clientTags],
+      taskOffsets: [...group.taskOffsetsOf(id)],
+      assignment: taskLists(current.assigned),
+      targetAssignment: taskLists(target),
+    })),
+  };
+}
+
+function sizedTopology({ state, plan }: StreamsGroup): groups.StreamsTopology {
+  const topology = structuredClone(state.topology) as groups.StreamsTopology;
+  for (const { repartitionSourceTopics, stateChangelogTopics } of topology.subtopologies) {
+    for (const topic of [...repartitionSourceTopics, ...stateChangelogTopics]) {
+      topic.partitions = plan.partitions.get(topic.name) ?? topic.partitions;
+    }
+  }
+  return topology;
+}
+
+function nothingOf(groupId: string) {
+  return {
+    groupId,
+    state: '',
+    groupEpoch: -1,
+    assignmentEpoch: -1,
+    topology: undefined,
+    members: [],
+    coordinatorId: -1,
+  };
+}
