@@ -198,9 +198,19 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/streams/src/tasks': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state', 'topology'],
+    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state', 'storage', 'topology'],
+    node: ['node:async_hooks'],
   },
-  'services/streams/src': { packages: ['client', 'runtime'], within: 'anything' },
+  'services/streams/src/threads': {
+    packages: ['client', 'runtime'],
+    within: 'anything',
+    node: ['node:worker_threads'],
+  },
+  'services/streams/src': {
+    packages: ['client', 'runtime', 'config', 'kafka-protocol'],
+    within: 'anything',
+    node: ['node:os', 'node:process'],
+  },
   // Reads the files of its page once and takes the types out of them. The digests of crypto are pure.
   'services/console/src': {
     packages: ['client', 'http', 'runtime'],

@@ -93,6 +93,11 @@ export class Client {
     this.#logSettingsWithoutEffect(settings);
   }
 
+  /** The logger that the option stands for. @internal */
+  get logger(): ClientLogger {
+    return this.#logger;
+  }
+
   /**
    * Creates a producer, which connects at its first send. Throws `ConfigError`, or `IllegalStateError` after `close`.
    */

@@ -4,7 +4,15 @@
  * @module @naru/streams
  */
 export type { Serde } from '@naru/client';
-export { Streams, type StreamsOptions, type StreamsState } from './application/streams.ts';
+export type { ErrorAction, StreamsOptions, StreamsProperties } from './application/options.ts';
+export {
+  type InstanceTasks,
+  Streams,
+  type StreamsCloseOptions,
+  type StreamsEvents,
+  type StreamsState,
+} from './application/streams.ts';
+export { ApplicationStoppedError } from './assignment/errors.ts';
 export type { Reducer } from './dsl/aggregates.ts';
 export type { Branches, BranchStreams } from './dsl/branches.ts';
 export type { Named, Serdes, Stored } from './dsl/options.ts';
@@ -26,6 +34,7 @@ export type { EmitOptions, StoredWindows } from './dsl/windowed.ts';
 export * as windows from './dsl/windows.ts';
 export type { Duration } from './duration.ts';
 export { ProcessingError, TopologyError } from './errors.ts';
+export { type Metric, prometheusText } from './metrics/metric.ts';
 export type { Aggregator } from './operators/aggregate.ts';
 export type { Joiner } from './operators/joins.ts';
 export type { KeyValue, Predicate, ValueMapper } from './operators/stateless.ts';
@@ -41,6 +50,8 @@ export type { OpenedStores, StoreDefinition } from './state/store-definition.ts'
 export * as stores from './state/stores.ts';
 export type { Span } from './state/timed-keys.ts';
 export type { WindowStore, WindowStoreOptions } from './state/window-store.ts';
+export type { ErrorHandlers, Failure, FailurePolicy } from './tasks/failures.ts';
+export type { SourceRecord } from './tasks/record-queue.ts';
 export { TestInputTopic, TestOutputTopic, type TestRecord } from './testing/test-topics.ts';
 export { type TestDriverOptions, TopologyTestDriver } from './testing/topology-test-driver.ts';
 export type { SinkTopic, StreamPartitioner, TimestampExtractor, TopicOf } from './topology/node.ts';
@@ -53,5 +64,13 @@ export type {
   SourceOptions,
   StoreList,
 } from './topology/options.ts';
-export type { Processor, ProcessorContext, ProcessorSupplier, Schedule } from './topology/processor.ts';
+export type {
+  Awaitable,
+  Processor,
+  ProcessorContext,
+  ProcessorSupplier,
+  RecordOrigin,
+  Schedule,
+} from './topology/processor.ts';
 export { Topology } from './topology/topology.ts';
+export type { RestoreProgress } from './worker/surroundings.ts';

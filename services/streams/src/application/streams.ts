@@ -1,91 +1,131 @@
-import { type Admin, Client, type ClientOptions, type NewTopic, TopicExistsError } from '@naru/client';
+import { EventEmitter } from 'node:events';
+import { Client, type ClientLogger, ConfigError, IllegalStateError } from '@naru/client';
 import { randomUuid } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
-import { type Duration, milliseconds } from '../duration.ts';
+import { prepareTopics } from '../assignment/topics.ts';
 import { TopologyError } from '../errors.ts';
+import { type Metric, metricsOf } from '../metrics/metric.ts';
+import { type QueryHandler, type QueryHandlerOptions, queryHandler } from '../queries/http-handler.ts';
+import type { QueryOptions, StoreLocation, StoreView } from '../queries/options.ts';
+import { metadataForKey, storeView } from '../queries/store-view.ts';
+import type { StateDirectory } from '../storage/state-directory.ts';
+import { forThreads, RemoteThread } from '../threads/remote-thread.ts';
+import { closeTimeoutMs, type LiveThread, Supervisor } from '../threads/supervisor.ts';
+import { topologyOf, withExports } from '../threads/topology-module.ts';
 import type { Topology } from '../topology/topology.ts';
-import { AtLeastOnceOutput, ExactlyOnceOutput } from './output.ts';
-import { internalTopics, taskGroups } from './plan.ts';
-import { Purge } from './purge.ts';
-import { taskAssignor } from './task-assignor.ts';
-import { Worker } from './worker.ts';
+import type { RestoreProgress, Surroundings } from '../worker/surroundings.ts';
+import { Worker } from '../worker/worker.ts';
+import { lockStateDirectory, startCleanup } from './directory.ts';
+import { InstanceStores } from './instance-stores.ts';
+import { warnOfMissingOutputs } from './missing-outputs.ts';
+import type { StreamsOptions, StreamsProperties } from './options.ts';
+import { type Settings, settingsOf } from './settings.ts';
 
-/** Settings of an application, and those that all clients of the SDK have, such as `bootstrapServers`. */
-export interface StreamsOptions extends ClientOptions {
-  /** The same for all instances of an application: their group. The names of internal topics begin with it. */
-  readonly applicationId: string;
-  /** `exactly_once_v2`: results, stores and offsets are committed together. Default: `at_least_once`. */
-  readonly processingGuarantee?: 'at_least_once' | 'exactly_once_v2' | undefined;
-  /**
-   * Names this instance among the others. Started again within 45 seconds, also after it was killed, it goes on with
-   * its tasks at once; until then no other instance takes them. Without a name, an instance that is closed leaves its
-   * tasks to the others at once, and one that was killed after 45 seconds.
-   */
-  readonly instanceId?: string | undefined;
-  /** How often work is committed; default: every 30 s, or 100 ms with `exactly_once_v2`. */
-  readonly commitInterval?: Duration | undefined;
-}
-
-/** What an application is doing. */
+/** Where an application is in its life. It stays `running` while tasks move: see `Streams.tasks`. */
 export type StreamsState = 'created' | 'starting' | 'running' | 'closed' | 'failed';
 
-/** Transactions of a killed instance end after this time, and block what is behind them until then. */
-const transactionTimeoutMs = 10_000;
+/** The tasks of an instance, by their ids. */
+export interface InstanceTasks {
+  readonly active: readonly string[];
+  readonly standby: readonly string[];
+  /** The group is assigning tasks, or an active one is still restoring its stores. */
+  readonly isRebalancing: boolean;
+}
+
+/** The events of an application, with the arguments of their listeners. */
+export interface StreamsEvents {
+  /** `state` has changed. */
+  readonly state: [state: StreamsState, before: StreamsState];
+  /** `tasks` may have changed. */
+  readonly tasks: [tasks: InstanceTasks];
+  /** A store begins to be restored, has got further, or is ready. */
+  readonly restore: [progress: RestoreProgress];
+}
+
+/** Options of `close`. */
+export interface StreamsCloseOptions {
+  /** After so many milliseconds it gives up the last commit; default: 30 s. */
+  readonly timeoutMs?: number | undefined;
+}
 
 /**
- * An application: runs a topology against a cluster. Start several instances, and they share the work. Its state is in
- * memory, and in changelog topics, from which an instance that takes over a task fills its stores.
+ * An application: runs a topology against a cluster. Start several instances, and they share the work. Its stores are
+ * on the disk, and in changelog topics, from which an instance that takes over a task fills its own.
  */
 export class Streams {
-  readonly #topology: Topology;
-  readonly #options: StreamsOptions;
-  readonly #client: Client;
-  #worker: Worker | undefined;
+  readonly #source: Topology | URL;
+  readonly #settings: Settings;
+  readonly #runtime: Surroundings['runtime'];
+  readonly #logger: ClientLogger;
+  readonly #events = new EventEmitter();
+  #stores: InstanceStores | undefined;
+  #supervisor: Supervisor | undefined;
+  /** Checks and creates topics at the start. */
+  #preparing: Client | undefined;
   #state: StreamsState = 'created';
+  #isClosing = false;
   /** Settled when the application has ended. */
   #ended: Promise<void> = Promise.resolve();
 
-  constructor(topology: Topology, options: StreamsOptions) {
-    const { applicationId, instanceId: _, processingGuarantee, commitInterval, ...client } = options;
-    if (!/^[\w.-]{1,200}$/.test(applicationId ?? ''))
-      throw new TopologyError("Streams needs an 'applicationId' of letters, digits, '.', '_' and '-'");
-    this.#topology = topology;
-    this.#options = options;
-    this.#client = new Client(client);
+  /** `topology` may be the URL of a module whose default export builds it: then it runs in worker threads. */
+  constructor(topology: Topology | URL, options: StreamsOptions | StreamsProperties) {
+    const settings = settingsOf(options);
+    this.#source = topology;
+    this.#settings = settings;
+    this.#runtime = settings.client.runtime ?? createClientRuntime();
+    this.#logger = new Client(settings.client).logger;
+    if (topology instanceof URL) forThreads(settings);
+    else if (!Array.isArray(topology?.nodes)) throw new TopologyError('Streams takes a topology: builder.build()');
+    else if (settings.threads === 1) this.#stores = new InstanceStores(topology, settings, () => this.#threads);
+    else
+      throw new ConfigError(
+        "'threads' needs the topology as a module: new Streams(new URL('./topology.ts', import.meta.url), …)",
+      );
   }
 
-  /** What the application is doing. */
+  /** Where the application is in its life. */
   get state(): StreamsState {
     return this.#state;
   }
 
+  /** The tasks that this instance has. */
+  get tasks(): InstanceTasks {
+    return {
+      active: this.#threads.flatMap(({ status }) => status.active).sort(),
+      standby: this.#threads.flatMap(({ status }) => status.standby).sort(),
+      isRebalancing: ['starting', 'running'].includes(this.#state) && this.#supervisor?.isRunning !== true,
+    };
+  }
+
+  /** Calls a function at each such event. */
+  on<Event extends keyof StreamsEvents>(event: Event, listener: (...argv: StreamsEvents[Event]) => void): this {
+    this.#events.on(event, listener as () => void);
+    return this;
+  }
+
+  /** Ends the calls of a listener. */
+  off<Event extends keyof StreamsEvents>(event: Event, listener: (...argv: StreamsEvents[Event]) => void): this {
+    this.#events.off(event, listener as () => void);
+    return this;
+  }
+
   /**
-   * Joins the other instances. Resolves when the tasks of this one are ready. Throws if topics are missing, or if
-   * topics that are joined do not have the same number of partitions.
+   * Joins the other instances. Resolves when the tasks of this one are ready. Throws if topics are missing, if topics
+   * that are joined do not have the same number of partitions, or if the state directory cannot be used.
    */
   async start(): Promise<void> {
     if (this.#state !== 'created')
       throw new TopologyError(`an application is started once; this one is ${this.#state}`);
-    this.#state = 'starting';
-    try {
-      const admin = this.#client.admin();
-      await createInternalTopics(admin, this.#topology, this.#options.applicationId);
-      await admin.close();
-      await new Promise<void>((resolve, reject) => {
-        this.#worker = this.#createWorker(() => {
-          if (this.#state === 'starting') this.#state = 'running';
-          resolve();
-        });
-        this.#ended = this.#run(this.#worker);
-        this.#ended.then(resolve, reject);
+    this.#become('starting');
+    await new Promise<void>((resolve, reject) => {
+      this.#ended = this.#run(resolve).catch((error) => {
+        this.#become('failed');
+        throw error;
       });
-      // A new promise, so that an error without a handler is an unhandled rejection.
-      this.#ended = this.#ended.then(() => {});
-    } catch (error) {
-      this.#state = 'failed';
-      await this.#client.close();
-      throw error;
-    }
+      this.#ended.then(resolve, reject);
+    });
+    // A new promise, so that an error without a handler is an unhandled rejection.
+    this.#ended = this.#ended.then(() => {});
   }
 
   /**
@@ -96,12 +136,42 @@ export class Streams {
     return this.#ended;
   }
 
+  /** Reads a store, as far as this instance has its partitions. */
+  store<K = unknown, V = unknown>(name: string, options?: QueryOptions): StoreView<K, V> {
+    return storeView(this.#needStores(), name, options);
+  }
+
+  /** The partition of a key in a store, and the instances that have it. */
+  metadataForKey(store: string, key: unknown): StoreLocation {
+    return metadataForKey(this.#needStores(), store, key);
+  }
+
+  /** Answers queries by HTTP: `createServer(app.queryHandler()).listen(8080)`. */
+  queryHandler(options: QueryHandlerOptions = {}): QueryHandler {
+    const onError = (err: unknown): void => this.#logger.warn({ err }, 'a query has failed');
+    return queryHandler(this.#needStores(), { onError, ...options });
+  }
+
+  /** The figures of this instance, its threads, tasks and operators. `prometheusText` formats them. */
+  async metrics(): Promise<Metric[]> {
+    const values = {
+      running: Number(this.#supervisor?.isRunning === true),
+      'alive-stream-threads': this.#threads.length,
+      'failed-stream-threads': this.#supervisor?.failedThreads ?? 0,
+    };
+    const ofThreads = await Promise.all(this.#threads.map(({ thread }) => thread.metrics()));
+    return [
+      ...metricsOf('stream-metrics', { 'application-id': this.#settings.applicationId }, values),
+      ...ofThreads.flat(),
+    ];
+  }
+
   /** Commits what was processed and leaves the work to the other instances. */
-  async close(): Promise<void> {
-    this.#worker?.stop();
-    await this.#ended.catch(() => {});
-    await this.#client.close();
-    if (this.#state !== 'failed') this.#state = 'closed';
+  async close({ timeoutMs = closeTimeoutMs }: StreamsCloseOptions = {}): Promise<void> {
+    this.#isClosing = true;
+    this.#supervisor?.stop(timeoutMs);
+    await Promise.all([this.#preparing?.close(), this.#ended.catch(() => {})]);
+    if (this.#state !== 'failed') this.#become('closed');
   }
 
   /** Same as `close()`. */
@@ -109,91 +179,82 @@ export class Streams {
     return this.close();
   }
 
-  async #run(worker: Worker): Promise<void> {
+  get #threads(): readonly LiveThread[] {
+    return [...(this.#supervisor?.live ?? [])];
+  }
+
+  async #run(onRunning: () => void): Promise<void> {
+    const source = this.#source;
+    const module = source instanceof URL ? await import(/* webpackIgnore: true */ source.href) : {};
+    const topology = source instanceof URL ? await topologyOf(source.href, module) : source;
+    this.#stores ??= new InstanceStores(topology, this.#settings, () => this.#threads);
+    const directory = lockStateDirectory(this.#settings, randomUuid(this.#runtime.random), this.#logger);
     try {
-      await worker.run();
-    } catch (error) {
-      this.#state = 'failed';
-      throw error;
+      if (!this.#isClosing) await this.#prepare(topology, withExports(this.#settings, module));
+      if (!this.#isClosing) await this.#supervise(topology, directory, onRunning);
     } finally {
-      await this.#client.close();
+      directory.close();
     }
   }
 
-  #createWorker(onReady: () => void): Worker {
-    const { applicationId, processingGuarantee, commitInterval, runtime = createClientRuntime() } = this.#options;
-    const { instanceId = randomUuid(runtime.random) } = this.#options;
-    const isExactlyOnce = processingGuarantee === 'exactly_once_v2';
-    const groups = taskGroups(this.#topology, applicationId);
-    const consumer = this.#client.consumer({
-      groupId: applicationId,
-      groupInstanceId: this.#options.instanceId,
-      enableAutoCommit: false,
-      autoOffsetReset: 'earliest',
-      isolationLevel: isExactlyOnce ? 'read_committed' : 'read_uncommitted',
-      maxPollRecords: 1_000,
-      assignors: [taskAssignor(groups)],
-      partitionAssignmentStrategy: ['naru-streams'],
-    });
-    const transactional = { transactionalId: `${applicationId}-${instanceId}`, transactionTimeoutMs };
-    const createProducer = () =>
-      this.#client.producer({ acks: 'all', lingerMs: 10, ...(isExactlyOnce ? transactional : {}) });
-    const now = () => runtime.clock.wallMs();
-    const repartitionTopics = Array.from(this.#topology.internalTopics, (topic) => `${applicationId}-${topic}`);
-    return new Worker({
-      purge: new Purge(this.#client.admin(), new Set(repartitionTopics), now),
-      client: this.#client,
-      topology: this.#topology,
-      groups,
-      applicationId,
-      consumer,
-      output: isExactlyOnce
-        ? new ExactlyOnceOutput(createProducer, consumer)
-        : new AtLeastOnceOutput(createProducer(), consumer),
-      isExactlyOnce,
-      commitIntervalMs: milliseconds(commitInterval ?? (isExactlyOnce ? 100 : '30s')),
-      now,
-      onReady,
-    });
+  async #prepare(topology: Topology, settings: Settings): Promise<void> {
+    this.#preparing = new Client(settings.client);
+    try {
+      const admin = this.#preparing.admin();
+      this.#stores?.layOut(await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor));
+      await warnOfMissingOutputs(admin, topology, settings, this.#logger);
+    } catch (error) {
+      if (!this.#isClosing) throw error;
+    } finally {
+      await this.#preparing.close();
+    }
   }
-}
 
-/** Creates the repartition and changelog topics that are missing. */
-async function createInternalTopics(admin: Admin, topology: Topology, applicationId: string): Promise<void> {
-  const read = taskGroups(topology, applicationId).flatMap(({ topics }) => topics);
-  const own = new Set(Array.from(topology.internalTopics, (topic) => `${applicationId}-${topic}`));
-  const given = await partitionCounts(
-    admin,
-    [...new Set(read)].filter((topic) => !own.has(topic)),
-  );
-  const missing = [...given].flatMap(([topic, count]) => (count === 0 ? [topic] : []));
-  if (missing.length > 0)
-    throw new TopologyError(`create the topics that the application reads: ${missing.join(', ')}`);
-  const needed = internalTopics(topology, applicationId, given);
-  for (const { error } of await admin.createTopics(needed))
-    if (error !== undefined && !(error instanceof TopicExistsError)) throw error;
-  checkPartitions(
-    needed,
-    await partitionCounts(
-      admin,
-      needed.map(({ name }) => name),
-    ),
-  );
-}
+  async #supervise(topology: Topology, directory: StateDirectory, onRunning: () => void): Promise<void> {
+    const [source, settings, runtime, logger] = [this.#source, this.#settings, this.#runtime, this.#logger];
+    const supervisor = new Supervisor({
+      topology,
+      settings,
+      directory,
+      runtime,
+      logger,
+      createThread: (around) => (source instanceof URL ? new RemoteThread(source, around) : new Worker(around)),
+      onRestore: (progress) => this.#emit('restore', progress),
+      onChange: () => {
+        this.#emit('tasks', this.tasks);
+        if (this.#state !== 'starting' || !supervisor.isRunning) return;
+        this.#become('running');
+        onRunning();
+      },
+    });
+    this.#supervisor = supervisor;
+    const assignedTasks = () => (supervisor.isRunning ? [...this.tasks.active, ...this.tasks.standby] : undefined);
+    const cleanup = startCleanup({
+      directory,
+      delayMs: settings.stateCleanupDelay,
+      timers: runtime.timers,
+      logger,
+      assignedTasks,
+    });
+    await supervisor.run().finally(() => cleanup.cancel());
+  }
 
-/** Topic → number of partitions; 0: it does not exist. */
-async function partitionCounts(admin: Admin, topics: readonly string[]): Promise<Map<string, number>> {
-  const described = topics.length === 0 ? [] : await admin.describeTopics(topics);
-  return new Map(described.map((topic) => [topic.name, 'partitions' in topic ? topic.partitions.length : 0]));
-}
+  #needStores(): InstanceStores {
+    if (this.#stores !== undefined) return this.#stores;
+    throw new IllegalStateError("the topology's module is not loaded yet: await start() first");
+  }
 
-function checkPartitions(needed: readonly NewTopic[], existing: ReadonlyMap<string, number>): void {
-  for (const { name, partitions } of needed) {
-    const count = existing.get(name);
-    if (count !== 0 && count !== partitions)
-      throw new TopologyError(
-        `the topic ${name} has ${count} partitions, and the application needs ${partitions}. ` +
-          'If its input topics have changed, stop all instances and delete its internal topics',
-      );
+  #become(state: StreamsState): void {
+    const before = this.#state;
+    this.#state = state;
+    if (state !== before) this.#emit('state', state, before);
+  }
+
+  #emit<Event extends keyof StreamsEvents>(event: Event, ...argv: StreamsEvents[Event]): void {
+    try {
+      this.#events.emit(event, ...argv);
+    } catch (err) {
+      this.#logger.error({ event, err }, 'a listener has failed');
+    }
   }
 }

@@ -5,7 +5,9 @@
 export function resultOf<T>(result: T): T {
   if (result instanceof Promise) {
     result.catch(() => {});
-    throw new TypeError('the function returned a promise; functions of a topology must be synchronous');
+    throw new TypeError(
+      'the function returned a promise; here it must be synchronous: do the call in a mapValues before',
+    );
   }
   if (result === undefined) throw new TypeError('the function returned undefined; return null if there is no value');
   return result;

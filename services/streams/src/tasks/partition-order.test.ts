@@ -1,10 +1,18 @@
+import { serdes } from '@naru/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PartitionOrder } from './partition-order.ts';
-import { RecordQueue, type SourceRecord } from './record-queue.ts';
+import { RecordQueue } from './record-queue.ts';
 
 function queueOf(times: readonly number[]): RecordQueue {
-  const queue = new RecordQueue(({ timestamp }: SourceRecord) => ({ key: null, value: null, timestamp, headers: [] }));
+  const queue = new RecordQueue({
+    kind: 'source',
+    name: 's',
+    parents: [],
+    topics: ['t'],
+    key: serdes.bytes(),
+    value: serdes.bytes(),
+  });
   const record = { topic: 't', partition: 0, offset: 0n, key: null, value: null, headers: [] };
   for (const timestamp of times) queue.push({ ...record, timestamp });
   return queue;

@@ -11,10 +11,6 @@ export class PartitionOrder {
     return this.#heap[0];
   }
 
-  clear(): void {
-    this.#heap.length = 0;
-  }
-
   /** Adds a queue that was empty. */
   add(queue: RecordQueue): void {
     let index = this.#heap.length;

@@ -25,14 +25,29 @@ export class Punctuations {
     return punctuation;
   }
 
-  /** Calls what is due, the earliest first. Calls that were missed are not made up for. */
-  run(now: number): void {
-    const due = [...this.#scheduled].filter(({ next }) => next <= now).sort((a, b) => a.next - b.next);
-    for (const punctuation of due) {
-      if (!this.#scheduled.has(punctuation)) continue;
-      const missed = Math.floor((now - punctuation.next) / punctuation.interval);
-      punctuation.next += (missed + 1) * punctuation.interval;
-      punctuation.call(now);
-    }
+  /** Whether `runNext` would call a function. */
+  isDue(now: number): boolean {
+    return this.#scheduled.size > 0 && this.#firstDue(now) !== undefined;
+  }
+
+  /** Calls the earliest function that is due. Calls that were missed are not made up for. */
+  runNext(now: number): void {
+    const punctuation = this.#firstDue(now);
+    if (punctuation === undefined) return;
+    const missed = Math.floor((now - punctuation.next) / punctuation.interval);
+    punctuation.next += (missed + 1) * punctuation.interval;
+    punctuation.call(now);
+  }
+
+  /** After the clock was set back, no function waits for longer than its interval. */
+  follow(now: number): void {
+    for (const one of this.#scheduled) one.next = Math.min(one.next, now + one.interval);
+  }
+
+  #firstDue(now: number): Punctuation | undefined {
+    let first: Punctuation | undefined;
+    for (const one of this.#scheduled)
+      if (one.next <= now && (first === undefined || one.next < first.next)) first = one;
+    return first;
   }
 }

@@ -1,6 +1,8 @@
 import type { ConsumerRecord } from '@naru/client';
 import { Fifo } from '@naru/runtime';
 import type { StreamRecord } from '../record.ts';
+import { fromBytes } from '../serialization/bytes.ts';
+import type { SourceNode } from '../topology/node.ts';
 
 /** A record as it was read from its topic. */
 export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'>;
@@ -9,16 +11,24 @@ export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' 
 export interface QueuedRecord {
   readonly origin: SourceRecord;
   readonly record: StreamRecord<unknown, unknown>;
+  /** Why it cannot be read. That is handled in its turn, after the records before it. */
+  readonly failure: Error | undefined;
 }
+
+const unreadable: StreamRecord<null, null> = { key: null, value: null, timestamp: -1, headers: [] };
 
 /** The records of a partition that wait. The first one is deserialized already: its time decides when it is next. */
 export class RecordQueue {
-  readonly #read: (record: SourceRecord) => StreamRecord<unknown, unknown>;
+  readonly source: SourceNode;
+  /** The highest time of the records that have left the queue. */
+  partitionTime = -1;
+  /** The record that has left the queue last. */
+  last: SourceRecord | undefined;
   readonly #waiting = new Fifo<SourceRecord>();
   #first: QueuedRecord | undefined;
 
-  constructor(read: (record: SourceRecord) => StreamRecord<unknown, unknown>) {
-    this.#read = read;
+  constructor(source: SourceNode) {
+    this.source = source;
   }
 
   get first(): QueuedRecord | undefined {
@@ -30,12 +40,39 @@ export class RecordQueue {
   }
 
   push(record: SourceRecord): void {
-    if (this.#first === undefined) this.#first = { origin: record, record: this.#read(record) };
+    if (this.#first === undefined) this.#first = this.#read(record);
     else this.#waiting.push(record);
   }
 
   shift(): void {
+    if (this.#first === undefined) return;
+    this.last = this.#first.origin;
+    this.partitionTime = Math.max(this.partitionTime, this.#first.record.timestamp);
     const next = this.#waiting.shift();
-    this.#first = next === undefined ? undefined : { origin: next, record: this.#read(next) };
+    this.#first = next === undefined ? undefined : this.#read(next);
+  }
+
+  #read(origin: SourceRecord): QueuedRecord {
+    const { topic, timestamp, headers } = origin;
+    try {
+      const key = fromBytes(this.source.key, origin.key, { topic, part: 'key', headers });
+      const value = fromBytes(this.source.value, origin.value, { topic, part: 'value', headers });
+      return { origin, record: this.#timed({ key, value, timestamp, headers }), failure: undefined };
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      const failure = new Error(`cannot read ${topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
+      return { origin, record: unreadable, failure };
+    }
+  }
+
+  #timed(record: StreamRecord<unknown, unknown>): StreamRecord<unknown, unknown> {
+    const extract = this.source.timestamp;
+    if (extract === undefined) {
+      if (record.timestamp < 0) throw new RangeError(`its time is ${record.timestamp}: it must not be negative`);
+      return record;
+    }
+    const timestamp = extract(record, this.partitionTime);
+    if (Number.isSafeInteger(timestamp)) return { ...record, timestamp };
+    throw new RangeError(`the option 'timestamp' returned ${timestamp}: it must return whole milliseconds`);
   }
 }

@@ -1,97 +1,141 @@
-import type { TopologyNode } from '../topology/node.ts';
-import type { Topology } from '../topology/topology.ts';
+import type { SourceNode } from '../topology/node.ts';
+import { readsTopic } from '../topology/topology.ts';
+import type { RunningNode } from './agenda.ts';
+import type { CommitMetadata } from './commit-metadata.ts';
 import { PartitionOrder } from './partition-order.ts';
-import { RecordQueue, type SourceRecord } from './record-queue.ts';
-import { RunningTopology, type TaskHost } from './running-topology.ts';
+import { type QueuedRecord, RecordQueue, type SourceRecord } from './record-queue.ts';
+import { RunningTopology, type TaskParts } from './running-topology.ts';
 
 /**
  * Runs nodes of a topology for one partition of each of their topics. Of the records that wait, the one with the lowest
  * time is next.
  */
 export class StreamTask {
-  readonly #running: RunningTopology;
+  readonly running: RunningTopology;
+  /** Since they were last reset: how far a record was behind the stream time, and the lowest time of a record. */
+  latenessMax = 0;
+  timestampMin = Number.POSITIVE_INFINITY;
+  readonly #parts: TaskParts;
   /** Topic → records that wait. */
   readonly #queues = new Map<string, RecordQueue>();
   readonly #order = new PartitionOrder();
-  #streamTime = -1;
+  #hasProcessed = false;
 
-  constructor(topology: Topology, nodes: readonly TopologyNode[], host: TaskHost) {
-    this.#running = new RunningTopology(topology, nodes, host);
+  /** `committed`: by topic, what was committed with its offset. */
+  constructor(parts: TaskParts, committed: ReadonlyMap<string, CommitMetadata> = new Map()) {
+    this.#parts = parts;
+    const metadata = new Map<string, number>();
+    for (const { processors } of committed.values())
+      for (const [name, value] of processors) metadata.set(name, Math.max(value, metadata.get(name) ?? value));
+    const streamTime = Math.max(-1, ...Array.from(committed.values(), ({ partitionTime }) => partitionTime));
+    this.running = new RunningTopology(parts, streamTime, metadata);
+    for (const [topic, { partitionTime }] of committed) this.queueOf(topic).partitionTime = partitionTime;
   }
 
+  /** Records that operators have left out, and those that were skipped after an error. */
   get droppedRecords(): number {
-    return this.#running.droppedRecords;
+    return this.running.droppedRecords + this.running.failures.skippedRecords;
+  }
+
+  /** Whether a promise holds up a record. */
+  get isBusy(): boolean {
+    return !this.running.agenda.isIdle;
   }
 
   /** Whether one of its sources reads this topic. */
   reads(topic: string): boolean {
-    return this.#running.sourceOf(topic) !== undefined;
+    return this.#queues.has(topic) || this.#sourceOf(topic) !== undefined;
+  }
+
+  queueOf(topic: string): RecordQueue {
+    const known = this.#queues.get(topic);
+    if (known !== undefined) return known;
+    const source = this.#sourceOf(topic);
+    if (source === undefined) throw new RangeError(`the task does not read the topic ${topic}`);
+    const queue = new RecordQueue(source);
+    this.#queues.set(topic, queue);
+    return queue;
   }
 
   add(record: SourceRecord): void {
-    const queue = this.#queueOf(record.topic);
+    const queue = this.queueOf(record.topic);
     const wasEmpty = queue.first === undefined;
     queue.push(record);
     if (wasEmpty) this.#order.add(queue);
   }
 
-  /** Processes one record and returns it as it was read; undefined if none waits. */
-  processNext(): SourceRecord | undefined {
+  /** Begins with the next record. Returns false if none waits, or if earlier ones hold it up. */
+  processNext(): boolean {
+    const { agenda, nodes, punctuations, streamTime } = this.running;
     const queue = this.#order.first;
     const next = queue?.first;
-    if (queue === undefined || next === undefined) return undefined;
+    if (queue === undefined || next === undefined) return false;
+    const source = nodes.get(queue.source.name) as RunningNode;
+    if (this.isBusy) {
+      const needsItsTurn = next.failure !== undefined || punctuations['stream-time'].isDue(streamTime);
+      if (needsItsTurn || !agenda.accepts(source)) return false;
+    }
     this.#order.remove();
     queue.shift();
     if (queue.first !== undefined) this.#order.add(queue);
-    this.#streamTime = Math.max(this.#streamTime, next.record.timestamp);
-    this.#running.sourceOf(next.origin.topic)?.process(next.record, next.origin);
-    this.#running.punctuate('stream-time', this.#streamTime);
-    return next.origin;
+    this.#begin(source, next);
+    return true;
   }
 
-  /** Calls the functions that are due by the wall clock. */
-  punctuate(now: number): void {
-    this.#running.punctuate('wall-clock', now);
+  /** Goes on after promises have settled. */
+  advance(): void {
+    if (!this.isBusy) return;
+    this.running.agenda.advance();
+    if (this.#hasProcessed) this.#punctuate('stream-time', this.running.streamTime);
   }
 
-  /** Completes what the records so far have changed. */
-  flush(): void {
-    this.#running.flush();
+  /** Calls the functions that are due by the wall clock. Returns false if one has to wait for a promise. */
+  punctuate(now: number): boolean {
+    const punctuations = this.running.punctuations['wall-clock'];
+    punctuations.follow(now);
+    this.#punctuate('wall-clock', now);
+    return !punctuations.isDue(now);
   }
 
-  /** Forgets the records that wait: they will be read again. */
-  clear(): void {
-    this.#queues.clear();
-    this.#order.clear();
-  }
-
-  /** The number of records of this topic that wait. */
-  waiting(topic: string): number {
-    return this.#queues.get(topic)?.length ?? 0;
-  }
-
-  get stores(): readonly string[] {
-    return this.#running.stores;
-  }
-
-  /** Puts a change from the changelog topic back into its store. */
-  restore: RunningTopology['restore'] = (store, change) => this.#running.restore(store, change);
-
-  store(name: string): unknown {
-    return this.#running.store(name);
+  /** Passes on what caches hold. Returns true if all records that have begun are finished: they can be committed. */
+  flush(): boolean {
+    if (!this.isBusy) this.#parts.state.flush();
+    if (!this.isBusy) return true;
+    this.advance();
+    return !this.isBusy && this.flush();
   }
 
   close(): void {
-    this.#running.close();
+    this.running.close();
   }
 
-  #queueOf(topic: string): RecordQueue {
-    const known = this.#queues.get(topic);
-    if (known !== undefined) return known;
-    const source = this.#running.sourceOf(topic);
-    if (source === undefined) throw new RangeError(`the task does not read the topic ${topic}`);
-    const queue = new RecordQueue(source.read);
-    this.#queues.set(topic, queue);
-    return queue;
+  #begin(source: RunningNode, { origin, record, failure }: QueuedRecord): void {
+    const { running } = this;
+    const { timestamp } = record;
+    if (failure !== undefined) {
+      const place = { operator: source.name, source: origin, record: undefined };
+      running.failures.handle('onDeserializationError', failure, place);
+    } else if (timestamp < 0) running.droppedRecords++;
+    else {
+      const streamTime = Math.max(running.streamTime, timestamp);
+      running.streamTime = streamTime;
+      this.latenessMax = Math.max(this.latenessMax, streamTime - timestamp);
+      this.timestampMin = Math.min(this.timestampMin, timestamp);
+      this.#hasProcessed = true;
+      running.agenda.begin(source, record, { origin, streamTime });
+      this.#punctuate('stream-time', streamTime);
+    }
+  }
+
+  #punctuate(clock: 'stream-time' | 'wall-clock', now: number): void {
+    const punctuations = this.running.punctuations[clock];
+    while (punctuations.isDue(now) && !this.isBusy) punctuations.runNext(now);
+  }
+
+  #sourceOf(topic: string): SourceNode | undefined {
+    const sources = this.#parts.nodes.filter((node) => node.kind === 'source');
+    const names = ({ topics }: SourceNode): boolean =>
+      !(topics instanceof RegExp) && topics.some((name) => this.running.fullName(name) === topic);
+    return sources.find(names) ?? sources.find((node) => node.topics instanceof RegExp && readsTopic(node, topic));
   }
 }

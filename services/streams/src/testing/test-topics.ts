@@ -1,7 +1,7 @@
 import type { ConsumedHeader, Deserializer, Serializer } from '@naru/client';
 import type { StreamRecord } from '../record.ts';
 import { fromBytes, toBytes } from '../serialization/bytes.ts';
-import type { ProducedRecord } from '../tasks/running-topology.ts';
+import type { ProducedRecord } from '../tasks/task-host.ts';
 
 /** A record for `pipeInput`. */
 export interface TestRecord<K, V> {

@@ -1,42 +1,66 @@
 import type { Deserializer, Serializer } from '@naru/client';
+import { Fifo } from '@naru/runtime';
 import { type Duration, milliseconds } from '../duration.ts';
-import { MemoryRows } from '../state/memory-rows.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
-import type { ProducedRecord } from '../tasks/running-topology.ts';
+import type { TaskState } from '../state/task-state.ts';
+import { memoryStorage } from '../storage/memory-storage.ts';
+import type { ErrorHandlers } from '../tasks/failures.ts';
+import { GlobalTask } from '../tasks/global-task.ts';
+import { stateOf } from '../tasks/state-of.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
+import type { ProducedRecord, TaskHost } from '../tasks/task-host.ts';
 import type { Topology } from '../topology/topology.ts';
 import { TestInputTopic, TestOutputTopic } from './test-topics.ts';
 
 /** Options of `TopologyTestDriver`. */
-export interface TestDriverOptions {
+export interface TestDriverOptions extends ErrorHandlers {
   /** The names of internal topics begin with it; default: `test`. */
   readonly applicationId?: string | undefined;
   /** The wall clock at the beginning, in milliseconds since the epoch; default: 0. */
   readonly wallClockTime?: number | undefined;
+  /** Above 0, tables merge the updates that one record causes; default: 0. */
+  readonly cacheMaxBytes?: number | undefined;
 }
 
 /**
  * Runs a topology without a cluster: what a test pipes in has gone through all operators and internal topics when the
- * call returns. Every topic has one partition.
+ * call returns. With asynchronous functions, `await driver.settled()` first. Every topic has one partition.
  */
 export class TopologyTestDriver {
   readonly #task: StreamTask;
+  readonly #state: TaskState;
+  readonly #global: GlobalTask;
+  readonly #globalState: TaskState;
   /** Topic → records that were written and not read yet. */
   readonly #written = new Map<string, ProducedRecord[]>();
   /** What the last step has written, in order. */
   #outbox: ProducedRecord[] = [];
   readonly #offsets = new Map<string, bigint>();
   #wallClockTime: number;
+  /** What the test has done while a promise held up the task. */
+  readonly #inputs = new Fifo<() => void>();
+  #wake = (): void => {};
 
-  constructor(topology: Topology, { applicationId = 'test', wallClockTime = 0 }: TestDriverOptions = {}) {
+  constructor(topology: Topology, options: TestDriverOptions = {}) {
+    const { applicationId = 'test', wallClockTime = 0, cacheMaxBytes = 0, ...handlers } = options;
     this.#wallClockTime = wallClockTime;
-    this.#task = new StreamTask(topology, topology.nodes, {
+    const host: TaskHost = {
       applicationId,
+      taskId: '0_0',
+      handlers,
       send: (record) => this.#outbox.push(record),
-      openRows: () => new MemoryRows(),
-      dropRows: () => {},
+      globalStore: (name) => this.#globalState.store(name),
       now: () => this.#wallClockTime,
-    });
+      wake: () => this.#wake(),
+      warn: () => {},
+    };
+    const { nodes, globals } = topology;
+    const place = (isCaching: boolean) => ({ applicationId, storage: memoryStorage(), isCaching });
+    const globalNodes = globals.flatMap((global) => global.nodes);
+    this.#globalState = stateOf(topology, globalNodes, place(false));
+    this.#global = new GlobalTask(topology, this.#globalState, host);
+    this.#state = stateOf(topology, nodes, place(cacheMaxBytes > 0));
+    this.#task = new StreamTask({ topology, nodes, state: this.#state, host });
   }
 
   /** A topic that the topology reads. Without serializers, keys and values are text or bytes. */
@@ -44,11 +68,11 @@ export class TopologyTestDriver {
     topic: string,
     serializers: { readonly key?: Serializer<K>; readonly value?: Serializer<V> } = {},
   ): TestInputTopic<K, V> {
-    if (!this.#task.reads(topic)) throw new RangeError(`the topology does not read the topic ${topic}`);
+    if (!this.#reads(topic)) throw new RangeError(`the topology does not read the topic ${topic}`);
     return new TestInputTopic(topic, serializers, {
       now: () => this.#wallClockTime,
       write: (record) => {
-        this.#enqueue(record);
+        this.#inputs.push(() => this.#enqueue(record));
         this.#processAll();
       },
     });
@@ -69,21 +93,34 @@ export class TopologyTestDriver {
 
   /** Records that operators have left out so far, for example because they had no key. */
   get droppedRecords(): number {
-    return this.#task.droppedRecords;
+    return this.#task.droppedRecords + this.#global.droppedRecords;
   }
 
   /** Lets the wall clock go on. Stream time goes on with records only. */
   advanceWallClockTime(by: Duration): void {
     this.#wallClockTime += milliseconds(by);
-    this.#task.punctuate(this.#wallClockTime);
-    this.#collect();
+    const now = this.#wallClockTime;
+    const punctuate = (): void => {
+      this.#global.punctuate(now);
+      if (!this.#task.punctuate(now)) this.#inputs.insert(0, punctuate);
+    };
+    this.#inputs.push(punctuate);
     this.#processAll();
+  }
+
+  /** Resolves when all records have gone through the asynchronous functions. Throws what one of them throws. */
+  async settled(): Promise<void> {
+    for (this.#processAll(); this.#task.isBusy; this.#processAll()) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
   }
 
   /** The store with this name or definition. */
   getStore<Store>(store: string | StoreDefinition<string, Store>): Store {
     const name = typeof store === 'string' ? store : store.name;
-    const opened = this.#task.store(name);
+    const opened = this.#state.store(name) ?? this.#globalState.store(name);
     if (opened === undefined) throw new RangeError(`the topology has no store ${name}`);
     return opened as Store;
   }
@@ -91,6 +128,7 @@ export class TopologyTestDriver {
   /** Closes the processors. */
   close(): void {
     this.#task.close();
+    this.#global.close();
   }
 
   /** Same as `close()`. */
@@ -98,29 +136,39 @@ export class TopologyTestDriver {
     this.close();
   }
 
-  #enqueue(record: ProducedRecord): void {
-    const { topic, headers } = record;
+  #reads(topic: string): boolean {
+    return this.#global.reads(topic) || this.#task.reads(topic);
+  }
+
+  #enqueue({ topic, key, value, timestamp, headers }: ProducedRecord): void {
     const offset = this.#offsets.get(topic) ?? 0n;
     this.#offsets.set(topic, offset + 1n);
     const read = headers.map(([name, value]) => [name, value === null ? null : Buffer.from(value)] as const);
-    this.#task.add({ ...record, partition: 0, offset, headers: read });
+    const record = { topic, partition: 0, offset, key, value, timestamp, headers: read };
+    if (this.#global.reads(topic)) this.#global.apply(record);
+    else this.#task.add(record);
   }
 
   /** Processes what waits, and what follows from it through topics. */
   #processAll(): void {
-    while (this.#task.processNext()) this.#collect();
+    while (this.#task.flush()) {
+      this.#collect();
+      if (this.#task.processNext()) continue;
+      const input = this.#inputs.shift();
+      if (input === undefined) return;
+      input();
+    }
   }
 
   /** Keeps what the last step has written for the test, and for the sources that read it. */
   #collect(): void {
-    this.#task.flush();
     const written = this.#outbox;
     this.#outbox = [];
     for (const record of written) {
       const others = this.#written.get(record.topic);
       if (others === undefined) this.#written.set(record.topic, [record]);
       else others.push(record);
-      if (this.#task.reads(record.topic)) this.#enqueue(record);
+      if (this.#reads(record.topic)) this.#enqueue(record);
     }
   }
 }

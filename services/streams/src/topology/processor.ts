@@ -2,9 +2,19 @@ import type { Duration } from '../duration.ts';
 import type { StreamRecord } from '../record.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 
+/** A result, or a promise of it. */
+export type Awaitable<T> = T | Promise<T>;
+
+/** The place from which a record was read. */
+export interface RecordOrigin {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: bigint;
+}
+
 /** Handles the records of one node of a topology. Each task has its own. */
 export interface Processor<K, V> {
-  /** Must be finished when it returns: the next record follows at once. */
+  /** May be `async`: then the task waits for its promise. Otherwise the next record follows at once. */
   process(record: StreamRecord<K, V>): void;
   /** Called when the task is closed. */
   close?(): void;
@@ -12,7 +22,14 @@ export interface Processor<K, V> {
 
 /** What a processor can reach. `forward` may be taken out of it: `({ forward }) => …`. */
 export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<never, never>> {
-  /** Passes a record to all children, or to the one with this name. Returns when they have processed it. */
+  readonly applicationId: string;
+  /** The sub-topology and the partition: `0_3`. */
+  readonly taskId: string;
+  /** Aborts when the task is closed, for example because another instance takes it. */
+  readonly signal: AbortSignal;
+  /** Numbers that are committed with the offsets. @internal */
+  readonly metadata: Map<string, number>;
+  /** Passes a record to all children, or to the one with this name. */
   forward(record: StreamRecord<K, V>, child?: string): void;
   /** A store that the processor was declared with, by its name or definition. */
   store<Name extends keyof Stores>(name: Name): Stores[Name];
@@ -25,6 +42,14 @@ export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<neve
   schedule(interval: Duration, clock: 'stream-time' | 'wall-clock', call: (time: number) => void): Schedule;
   /** Counts a record that is left out on purpose. */
   drop(): void;
+  /** Where the record that is being processed was read; undefined in a scheduled function. */
+  origin(): RecordOrigin | undefined;
+  /** The highest time of the task's records so far; -1 before the first one. */
+  streamTime(): number;
+  /** Milliseconds since the epoch. In a test, the time of the driver. */
+  wallClockTime(): number;
+  /** Asks for a commit soon after this record. */
+  commit(): void;
 }
 
 /** A function that is called again and again. */
@@ -37,3 +62,8 @@ export interface Schedule {
 export type ProcessorSupplier<KIn, VIn, KOut, VOut, Stores = Record<never, never>> = (
   context: ProcessorContext<KOut, VOut, Stores>,
 ) => Processor<KIn, VIn>;
+
+/** Also true for the promises of libraries and of other realms, such as those of Jest. */
+export function isPromise<T>(result: Awaitable<T>): result is Promise<T> {
+  return typeof result === 'object' && result !== null && typeof (result as Promise<T>).then === 'function';
+}

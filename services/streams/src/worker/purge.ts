@@ -25,8 +25,9 @@ export class Purge {
       if (this.#topics.has(offset.topic)) this.#processed.set(`${offset.topic}-${offset.partition}`, offset);
     if (this.#processed.size === 0 || this.#now() - this.#purgedAt < intervalMs) return;
     this.#purgedAt = this.#now();
-    const targets = Array.from(this.#processed.values(), ({ offset, ...place }) => ({
-      ...place,
+    const targets = Array.from(this.#processed.values(), ({ topic, partition, offset }) => ({
+      topic,
+      partition,
       beforeOffset: offset,
     }));
     this.#processed.clear();

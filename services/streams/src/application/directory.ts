@@ -1,0 +1,59 @@
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { ClientLogger } from '@naru/client';
+import type { Timer, Timers } from '@naru/runtime';
+import { StateDirectoryError } from '../storage/errors.ts';
+import { StateDirectory } from '../storage/state-directory.ts';
+import type { Settings } from './settings.ts';
+
+/** Takes the state directory of this instance. `processId` is used unless the directory has one. */
+export function lockStateDirectory(settings: Settings, processId: string, logger: ClientLogger): StateDirectory {
+  const { applicationId, stateDir, client, instanceId = 'instance' } = settings;
+  const lock = (path?: string): StateDirectory => StateDirectory.lock({ path, applicationId, processId });
+  // A simulated world has no share in the real disk.
+  if (stateDir === false || (stateDir === undefined && client.runtime !== undefined)) return lock();
+  if (stateDir !== undefined) {
+    const directory = lock(stateDir);
+    if (!directory.isPersistent) logger.warn({ stateDir }, 'stores are in memory: this Node has no node:sqlite');
+    return directory;
+  }
+  // Several instances may run on one machine without a setting: each takes the first folder that is free.
+  const folder = join(tmpdir(), `naru-streams-${process.getuid?.() ?? 0}`, applicationId);
+  for (let number = 1; ; number++) {
+    try {
+      return lock(join(folder, `${instanceId.replace(/[^\w-]/g, '_')}-${number}`));
+    } catch (err) {
+      if (err instanceof StateDirectoryError && err.problem === 'in-use') continue;
+      logger.warn({ err }, "stores are in memory: set 'stateDir'");
+      return lock();
+    }
+  }
+}
+
+export interface Cleanup {
+  readonly directory: StateDirectory;
+  readonly delayMs: number;
+  readonly timers: Timers;
+  readonly logger: ClientLogger;
+  /** Undefined during a rebalance. */
+  readonly assignedTasks: () => readonly string[] | undefined;
+}
+
+/** Deletes the files of tasks that were assigned to other instances at two checks in a row. */
+export function startCleanup({ directory, delayMs, timers, logger, assignedTasks }: Cleanup): Timer {
+  let unused: readonly string[] = [];
+  const later = (): Timer => timers.after(Math.min(Math.max(delayMs, 100), 2 ** 31 - 1), check);
+  const check = (): void => {
+    const [assigned, before] = [assignedTasks(), unused];
+    try {
+      unused = assigned === undefined ? [] : directory.taskIds().filter((id) => !assigned.includes(id));
+      for (const id of unused) if (before.includes(id)) directory.removeTask(id);
+    } catch (err) {
+      logger.warn({ err }, 'the files of a task that has moved cannot be deleted');
+    }
+    timer = later();
+  };
+  let timer = later();
+  return { cancel: () => timer.cancel() };
+}

@@ -1,0 +1,66 @@
+import type { StoreLocation } from '../queries/options.ts';
+import type { Query, QueryResult } from '../queries/query.ts';
+import type { QuerySource } from '../queries/query-source.ts';
+import type { TaskStore } from '../state/task-state.ts';
+import { taskStoreOf } from '../tasks/state-of.ts';
+import type { LiveThread } from '../threads/supervisor.ts';
+import type { Topology } from '../topology/topology.ts';
+import { taskGroups } from './plan.ts';
+import type { Settings } from './settings.ts';
+
+/** Knows which thread, or which other instance, has each partition of each store. */
+export class InstanceStores implements QuerySource {
+  readonly stores = new Map<string, TaskStore>();
+  readonly #topology: Topology;
+  readonly #settings: Settings;
+  readonly #threads: () => readonly LiveThread[];
+  /** Store → the ids of its tasks, by partition. */
+  readonly #tasks = new Map<string, readonly string[]>();
+
+  constructor(topology: Topology, settings: Settings, threads: () => readonly LiveThread[]) {
+    this.#topology = topology;
+    this.#settings = settings;
+    this.#threads = threads;
+    for (const name of topology.stores.keys())
+      this.stores.set(name, taskStoreOf(topology, name, settings.applicationId));
+  }
+
+  /** `counts`: topic → number of partitions. */
+  layOut(counts: ReadonlyMap<string, number>): void {
+    for (const { store } of this.#topology.globals) this.#tasks.set(store, ['global']);
+    for (const { id, topics, stores } of taskGroups(this.#topology, this.#settings.applicationId, counts.keys())) {
+      const length = Math.max(0, ...topics.map((topic) => counts.get(topic) ?? 0));
+      const taskIds = Array.from({ length }, (_, partition) => `${id}_${partition}`);
+      for (const store of stores) this.#tasks.set(store, taskIds);
+    }
+  }
+
+  locations(store: string): readonly StoreLocation[] {
+    const statuses = this.#threads().map(({ status }) => status);
+    // Without the tasks of one thread, a range would silently lack rows.
+    const hasJoined = statuses.filter(({ state, active }) => state === 'running' || active.length > 0);
+    if (hasJoined.length < this.#settings.threads) return [];
+    const hosts = [...(statuses[0]?.hosts ?? [])];
+    return (this.#tasks.get(store) ?? []).map((id, partition) => {
+      const isActive = id === 'global' || statuses.some(({ active }) => active.includes(id));
+      const isStandby = statuses.some(({ standby }) => standby.includes(id));
+      return {
+        partition,
+        active: isActive ? this.#settings.applicationServer : hosts.find(([, { active }]) => active.has(id))?.[0],
+        standbys: hosts.flatMap(([endpoint, { standby }]) => (standby.has(id) ? [endpoint] : [])),
+        local: isActive ? 'active' : isStandby ? 'standby' : undefined,
+      };
+    });
+  }
+
+  async run(store: string, query: Query, partition: number): Promise<QueryResult | undefined> {
+    const id = this.#tasks.get(store)?.[partition] ?? '';
+    const has = ({ status }: LiveThread): boolean =>
+      id === 'global' || status.active.includes(id) || status.standby.includes(id);
+    // At least once, readers of the topics see results before their commit, so queries do, too.
+    const { uncommitted = !this.#settings.isExactlyOnce } = query;
+    return this.#threads()
+      .find(has)
+      ?.thread.query(id, { ...query, uncommitted });
+  }
+}

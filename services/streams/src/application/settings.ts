@@ -1,0 +1,155 @@
+import { type ClientOptions, ConfigError } from '@naru/client';
+import { camelCase, closest } from '@naru/config';
+import { type Duration, milliseconds } from '../duration.ts';
+import { TopologyError } from '../errors.ts';
+import type { FailurePolicy } from '../tasks/failures.ts';
+import type { ErrorAction } from './options.ts';
+
+type Input = Readonly<Record<string, unknown>>;
+
+/** Returns the value of a setting, or throws what it has to be. */
+type Reader<T> = (given: unknown) => T;
+
+function checked<T>(wanted: string, isValid: (given: unknown) => boolean): Reader<T> {
+  return (given) => {
+    if (isValid(given)) return given as T;
+    throw new RangeError(`it must be ${wanted}`);
+  };
+}
+
+const numeric = (given: unknown): unknown =>
+  typeof given === 'string' && /^-?\d+$/.test(given) ? Number(given) : given;
+const duration: Reader<number> = (given) => milliseconds(numeric(given) as Duration);
+const text = (wanted: string, form: RegExp): Reader<string> =>
+  checked(wanted, (given) => typeof given === 'string' && form.test(given));
+const name = text("a name of letters, digits, '.', '_' and '-'", /^[\w.-]{1,240}$/);
+const oneOf = <const T extends string>(...values: readonly T[]): Reader<T> =>
+  checked(values.join(' or '), (given) => values.includes(given as T));
+const policy = <const T extends string>(...values: readonly T[]): Reader<FailurePolicy<T>> =>
+  checked(`${values.join(', ')} or a function`, (given) => typeof given === 'function' || values.includes(given as T));
+
+function atLeast(min: number): Reader<number> {
+  const read = checked<number>(`a whole number from ${min} on`, (n) => Number.isSafeInteger(n) && Number(n) >= min);
+  return (given) => read(numeric(given));
+}
+
+/** Settings of a client, without those on which the guarantees depend. */
+function clientSettings(...reserved: readonly string[]): Reader<Input> {
+  return (given) => {
+    if (typeof given !== 'object' || given === null) throw new RangeError('it must be an object with settings');
+    const entries = Object.entries(given).map(([key, value]) => [camelCase(key), value] as const);
+    const [taken] = entries.find(([key]) => reserved.includes(key)) ?? [];
+    if (taken !== undefined) throw new RangeError(`Streams sets ${taken} itself: leave it out`);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  };
+}
+
+const readers = {
+  applicationId: name,
+  processingGuarantee: oneOf('at_least_once', 'exactly_once_v2'),
+  instanceId: text('text', /^/),
+  commitInterval: duration,
+  stateDir: checked<string | false>(
+    'a path or false',
+    (dir) => dir === false || (typeof dir === 'string' && dir !== ''),
+  ),
+  stateCleanupDelay: duration,
+  cacheMaxBytes: atLeast(0),
+  threads: atLeast(1),
+  maxTaskIdle: (given: unknown): number => (numeric(given) === -1 ? -1 : duration(given)),
+  bufferedRecordsPerPartition: atLeast(1),
+  groupProtocol: oneOf('classic', 'streams'),
+  numStandbyReplicas: atLeast(0),
+  maxWarmupReplicas: atLeast(1),
+  acceptableRecoveryLag: atLeast(0),
+  probingRebalanceInterval: duration,
+  replicationFactor: atLeast(-1),
+  applicationServer: text('host:port', /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i),
+  consumer: clientSettings(
+    'groupId',
+    'groupInstanceId',
+    'groupProtocol',
+    'enableAutoCommit',
+    'partitionAssignmentStrategy',
+  ),
+  producer: clientSettings('transactionalId', 'acks', 'enableIdempotence'),
+  onDeserializationError: policy('skip', 'fail'),
+  onProcessingError: policy('skip', 'fail'),
+  onProductionError: policy('skip', 'fail', 'retry'),
+  deadLetter: name,
+  onError: checked<(error: unknown) => ErrorAction>('a function', (given) => typeof given === 'function'),
+};
+
+type Name = keyof typeof readers;
+type Values = { readonly [N in Name]: ReturnType<(typeof readers)[N]> };
+
+/** Java's names in camel case, where they differ from ours. */
+const javaNames: ReadonlyMap<string, Name> = new Map([
+  ['groupInstanceId', 'instanceId'],
+  ['commitIntervalMs', 'commitInterval'],
+  ['stateCleanupDelayMs', 'stateCleanupDelay'],
+  ['statestoreCacheMaxBytes', 'cacheMaxBytes'],
+  ['cacheMaxBytesBuffering', 'cacheMaxBytes'],
+  ['numStreamThreads', 'threads'],
+  ['maxTaskIdleMs', 'maxTaskIdle'],
+  ['probingRebalanceIntervalMs', 'probingRebalanceInterval'],
+  ['errorsDeadLetterQueueTopicName', 'deadLetter'],
+]);
+
+const defaults = {
+  stateCleanupDelay: 600_000,
+  cacheMaxBytes: 10 * 1_024 * 1_024,
+  threads: 1,
+  maxTaskIdle: 0,
+  bufferedRecordsPerPartition: 1_000,
+  consumer: {},
+  producer: {},
+};
+
+/** The checked options of an application. Durations are milliseconds. */
+export type Settings = Partial<Values> &
+  Pick<Values, keyof typeof defaults | 'applicationId' | 'commitInterval'> & {
+    readonly isExactlyOnce: boolean;
+    /** The SDK checks these. */
+    readonly client: ClientOptions;
+  };
+
+/** Throws one `ConfigError` for all problems. */
+export function settingsOf(options: object): Settings {
+  const own: Record<string, unknown> = {};
+  const client: Record<string, unknown> = {};
+  const problems: string[] = [];
+  for (const [key, given] of Object.entries(nested(options as Input))) {
+    const known = javaNames.get(camelCase(key)) ?? camelCase(key);
+    if (given === undefined) continue;
+    if (!Object.hasOwn(readers, known)) {
+      const meant = closest(known, Object.keys(readers));
+      if (meant === undefined || known === 'protocol') client[key] = given;
+      else problems.push(`unknown setting '${key}': did you mean '${meant}'?`);
+      continue;
+    }
+    try {
+      own[known] = readers[known as Name](given);
+    } catch (error) {
+      problems.push(`invalid value for '${key}': ${(error as Error).message}`);
+    }
+  }
+  const { applicationId } = own;
+  if (typeof applicationId !== 'string' || /^\.+$/.test(applicationId))
+    throw new TopologyError("Streams needs an 'applicationId' of letters, digits, '.', '_' and '-'");
+  if (problems.length > 0) throw new ConfigError(problems.join('; '));
+  const isExactlyOnce = own.processingGuarantee === 'exactly_once_v2';
+  return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, applicationId, isExactlyOnce, client };
+}
+
+/** Moves Java's `consumer.…` and `producer.…` into objects. */
+function nested(options: Input | undefined): Input {
+  const result: Record<string, unknown> = { ...options };
+  for (const [key, value] of Object.entries(result)) {
+    const [, client, setting] = /^(?:main\.)?(consumer|producer)\.(.+)$/.exec(key) ?? [];
+    if (client === undefined || setting === undefined) continue;
+    result[client] = { ...(result[client] as Input), [setting]: value };
+    result[key] = undefined;
+  }
+  return result;
+}

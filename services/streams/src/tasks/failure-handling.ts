@@ -1,0 +1,72 @@
+import { ProcessingError } from '../errors.ts';
+import { StateDirectoryError } from '../storage/errors.ts';
+import type { ErrorHandlers, Failure } from './failures.ts';
+import type { TaskHost, TaskRecord } from './task-host.ts';
+
+export type Handler = Exclude<keyof ErrorHandlers, 'deadLetter'>;
+
+/** A handler has asked to repeat the work since the last commit. */
+export class RetriedError extends ProcessingError {}
+
+/** A message can contain the whole record, and a dead letter must not become too large by it. */
+const headerCharsMax = 8_192;
+
+/** Applies the handlers of an application to the records of a task that fail. */
+export class FailureHandling {
+  skippedRecords = 0;
+  readonly #host: TaskHost;
+
+  constructor(host: TaskHost) {
+    this.#host = host;
+  }
+
+  /** Returns if the record is skipped. Otherwise throws an error that names the operator. */
+  handle(handler: Handler, thrown: unknown, place: Pick<Failure, 'operator' | 'source' | 'record'>): void {
+    // The first was decided at an operator further down; the second is not the record's fault.
+    if (thrown instanceof ProcessingError || thrown instanceof StateDirectoryError) throw thrown;
+    const { taskId, handlers } = this.#host;
+    const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown) };
+    const action = this.#decide(handler, failure);
+    if (action === 'retry') throw new RetriedError(place.operator, thrown);
+    if (action !== 'skip') throw failure.error;
+    if (handlers.deadLetter !== undefined) this.#host.send(deadLetter(handlers.deadLetter, failure, this.#host.now()));
+    this.#count(failure);
+  }
+
+  #decide(handler: Handler, failure: Failure): string {
+    const { [handler]: policy, deadLetter: topic } = this.#host.handlers;
+    try {
+      return typeof policy === 'function' ? policy(failure) : (policy ?? (topic === undefined ? 'fail' : 'skip'));
+    } catch (error) {
+      throw error instanceof ProcessingError ? error : new ProcessingError(failure.operator, error);
+    }
+  }
+
+  /** Logs the 1st, 2nd, 4th, … record, so that a topic full of them does not fill the log. */
+  #count({ operator, taskId, source, error }: Failure): void {
+    const skipped = ++this.skippedRecords;
+    if (!Number.isInteger(Math.log2(skipped))) return;
+    const fields = { operator, taskId, topic: source?.topic, offset: source && String(source.offset), skipped };
+    this.#host.warn({ ...fields, err: error }, 'skipped a record that has failed');
+  }
+}
+
+/** The headers are Java's (KIP-1034). */
+function deadLetter(topic: string, { error: { cause }, operator, source }: Failure, now: number): TaskRecord {
+  const { name, message, stack = '' } = cause instanceof Error ? cause : new Error(String(cause));
+  const place = { topic: source?.topic, partition: source?.partition, offset: source?.offset };
+  const headers: TaskRecord['headers'] = source?.headers.map(([header, content]) => [header, content]) ?? [];
+  for (const [fact, text] of Object.entries({ exception: name, message, stacktrace: stack, ...place }))
+    headers.push([`__streams.errors.${fact}`, text === undefined ? null : String(text).slice(0, headerCharsMax)]);
+  return {
+    topic,
+    key: source?.key ?? null,
+    value: source?.value ?? null,
+    timestamp: source === undefined || source.timestamp < 0 ? now : source.timestamp,
+    headers,
+    kind: 'dead-letter',
+    writer: operator,
+    origin: source,
+    partitionOf: undefined,
+  };
+}

@@ -1,0 +1,23 @@
+import { ProcessingError } from '../errors.ts';
+import type { TaskState } from '../state/task-state.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { SourceRecord } from './record-queue.ts';
+import { StreamTask } from './stream-task.ts';
+import type { TaskHost } from './task-host.ts';
+
+/** Fills global stores. Each record is processed at once, whatever its partition is. */
+export class GlobalTask extends StreamTask {
+  constructor(topology: Topology, state: TaskState, host: Omit<TaskHost, 'send' | 'taskId'>) {
+    const nodes = topology.globals.flatMap((global) => global.nodes);
+    // Every instance reads the same records, so each would write the same dead letter.
+    super({ topology, nodes, state, host: { ...host, taskId: 'global', send: () => {} } });
+  }
+
+  apply(record: SourceRecord): void {
+    this.add(record);
+    this.processNext();
+    const operator = this.running.agenda.awaitedOperator;
+    if (operator === undefined) return;
+    throw new ProcessingError(operator, new TypeError('the processor of a global store must be synchronous'));
+  }
+}

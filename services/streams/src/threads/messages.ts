@@ -1,0 +1,64 @@
+// What an instance and its worker threads tell each other.
+import * as client from '@naru/client';
+import type { Settings } from '../application/settings.ts';
+import * as ofAssignment from '../assignment/errors.ts';
+import * as ofTopology from '../errors.ts';
+import * as ofStorage from '../storage/errors.ts';
+import type { SharedStateDirectory } from '../storage/state-directory.ts';
+import type { RestoreProgress, ThreadStatus } from '../worker/surroundings.ts';
+import type { StreamThread } from './stream-thread.ts';
+
+export interface ThreadStart {
+  /** The URL of the module with the topology. */
+  readonly module: string;
+  readonly settings: Settings;
+  readonly thread: number;
+  readonly directory: SharedStateDirectory;
+}
+
+export interface Call {
+  readonly id: number;
+  readonly method: keyof StreamThread;
+  readonly argv: readonly unknown[];
+}
+
+export type ThreadMessage =
+  | { readonly kind: 'result'; readonly id: number; readonly result: unknown }
+  | { readonly kind: 'error'; readonly id: number; readonly error: PackedError }
+  | { readonly kind: 'status'; readonly status: ThreadStatus }
+  | { readonly kind: 'restore'; readonly progress: RestoreProgress }
+  | {
+      readonly kind: 'log';
+      readonly level: keyof client.ClientLogger;
+      readonly fields: object;
+      readonly err: PackedError | undefined;
+      readonly message: string;
+    };
+
+/** A structured clone of an error loses its class and its fields. */
+export interface PackedError {
+  readonly fields: { readonly name: string; readonly message: string; readonly stack: string | undefined };
+  readonly cause: PackedError | undefined;
+}
+
+const causesMax = 8;
+
+export function packError(thrown: unknown, depth = 0): PackedError {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const plain = Object.entries(error).filter(([, value]) => !['object', 'function', 'symbol'].includes(typeof value));
+  const { name, message, stack, cause } = error;
+  return {
+    fields: { ...Object.fromEntries(plain), name, message, stack },
+    cause: cause === undefined || depth === causesMax ? undefined : packError(cause, depth + 1),
+  };
+}
+
+/** Errors of the SDK and of Streams get their classes back. */
+export function unpackError({ fields: { message, stack, ...fields }, cause }: PackedError): Error {
+  const error = Object.assign(new Error(message, cause && { cause: unpackError(cause) }), fields, { stack });
+  const classes: Readonly<Record<string, unknown>> = { ...client, ...ofAssignment, ...ofTopology, ...ofStorage };
+  const known = classes[fields.name];
+  return typeof known === 'function' && known.prototype instanceof Error
+    ? Object.setPrototypeOf(error, known.prototype)
+    : error;
+}

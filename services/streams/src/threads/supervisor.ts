@@ -1,0 +1,103 @@
+import { sleep } from '@naru/runtime';
+import type { ErrorAction } from '../application/options.ts';
+import { ApplicationStoppedError } from '../assignment/errors.ts';
+import { StateDirectoryError } from '../storage/errors.ts';
+import type { Surroundings, ThreadStatus } from '../worker/surroundings.ts';
+import type { StreamThread } from './stream-thread.ts';
+
+/** A thread that fails at once is not replaced faster. */
+const replaceMs = 1_000;
+export const closeTimeoutMs = 30_000;
+
+export interface SupervisorParts extends Omit<Surroundings, 'thread' | 'onStatus'> {
+  readonly createThread: (surroundings: Surroundings) => StreamThread;
+  /** The status of a thread has changed. */
+  readonly onChange: () => void;
+}
+
+export interface LiveThread {
+  readonly thread: StreamThread;
+  status: ThreadStatus;
+}
+
+/** Runs the threads of an instance, and decides what follows when one fails. */
+export class Supervisor {
+  readonly live = new Set<LiveThread>();
+  failedThreads = 0;
+  readonly #parts: SupervisorParts;
+  #isStopping = false;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(parts: SupervisorParts) {
+    this.#parts = parts;
+  }
+
+  get isRunning(): boolean {
+    return [...this.live].filter(({ status }) => status.state === 'running').length === this.#parts.settings.threads;
+  }
+
+  /** Resolves when all threads have ended. Throws the first error that has stopped them. */
+  async run(): Promise<void> {
+    const numbers = Array.from({ length: this.#parts.settings.threads }, (_, index) => index + 1);
+    await Promise.all(numbers.map((number) => this.#keepRunning(number).catch((error) => this.#fail(error))));
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  stop(timeoutMs: number): void {
+    this.#isStopping = true;
+    // A thread that cannot be told has failed, and its `run` says why.
+    for (const { thread } of this.live) thread.stop(timeoutMs).catch(() => {});
+  }
+
+  async #keepRunning(number: number): Promise<void> {
+    const { logger, runtime, onChange } = this.#parts;
+    while (!this.#isStopping) {
+      const live = this.#start(number);
+      let action: ErrorAction | undefined;
+      try {
+        await live.thread.run();
+      } catch (error) {
+        action = this.#decide(error);
+      } finally {
+        this.live.delete(live);
+        if (!this.#isStopping) onChange();
+        const closed = live.thread.close(action === 'stop-application');
+        await closed.catch((err) => logger.warn({ err }, 'the thread has not left its group in an orderly way'));
+      }
+      if (!this.#isStopping) await sleep(runtime.timers, replaceMs);
+    }
+  }
+
+  #start(number: number): LiveThread {
+    const { createThread, onChange, ...shared } = this.#parts;
+    const onStatus = (status: ThreadStatus): void => {
+      live.status = status;
+      onChange();
+    };
+    const live: LiveThread = {
+      thread: createThread({ ...shared, thread: number, onStatus }),
+      status: { state: 'rebalancing', active: [], standby: [], hosts: new Map() },
+    };
+    this.live.add(live);
+    return live;
+  }
+
+  #decide(error: unknown): ErrorAction {
+    this.failedThreads++;
+    const action = fixedAction(error) ?? this.#parts.settings.onError?.(error) ?? 'stop-client';
+    if (action === 'replace-thread') this.#parts.logger.warn({ err: error }, 'replacing a thread that has failed');
+    else this.#fail(error);
+    return action;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.stop(closeTimeoutMs);
+  }
+}
+
+/** Errors that leave the application no choice. A damaged file is gone when its task is closed. */
+function fixedAction(error: unknown): ErrorAction | undefined {
+  if (error instanceof ApplicationStoppedError) return 'stop-client';
+  return error instanceof StateDirectoryError && error.problem === 'damaged' ? 'replace-thread' : undefined;
+}

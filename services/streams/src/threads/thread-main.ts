@@ -1,0 +1,52 @@
+// The inside of a worker thread.
+import { parentPort, workerData } from 'node:worker_threads';
+import type { ClientLogger } from '@naru/client';
+import { createClientRuntime } from '@naru/runtime/node';
+import { StateDirectory } from '../storage/state-directory.ts';
+import { Worker } from '../worker/worker.ts';
+import { type Call, packError, type ThreadMessage, type ThreadStart } from './messages.ts';
+import { type TopologyModule, topologyOf, withExports } from './topology-module.ts';
+
+/**
+ * The program of a thread. It loads the application's module, which loads this package, which sets `serve`. So no path
+ * of this file is needed, which a bundler would change, and the topology runs in the code that has built it.
+ */
+export const threadProgram = `
+import('node:worker_threads').then(async ({ workerData: { naruStreams } }) => {
+  const loaded = await import(naruStreams.module);
+  if (!naruStreams.serve) throw new Error(naruStreams.module + ' must load all of naru/streams: keep it out of bundles');
+  await naruStreams.serve(naruStreams, loaded);
+});`;
+
+if (workerData?.naruStreams !== undefined) workerData.naruStreams.serve = serve;
+
+async function serve({ module, settings, thread, directory }: ThreadStart, loaded: TopologyModule): Promise<void> {
+  const topology = await topologyOf(module, loaded);
+  let worker: Worker | undefined;
+  parentPort?.on('message', async ({ id, method, argv }: Call) => {
+    try {
+      worker ??= new Worker({
+        topology,
+        settings: withExports(settings, loaded),
+        thread,
+        directory: new StateDirectory(directory),
+        runtime: createClientRuntime(),
+        logger: { debug: logAs('debug'), info: logAs('info'), warn: logAs('warn'), error: logAs('error') },
+        onStatus: (status) => tell({ kind: 'status', status }),
+        onRestore: (progress) => tell({ kind: 'restore', progress }),
+      });
+      tell({ kind: 'result', id, result: await Reflect.apply(worker[method], worker, argv) });
+    } catch (error) {
+      tell({ kind: 'error', id, error: packError(error) });
+    }
+  });
+}
+
+function logAs(level: keyof ClientLogger): ClientLogger['info'] {
+  return ({ err, ...fields }: { readonly err?: unknown }, message) =>
+    tell({ kind: 'log', level, fields, err: err === undefined ? undefined : packError(err), message });
+}
+
+function tell(message: ThreadMessage): void {
+  parentPort?.postMessage(message);
+}

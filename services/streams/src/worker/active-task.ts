@@ -1,0 +1,150 @@
+import type { Consumer, OffsetToCommit } from '@naru/client';
+import { Sensor } from '../metrics/sensor.ts';
+import type { TaskState } from '../state/task-state.ts';
+import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-metadata.ts';
+import { StreamTask } from '../tasks/stream-task.ts';
+import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
+import type { TopologyNode } from '../topology/node.ts';
+import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
+import type { Surroundings } from './surroundings.ts';
+import { TaskInput } from './task-input.ts';
+
+/** Reading the clock costs as much as a simple record. */
+const recordsBetweenClockReads = 16;
+
+export interface ActiveTaskParts {
+  readonly nodes: readonly TopologyNode[];
+  readonly partition: number;
+  /** It has caught up. */
+  readonly restoration: Restoration;
+  readonly consumer: Consumer;
+  readonly host: Omit<TaskHost, 'send' | 'taskId'>;
+}
+
+/** A task whose stores are restored: it processes records, and knows what of that is not committed. */
+export class ActiveTask {
+  readonly id: string;
+  readonly partition: number;
+  readonly task: StreamTask;
+  readonly state: TaskState;
+  readonly inputs: readonly TaskInput[];
+  /** By topic. Their positions follow the acknowledged changes. */
+  readonly changelogs: ReadonlyMap<string, ReadChangelog>;
+  readonly sensors: Readonly<Record<'process' | 'lateness' | 'endToEnd', Sensor>>;
+  /** What the task has written and the producer has not got yet. */
+  outbox: TaskRecord[] = [];
+  /** The producer has got records of this task since the task's last commit. */
+  hasSent = false;
+  /** A commit waits for its promises, so it begins no more records. */
+  isDraining = false;
+  readonly #surroundings: Surroundings;
+  #progressAtMs: number;
+  #isWarned = false;
+
+  constructor(surroundings: Surroundings, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
+    const { topology, settings, runtime } = surroundings;
+    const { committed, changelogs = [], parts } = restoration;
+    const sensor = (): Sensor => new Sensor(() => runtime.clock.monotonicMs());
+    this.id = parts.taskId;
+    this.partition = partition;
+    this.state = parts.state;
+    this.changelogs = new Map(changelogs.map((changelog) => [changelog.topic, changelog]));
+    this.sensors = { process: sensor(), lateness: sensor(), endToEnd: sensor() };
+    this.#surroundings = surroundings;
+    this.#progressAtMs = runtime.clock.monotonicMs();
+    const wake = (): void => {
+      this.#progressAtMs = runtime.clock.monotonicMs();
+      host.wake();
+    };
+    const own: TaskHost = { ...host, taskId: this.id, wake, send: (record) => this.outbox.push(record) };
+    const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
+    this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);
+    this.inputs = committed.map((one) => new TaskInput(one, this.task.queueOf(one.topic), consumer, settings));
+  }
+
+  /** No promise of the task has settled for `max.poll.interval.ms`. */
+  get isStuck(): boolean {
+    const { settings, runtime } = this.#surroundings;
+    const limitMs = Number(settings.consumer.maxPollIntervalMs ?? 300_000);
+    return this.task.isBusy && runtime.clock.monotonicMs() - this.#progressAtMs >= limitMs;
+  }
+
+  /** Works for about this time at most. Returns the number of records that it has begun. */
+  takeTurn(turnMs: number): number {
+    const { task } = this;
+    const { clock } = this.#surroundings.runtime;
+    const startMs = clock.monotonicMs();
+    if (!task.isBusy) this.#progressAtMs = startMs;
+    task.advance();
+    const count = !this.isDraining && task.punctuate(clock.wallMs()) ? this.#process(startMs, turnMs) : 0;
+    for (const input of this.inputs) input.regulate();
+    if (count > 0) this.#measure(count, clock.monotonicMs() - startMs);
+    this.#warnIfStuck();
+    return count;
+  }
+
+  /**
+   * What to commit; nothing if nothing has happened. Offsets that have not changed are included: by them the group
+   * refuses the transaction of an instance that has lost the task.
+   */
+  async offsets(): Promise<OffsetToCommit[]> {
+    const next = await Promise.all(this.inputs.map((input) => input.next()));
+    if (!this.hasSent && this.inputs.every(({ committed }, index) => committed === next[index])) return [];
+    const processors = this.task.running.metadata;
+    return this.inputs.flatMap(({ place, queue: { partitionTime } }, index) => {
+      const offset = next[index];
+      return offset === undefined
+        ? []
+        : [{ ...place, offset, metadata: encodeCommitMetadata({ partitionTime, processors }) }];
+    });
+  }
+
+  /** The cluster has these offsets and all changes before them: only now may the state go to the disk. */
+  committed(offsets: readonly OffsetToCommit[]): void {
+    for (const input of this.inputs) {
+      const { offset } = offsets.find(({ topic }) => topic === input.place.topic) ?? {};
+      if (offset === undefined) continue;
+      input.committed = BigInt(offset);
+      const changelog = this.changelogs.get(input.place.topic);
+      if (changelog?.isInput) changelog.position = Number(offset);
+    }
+    if (offsets.length > 0 || this.state.uncommittedBytes > 0)
+      this.state.commit(Array.from(this.changelogs.values(), positionOf));
+    this.hasSent = false;
+  }
+
+  #process(startMs: number, turnMs: number): number {
+    const { clock } = this.#surroundings.runtime;
+    if (this.inputs.every(isEmpty)) {
+      for (const input of this.inputs) input.rest();
+      return 0;
+    }
+    const awaited = this.inputs.length > 1 ? this.inputs.filter((input) => input.expectsRecords(startMs)) : [];
+    let count = 0;
+    while (!awaited.some(isEmpty) && this.task.processNext())
+      if (count++ % recordsBetweenClockReads === 0 && clock.monotonicMs() - startMs >= turnMs) break;
+    return count;
+  }
+
+  #measure(count: number, tookMs: number): void {
+    const { task, sensors } = this;
+    sensors.process.record(tookMs / count, count);
+    sensors.lateness.record(task.latenessMax);
+    sensors.endToEnd.record(Math.max(0, this.#surroundings.runtime.clock.wallMs() - task.timestampMin));
+    task.latenessMax = 0;
+    task.timestampMin = Number.POSITIVE_INFINITY;
+  }
+
+  #warnIfStuck(): void {
+    const { isStuck } = this;
+    if (isStuck && !this.#isWarned) {
+      const fields = { taskId: this.id, operator: this.task.running.agenda.awaitedOperator };
+      this.#surroundings.logger.warn(fields, 'the task is stuck: a promise has not settled for max.poll.interval.ms');
+    }
+    this.#isWarned = isStuck;
+  }
+}
+
+function isEmpty({ queue }: TaskInput): boolean {
+  return queue.first === undefined;
+}

@@ -1,0 +1,211 @@
+import {
+  type Admin,
+  type Client,
+  type Consumer,
+  OffsetOutOfRangeError,
+  type TopicDescription,
+  type TopicPartition,
+} from '@naru/client';
+import { sleep } from '@naru/runtime';
+import { isPassing } from './passing-errors.ts';
+import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** A poll that finds only markers does not return early, and the end of a changelog is often a marker. */
+const pollMs = { restoring: 20, following: 200 };
+const saveIntervalMs = 1_000;
+const unsavedBytesMax = 32 * 1_024 * 1_024;
+/** How often a standby task asks how far it may read an input topic. */
+const limitIntervalMs = 10_000;
+const retryMs = 500;
+
+interface Reading {
+  readonly restoration: Restoration;
+  readonly changelog: ReadChangelog;
+}
+
+export interface ReaderListener {
+  /** A restoration may have caught up. */
+  wake(): void;
+  onError(error: unknown): void;
+}
+
+/** Reads changelogs into the stores of restoring, standby and global tasks, while the other tasks run. */
+export class ChangelogReader {
+  readonly #surroundings: Surroundings;
+  readonly #listener: ReaderListener;
+  readonly #consumer: Consumer;
+  /** Its ends include open transactions. They may still be committed, so a restoration waits for them. */
+  readonly #ends: Consumer;
+  readonly #admin: Admin;
+  /** With the time at which their bounds were looked up. */
+  readonly #restorations = new Map<Restoration, number>();
+  readonly #readings = new Map<string, Reading>();
+  readonly #reported = new WeakMap<ReadChangelog, number>();
+  #isReading = false;
+  #savedAtMs = 0;
+
+  constructor(surroundings: Surroundings, client: Client, listener: ReaderListener) {
+    this.#surroundings = surroundings;
+    this.#listener = listener;
+    this.#consumer = client.consumer({
+      autoOffsetReset: 'none',
+      isolationLevel: 'read_committed',
+      maxPollRecords: 5_000,
+    });
+    this.#ends = client.consumer({ isolationLevel: 'read_uncommitted' });
+    this.#admin = client.admin();
+  }
+
+  add(restoration: Restoration): void {
+    this.#restorations.set(restoration, this.#nowMs());
+    this.#begin(restoration).catch((error) => this.#listener.onError(error));
+  }
+
+  /** Its stores get no more records. */
+  remove(restoration: Restoration): void {
+    if (!this.#restorations.delete(restoration)) return;
+    for (const changelog of restoration.changelogs ?? []) {
+      this.#report({ restoration, changelog });
+      this.#readings.delete(keyOf(changelog));
+    }
+    this.#assign();
+    restoration.save();
+  }
+
+  async #begin(restoration: Restoration): Promise<void> {
+    const { logger, runtime } = this.#surroundings;
+    const { taskId } = restoration.parts;
+    while (this.#restorations.has(restoration)) {
+      try {
+        // The offsets first: the changes that were committed with them are then below the ends.
+        restoration.committed = await restoration.parts.committed();
+        const bounds = await this.#boundsOf(restoration);
+        if (this.#restorations.has(restoration)) this.#read(restoration, bounds);
+        return;
+      } catch (err) {
+        if (!this.#restorations.has(restoration)) return;
+        if (!isPassing(err)) throw err;
+        logger.warn({ taskId, err }, 'the task cannot be restored yet');
+        await sleep(runtime.timers, retryMs);
+      }
+    }
+  }
+
+  async #boundsOf({ parts: { partitions }, committed }: Restoration): Promise<ChangelogBounds[]> {
+    if (partitions.length === 0) return [];
+    const places = partitions.map(({ topic, partition }) => ({ topic, partition }));
+    const [beginnings, ends] = await Promise.all([this.#ends.beginningOffsets(places), this.#ends.endOffsets(places)]);
+    const topics = await this.#admin.describeTopics([...new Set(places.map(({ topic }) => topic))]).orThrow();
+    return partitions.map((one, index) => {
+      const [beginning, end] = [Number(beginnings[index]?.offset), Number(ends[index]?.offset)];
+      const limit = one.isInput ? Number(committed.find(({ topic }) => topic === one.topic)?.offset ?? 0) : end;
+      const { topicId } = topics.find(({ name }) => name === one.topic) as TopicDescription;
+      return { ...one, topicId, beginning, end: Math.max(beginning, Math.min(end, limit)) };
+    });
+  }
+
+  #read(restoration: Restoration, bounds: readonly ChangelogBounds[]): void {
+    const misfit = restoration.begin(bounds);
+    if (misfit !== undefined) {
+      const fields = { taskId: restoration.parts.taskId, topic: misfit.topic };
+      this.#surroundings.logger.info(
+        fields,
+        'the stores do not fit their changelog: restoring them from its beginning',
+      );
+    }
+    const { changelogs = [] } = restoration;
+    for (const changelog of changelogs) this.#readings.set(keyOf(changelog), { restoration, changelog });
+    this.#assign();
+    for (const changelog of changelogs) {
+      this.#consumer.seek(changelog, changelog.position);
+      this.#consumer.resume([changelog]);
+      this.#report({ restoration, changelog });
+    }
+    this.#listener.wake();
+    if (!this.#isReading) void this.#readAll();
+  }
+
+  #assign(): void {
+    if (this.#consumer.health().status === 'closed') return;
+    this.#consumer.assign(
+      Array.from(this.#readings.values(), ({ changelog: { topic, partition } }) => ({ topic, partition })),
+    );
+  }
+
+  async #readAll(): Promise<void> {
+    const { timers } = this.#surroundings.runtime;
+    this.#isReading = true;
+    try {
+      while (this.#readings.size > 0) {
+        await this.#poll().catch((error) => this.#recover(error));
+        await new Promise<void>((resolve) => timers.nextTurn(resolve));
+      }
+    } catch (error) {
+      this.#listener.onError(error);
+    }
+    this.#isReading = false;
+  }
+
+  async #poll(): Promise<void> {
+    const behind = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
+    let reading: Reading | undefined;
+    for (const record of await this.#consumer.poll(behind.length > 0 ? pollMs.restoring : pollMs.following)) {
+      if (reading?.changelog.topic !== record.topic || reading.changelog.partition !== record.partition)
+        reading = this.#readings.get(keyOf(record));
+      reading?.restoration.apply(reading.changelog, record);
+    }
+    for (const one of this.#readings.values()) {
+      const { restoration, changelog } = one;
+      if (changelog.isInput && changelog.position >= changelog.end) this.#consumer.pause([changelog]);
+      restoration.advance(changelog, Number(await this.#consumer.position(changelog)));
+      this.#report(one);
+    }
+    this.#maintain();
+    if (behind.some(({ isCaughtUp }) => isCaughtUp)) this.#listener.wake();
+  }
+
+  #maintain(): void {
+    const nowMs = this.#nowMs();
+    const isDue = nowMs - this.#savedAtMs >= saveIntervalMs;
+    if (isDue) this.#savedAtMs = nowMs;
+    for (const [restoration, beganAtMs] of [...this.#restorations]) {
+      const { state, kind, partitions } = restoration.parts;
+      if (isDue || state.uncommittedBytes > unsavedBytesMax) restoration.save();
+      const isAtLimit = kind === 'standby' && restoration.isCaughtUp && partitions.some(({ isInput }) => isInput);
+      if (isAtLimit && nowMs - beganAtMs >= limitIntervalMs) this.#beginAgain(restoration);
+    }
+  }
+
+  async #recover(error: unknown): Promise<void> {
+    if (this.#readings.size === 0) return;
+    if (isPassing(error)) return sleep(this.#surroundings.runtime.timers, retryMs);
+    const reading =
+      error instanceof OffsetOutOfRangeError ? this.#readings.get(keyOf(error as TopicPartition)) : undefined;
+    // Global stores are in use, so they cannot be emptied before the thread starts again.
+    if (reading === undefined || reading.restoration.parts.kind === 'global') throw error;
+    this.#beginAgain(reading.restoration);
+  }
+
+  #beginAgain(restoration: Restoration): void {
+    this.remove(restoration);
+    restoration.changelogs = undefined;
+    this.add(restoration);
+  }
+
+  #report({ restoration: { parts }, changelog }: Reading): void {
+    const { store, topic, partition, start, end } = changelog;
+    const position = Math.min(changelog.position, end);
+    if (parts.kind === 'standby' || this.#reported.get(changelog) === position) return;
+    this.#reported.set(changelog, position);
+    this.#surroundings.onRestore({ taskId: parts.taskId, store, topic, partition, start, position, end });
+  }
+
+  #nowMs(): number {
+    return this.#surroundings.runtime.clock.monotonicMs();
+  }
+}
+
+function keyOf({ topic, partition }: TopicPartition): string {
+  return `${topic}/${partition}`;
+}

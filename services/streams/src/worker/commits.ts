@@ -1,0 +1,143 @@
+import type { Client, Consumer } from '@naru/client';
+import { sleep } from '@naru/runtime';
+import { nameOf } from '../application/plan.ts';
+import { Sensor } from '../metrics/sensor.ts';
+import type { ActiveTask } from './active-task.ts';
+import { Output } from './output.ts';
+import { Purge } from './purge.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** Above these, a commit comes before its time. */
+const uncommittedBytesMax = 64 * 1_024 * 1_024;
+const heldRecordsMax = 100_000;
+/** A thread without work passes on what its caches hold, at most so often. */
+const idleFlushMs = 100;
+const drainPollMs = 5;
+
+/**
+ * Decides when the work of a thread's tasks is sent and committed. The order never changes: caches, records, offsets,
+ * and only then the state on the disk. A task is committed between two records, when none of its promises is open.
+ */
+export class Commits {
+  readonly sensor: Sensor;
+  readonly #surroundings: Surroundings;
+  readonly #client: Client;
+  readonly #consumer: Consumer;
+  readonly #purge: Purge;
+  /** Tasks that have had a promise. They send at their commit, so that the transaction never waits for them. */
+  readonly #asynchronous = new Set<string>();
+  #output: Output;
+  #status: 'new' | 'ready' | 'abandoned' = 'new';
+  #committedAtMs: number;
+  #flushedAtMs = 0;
+
+  constructor(surroundings: Surroundings, client: Client, consumer: Consumer) {
+    const { topology, settings } = surroundings;
+    const repartitionTopics = Array.from(topology.internalTopics, (one) =>
+      nameOf(topology, one, settings.applicationId),
+    );
+    this.#surroundings = surroundings;
+    this.#client = client;
+    this.#consumer = consumer;
+    this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
+    this.#output = new Output(surroundings, client);
+    this.#committedAtMs = this.#nowMs();
+    this.sensor = new Sensor(() => this.#nowMs());
+  }
+
+  get isReady(): boolean {
+    return this.#status === 'ready';
+  }
+
+  async start(): Promise<void> {
+    if (this.#status === 'abandoned') {
+      await this.#output.close();
+      this.#output = new Output(this.#surroundings, this.#client);
+    }
+    await this.#output.start();
+    this.#status = 'ready';
+  }
+
+  /** Nothing that was sent since the last commit will be committed. */
+  abandon(): void {
+    this.#status = 'abandoned';
+  }
+
+  /** Sends what the tasks have written in their turns. */
+  async send(tasks: readonly ActiveTask[], isIdle: boolean): Promise<void> {
+    const { isExactlyOnce, cacheMaxBytes, threads } = this.#surroundings.settings;
+    const isFull = sum(tasks, ({ state }) => state.cacheBytes) > cacheMaxBytes / threads;
+    const isFlushDue = isFull || (isIdle && !isExactlyOnce && this.#nowMs() - this.#flushedAtMs >= idleFlushMs);
+    if (isFlushDue) this.#flushedAtMs = this.#nowMs();
+    await this.#output.check();
+    for (const active of tasks) {
+      if (isFlushDue && active.state.cacheBytes > 0 && !active.task.flush() && isFull) active.isDraining = true;
+      if (isExactlyOnce && active.task.running.agenda.isAsynchronous) this.#asynchronous.add(active.id);
+      if (active.outbox.length > 0 && !this.#asynchronous.has(active.id)) await this.#output.write(active);
+    }
+  }
+
+  async commitIfDue(tasks: readonly ActiveTask[]): Promise<void> {
+    const { commitInterval } = this.#surroundings.settings;
+    const isLarge =
+      sum(tasks, ({ state, isDraining }) => (isDraining ? 0 : state.uncommittedBytes)) > uncommittedBytesMax;
+    const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= commitInterval;
+    for (const active of tasks)
+      active.isDraining ||= isDue || active.task.running.isCommitRequested || active.outbox.length > heldRecordsMax;
+    try {
+      if (tasks.some(({ isDraining, task }) => isDraining && !task.isBusy)) await this.#commit(tasks);
+    } finally {
+      // From its end: when commits are slow, there must still be time for records.
+      if (isDue) this.#committedAtMs = this.#nowMs();
+    }
+  }
+
+  /**
+   * Commits now, after waiting up to `waitMs` for the promises of the tasks that are `leaving`. Returns false if the
+   * transaction has records of a task that is still busy.
+   */
+  async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
+    const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
+    const deadlineMs = this.#nowMs() + waitMs;
+    while (awaited.filter(({ task }) => !task.flush()).length > 0 && this.#nowMs() < deadlineMs)
+      await sleep(this.#surroundings.runtime.timers, drainPollMs);
+    return this.#commit(tasks);
+  }
+
+  close(): Promise<void> {
+    return this.#output.close();
+  }
+
+  async #commit(tasks: readonly ActiveTask[]): Promise<boolean> {
+    const startMs = this.#nowMs();
+    const ready = tasks.filter(({ task }) => task.flush());
+    const holding = tasks.filter((active) => active.task.isBusy && this.#isInTransaction(active));
+    for (const active of holding) active.isDraining = true;
+    if (holding.length > 0) return false;
+    for (const active of ready) {
+      active.isDraining = false;
+      active.task.running.isCommitRequested = false;
+      await this.#output.write(active);
+    }
+    const offsets = await Promise.all(ready.map((active) => active.offsets()));
+    if (offsets.flat().length > 0 || ready.some(({ hasSent }) => hasSent)) {
+      await this.#output.commit(offsets.flat(), this.#consumer);
+      this.sensor.record(this.#nowMs() - startMs);
+    }
+    for (const [index, active] of ready.entries()) active.committed(offsets[index] ?? []);
+    this.#purge.committed(offsets.flat());
+    return true;
+  }
+
+  #isInTransaction({ hasSent }: ActiveTask): boolean {
+    return hasSent && this.#surroundings.settings.isExactlyOnce;
+  }
+
+  #nowMs(): number {
+    return this.#surroundings.runtime.clock.monotonicMs();
+  }
+}
+
+function sum(tasks: readonly ActiveTask[], amount: (task: ActiveTask) => number): number {
+  return tasks.reduce((total, task) => total + amount(task), 0);
+}

@@ -1,0 +1,72 @@
+import type { Consumer } from '@naru/client';
+import type { TaskState } from '../state/task-state.ts';
+import { GlobalTask } from '../tasks/global-task.ts';
+import type { ActiveTaskParts } from './active-task.ts';
+import type { ChangelogReader } from './changelog-reader.ts';
+import { openState } from './open-state.ts';
+import { type ChangelogPartition, Restoration } from './restoration.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** The global tables and stores of a thread. Each thread has its own copy, so that it reads them without waiting. */
+export class GlobalStores {
+  state: TaskState | undefined;
+  restoration: Restoration | undefined;
+  readonly #surroundings: Surroundings;
+  readonly #reader: ChangelogReader;
+  readonly #host: ActiveTaskParts['host'];
+  #task: GlobalTask | undefined;
+
+  constructor(surroundings: Surroundings, reader: ChangelogReader, host: ActiveTaskParts['host']) {
+    this.#surroundings = surroundings;
+    this.#reader = reader;
+    this.#host = host;
+  }
+
+  /** They have all records that their topics had at the start. */
+  get isReady(): boolean {
+    return this.restoration?.isCaughtUp ?? this.#surroundings.topology.globals.length === 0;
+  }
+
+  /** Begins to read all partitions of their topics. */
+  async start(consumer: Consumer): Promise<void> {
+    const { topology, thread } = this.#surroundings;
+    if (topology.globals.length === 0) return;
+    const partitions: ChangelogPartition[] = [];
+    for (const { store, topic } of topology.globals)
+      for (const { partition } of await consumer.partitionsFor(topic))
+        partitions.push({ store, topic, partition, isInput: false });
+    const nodes = topology.globals.flatMap((global) => global.nodes);
+    const state = openState(this.#surroundings, `global-${thread}`, nodes, false);
+    this.state = state;
+    this.restoration = new Restoration({
+      taskId: 'global',
+      kind: 'global',
+      state,
+      partitions,
+      committed: async () => [],
+      apply: (record) => this.#taskOf(state).apply(record),
+    });
+    this.#reader.add(this.restoration);
+  }
+
+  punctuate(): void {
+    if (this.state !== undefined) this.#taskOf(this.state).punctuate(this.#host.now());
+  }
+
+  close(): void {
+    const { restoration, state } = this;
+    this.state = undefined;
+    try {
+      if (restoration !== undefined) this.#reader.remove(restoration);
+      this.#task?.close();
+    } finally {
+      state?.close();
+    }
+  }
+
+  /** Not before the restoration has begun, which may replace the stores. */
+  #taskOf(state: TaskState): GlobalTask {
+    this.#task ??= new GlobalTask(this.#surroundings.topology, state, this.#host);
+    return this.#task;
+  }
+}

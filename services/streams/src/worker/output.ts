@@ -1,0 +1,167 @@
+import {
+  type Client,
+  type Consumer,
+  type KafkaError,
+  type OffsetToCommit,
+  type Producer,
+  RecordTooLargeError,
+  UnknownTopicOrPartitionError,
+} from '@naru/client';
+import { ProcessingError } from '../errors.ts';
+import type { TaskRecord } from '../tasks/task-host.ts';
+import type { ActiveTask } from './active-task.ts';
+import { isPassing } from './passing-errors.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** Transactions of a killed instance end after this time, and block what is behind them until then. */
+const transactionTimeoutMs = 10_000;
+/** More than a batch and its only record need besides key, value and headers. */
+const overheadBytes = 128;
+const abortMs = 1_000;
+
+interface Refusal {
+  readonly task: ActiveTask;
+  readonly record: TaskRecord;
+  readonly error: KafkaError;
+}
+
+/**
+ * Writes the records of all tasks of a thread, and commits their offsets: with exactly-once in the same transaction,
+ * otherwise after them. After an error it is replaced.
+ */
+export class Output {
+  readonly #producer: Producer;
+  readonly #isExactlyOnce: boolean;
+  readonly #recordBytesMax: number;
+  /** Topic → number of partitions. Forgotten at each commit, because topics grow. */
+  readonly #partitions = new Map<string, number>();
+  readonly #refusals: Refusal[] = [];
+  #isInTransaction = false;
+
+  constructor({ settings, directory, thread }: Surroundings, client: Client) {
+    const { applicationId, instanceId = directory.processId, isExactlyOnce, commitInterval, producer } = settings;
+    const transactional = {
+      transactionalId: `${applicationId}-${instanceId}-${thread}`,
+      transactionTimeoutMs: Math.max(transactionTimeoutMs, 2 * commitInterval),
+    };
+    const batches = { lingerMs: 10, batchSize: 131_072 };
+    this.#producer = client.producer({ ...batches, ...(isExactlyOnce ? transactional : {}), ...producer });
+    this.#isExactlyOnce = isExactlyOnce;
+    this.#recordBytesMax = Number(producer.maxRequestSize ?? 1_048_576) - overheadBytes;
+  }
+
+  /** Ends the transaction that this thread has left open, also before a kill -9. */
+  async start(): Promise<void> {
+    if (this.#isExactlyOnce) await this.#producer.initTransactions();
+  }
+
+  /** Hands the outbox of a task to the producer. Waits while the producer has no memory. */
+  async write(task: ActiveTask): Promise<void> {
+    const records = task.outbox;
+    if (records.length === 0) return;
+    task.outbox = [];
+    task.hasSent = true;
+    await this.#begin();
+    for (let index = this.#send(task, records, 0); index < records.length; index = this.#send(task, records, index)) {
+      const record = records[index] as TaskRecord;
+      try {
+        this.#partitions.set(record.topic, (await this.#producer.partitionsFor(record.topic)).length);
+      } catch (error) {
+        if (isPassing(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
+        refuse(task, record, error);
+        index++;
+      }
+    }
+    await this.#producer.ready();
+    // Dead letters of the records that were refused.
+    await this.write(task);
+  }
+
+  /** Handles the records that the brokers have refused. */
+  async check(): Promise<void> {
+    for (const { task, record, error } of this.#refusals.splice(0)) {
+      if (isPassing(error)) throw error;
+      // The transaction has failed with it, so it cannot be skipped.
+      if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error);
+      refuse(task, record, error);
+      await this.write(task);
+    }
+  }
+
+  /** Resolves when all records are written and the offsets are committed. */
+  async commit(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
+    this.#partitions.clear();
+    if (this.#isExactlyOnce) return this.#commitTransaction(offsets, consumer);
+    for (await this.#producer.flush(); this.#refusals.length > 0; await this.#producer.flush()) await this.check();
+    if (offsets.length > 0) await consumer.commitSync(offsets);
+  }
+
+  /** Aborts the transaction. */
+  close(): Promise<void> {
+    return this.#producer.close({ timeoutMs: abortMs });
+  }
+
+  async #begin(): Promise<void> {
+    if (!this.#isExactlyOnce || this.#isInTransaction) return;
+    await this.#producer.beginTransaction();
+    this.#isInTransaction = true;
+  }
+
+  async #commitTransaction(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
+    await this.#begin();
+    try {
+      // The last records travel while the offsets do.
+      void this.#producer.flush();
+      await this.#producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+      await this.#producer.commitTransaction();
+    } catch (error) {
+      // A refused record names its operator.
+      await this.check();
+      throw error;
+    }
+    this.#isInTransaction = false;
+  }
+
+  /** Sends records up to the first one whose topic is not known yet, and returns its index. */
+  #send(task: ActiveTask, records: readonly TaskRecord[], from: number): number {
+    for (let index = from; index < records.length; index++) {
+      const record = records[index] as TaskRecord;
+      const partitions = this.#partitions.get(record.topic);
+      if (partitions === undefined) return index;
+      try {
+        this.#sendOne(task, record, partitions);
+      } catch (error) {
+        refuse(task, record, error);
+      }
+    }
+    return records.length;
+  }
+
+  #sendOne(task: ActiveTask, record: TaskRecord, partitions: number): void {
+    const { topic, key, value, timestamp, headers } = record;
+    // The producer would notice it, too, but only by failing the transaction.
+    if (sizeOf(record) > this.#recordBytesMax) {
+      const message = `a record of ${sizeOf(record)} bytes is too large for ${topic}: raise the producer's maxRequestSize`;
+      throw new RecordTooLargeError(message, { topic });
+    }
+    const changelog = record.kind === 'change' ? task.changelogs.get(topic) : undefined;
+    const partition = changelog === undefined ? record.partitionOf?.(partitions) : task.partition;
+    const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
+    this.#producer.send(sent, (error, metadata) => {
+      if (error !== null) this.#refusals.push({ task, record, error });
+      else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
+    });
+  }
+}
+
+/** Only a result can be skipped. Without a change, the store and its changelog would differ. */
+function refuse({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
+  if (kind !== 'result') throw new ProcessingError(writer, error);
+  task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });
+}
+
+function sizeOf({ key, value, headers }: TaskRecord): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const [name, content] of headers) bytes += name.length + (content?.length ?? 0);
+  return bytes;
+}

@@ -1,0 +1,52 @@
+import {
+  CommitFailedError,
+  FatalTransactionError,
+  FencedMemberEpochError,
+  IllegalGenerationError,
+  InvalidProducerEpochError,
+  InvalidTransactionStateError,
+  KafkaError,
+  OutOfOrderSequenceError,
+  ProducerFencedError,
+  RebalanceInProgressError,
+  StaleMemberEpochError,
+  TransactionAbortableError,
+  UnknownMemberIdError,
+  UnknownTransactionEndError,
+} from '@naru/client';
+import { errorCodes } from '@naru/kafka-protocol';
+import { RetriedError } from '../tasks/failure-handling.ts';
+
+const ofGroup = [
+  CommitFailedError,
+  RebalanceInProgressError,
+  IllegalGenerationError,
+  UnknownMemberIdError,
+  FencedMemberEpochError,
+  StaleMemberEpochError,
+];
+
+/** A new producer cures these. */
+const ofProducer = [
+  TransactionAbortableError,
+  ProducerFencedError,
+  InvalidProducerEpochError,
+  InvalidTransactionStateError,
+  OutOfOrderSequenceError,
+  FatalTransactionError,
+  UnknownTransactionEndError,
+];
+
+/** The group has changed while offsets were committed. */
+export function isOfGroup(error: unknown): boolean {
+  return ofGroup.some((kind) => error instanceof kind);
+}
+
+/** Errors after which it helps to repeat the work since the last commit. */
+export function isPassing(error: unknown): boolean {
+  if (!(error instanceof KafkaError)) return error instanceof RetriedError;
+  if (error instanceof TransactionAbortableError && error.cause instanceof KafkaError) return isPassing(error.cause);
+  if (error.code === errorCodes.INVALID_TRANSACTION_TIMEOUT) return false;
+  const isExpiredId = error.code === errorCodes.INVALID_PRODUCER_ID_MAPPING;
+  return isOfGroup(error) || isExpiredId || error.retriable || ofProducer.some((kind) => error instanceof kind);
+}

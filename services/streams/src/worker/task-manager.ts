@@ -1,0 +1,174 @@
+import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
+import { type TaskGroup, taskGroups } from '../application/plan.ts';
+import { runningOffsetSum, type TaskAssignment } from '../assignment/member.ts';
+import type { TaskState } from '../state/task-state.ts';
+import { StateDirectoryError } from '../storage/errors.ts';
+import { ActiveTask, type ActiveTaskParts } from './active-task.ts';
+import type { ChangelogReader } from './changelog-reader.ts';
+import { openState } from './open-state.ts';
+import { Restoration } from './restoration.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** A task whose stores are open: at rest between two roles, restoring or standing by, or running. */
+export interface OpenTask {
+  readonly id: string;
+  readonly group: TaskGroup;
+  readonly partition: number;
+  readonly state: TaskState;
+  restoration: Restoration | undefined;
+  active: ActiveTask | undefined;
+}
+
+/** Opens, restores, starts and closes the tasks of a thread, until they are as the group has assigned them. */
+export class TaskManager {
+  readonly open = new Map<string, OpenTask>();
+  /** What the group has assigned. */
+  active = new Map<string, readonly TopicPartition[]>();
+  standby: ReadonlySet<string> = new Set();
+  running: readonly ActiveTask[] = [];
+  readonly #surroundings: Surroundings;
+  readonly #groups: readonly TaskGroup[];
+  readonly #reader: ChangelogReader;
+  readonly #consumer: Consumer;
+  readonly #host: ActiveTaskParts['host'];
+
+  constructor(surroundings: Surroundings, reader: ChangelogReader, consumer: Consumer, host: ActiveTaskParts['host']) {
+    this.#surroundings = surroundings;
+    this.#groups = taskGroups(surroundings.topology, surroundings.settings.applicationId);
+    this.#reader = reader;
+    this.#consumer = consumer;
+    this.#host = host;
+  }
+
+  assign({ active, standby }: TaskAssignment): void {
+    this.active = new Map(active);
+    this.standby = standby;
+    for (const [id, partitions] of active)
+      if (this.open.get(id)?.active === undefined) this.#consumer.pause(partitions);
+    for (const task of this.open.values()) {
+      const kind = active.has(task.id) ? 'active' : 'standby';
+      if (!active.has(task.id) && !standby.has(task.id)) this.#close(task);
+      else if (task.restoration !== undefined && task.restoration.parts.kind !== kind) this.#rest(task);
+    }
+  }
+
+  /** Closes active tasks. What they have not committed is dropped. */
+  revoke(taskIds: Iterable<string>): void {
+    for (const id of taskIds) {
+      this.active.delete(id);
+      const task = this.open.get(id);
+      if (task !== undefined) this.#close(task);
+    }
+  }
+
+  /** Takes the running tasks back to their last commit. They are restored from there. */
+  rollBack(): void {
+    for (const task of this.open.values()) if (task.active !== undefined) this.#close(task);
+  }
+
+  /** Takes the next step with each task that is not as it was assigned. */
+  reconcile(): void {
+    for (const id of [...this.active.keys(), ...this.standby]) {
+      const task = this.open.get(id) ?? this.#open(id);
+      if (task === undefined || task.active !== undefined) continue;
+      if (task.restoration === undefined) this.#restore(task);
+      else if (task.restoration.parts.kind === 'active' && task.restoration.isCaughtUp)
+        this.#start(task, task.restoration);
+    }
+  }
+
+  /** Records of tasks that do not run are dropped: those read their partitions again when they start. */
+  add(records: readonly ConsumerRecord[]): void {
+    let last: TopicPartition | undefined;
+    let reader: ActiveTask | undefined;
+    for (const record of records) {
+      if (last?.topic !== record.topic || last.partition !== record.partition) {
+        last = record;
+        reader = this.#readerOf(record);
+      }
+      reader?.task.add(record);
+    }
+  }
+
+  /** How much of each task's changelogs this instance has. */
+  offsetSums(): Map<string, number> {
+    const sums = this.#surroundings.directory.offsetSums();
+    for (const { id, active, restoration } of this.open.values()) {
+      const restored = restoration?.changelogs?.reduce((sum, { position }) => sum + position, 0);
+      if (active !== undefined) sums.set(id, runningOffsetSum);
+      else if (restored !== undefined) sums.set(id, restored);
+    }
+    return sums;
+  }
+
+  close(): void {
+    this.revoke(this.open.keys());
+  }
+
+  #readerOf({ topic, partition }: TopicPartition): ActiveTask | undefined {
+    return this.running.find(
+      (one) => one.partition === partition && one.inputs.some(({ place }) => place.topic === topic),
+    );
+  }
+
+  /** Undefined while another thread has not closed the task yet. */
+  #open(id: string): OpenTask | undefined {
+    const [groupId, partition = 0] = id.split('_').map(Number);
+    const group = this.#groups.find((one) => one.id === groupId) as TaskGroup;
+    try {
+      const state = openState(this.#surroundings, id, group.nodes, this.#surroundings.settings.cacheMaxBytes > 0);
+      this.open.set(id, { id, group, partition, state, restoration: undefined, active: undefined });
+    } catch (error) {
+      if (!(error instanceof StateDirectoryError && error.problem === 'task-in-use')) throw error;
+    }
+    return this.open.get(id);
+  }
+
+  #restore(task: OpenTask): void {
+    const { id, group, partition, state } = task;
+    const partitions = group.changelogs.map(({ store, topic, isSource }) => ({
+      store,
+      topic,
+      partition,
+      isInput: isSource,
+    }));
+    const assigned = this.active.get(id);
+    const inputs = assigned ?? partitions.filter(({ isInput }) => isInput).map(({ topic }) => ({ topic, partition }));
+    if (assigned !== undefined) this.#consumer.pause(assigned);
+    task.restoration = new Restoration({
+      taskId: id,
+      kind: assigned === undefined ? 'standby' : 'active',
+      state,
+      partitions,
+      committed: async () => (inputs.length === 0 ? [] : this.#consumer.committed(inputs)),
+    });
+    this.#reader.add(task.restoration);
+  }
+
+  #start(task: OpenTask, restoration: Restoration): void {
+    const { group, partition } = task;
+    this.#rest(task);
+    const parts = { nodes: group.nodes, partition, restoration, consumer: this.#consumer, host: this.#host };
+    task.active = new ActiveTask(this.#surroundings, parts);
+    this.running = [...this.running, task.active];
+  }
+
+  #rest(task: OpenTask): void {
+    const { restoration } = task;
+    task.restoration = undefined;
+    if (restoration !== undefined) this.#reader.remove(restoration);
+  }
+
+  /** One task's error must not keep the others open. */
+  #close(task: OpenTask): void {
+    this.open.delete(task.id);
+    this.running = this.running.filter((one) => one !== task.active);
+    try {
+      this.#rest(task);
+      task.active?.task.close();
+    } catch (err) {
+      this.#surroundings.logger.warn({ taskId: task.id, err }, 'closing the task has failed');
+    }
+    task.state.close();
+  }
+}

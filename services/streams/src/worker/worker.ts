@@ -1,0 +1,243 @@
+import { Client, type ConsumerRecord } from '@naru/client';
+import { sleep, type Timer } from '@naru/runtime';
+import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
+import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
+import { Sensor } from '../metrics/sensor.ts';
+import { type Query, type QueryResult, runQuery } from '../queries/query.ts';
+import { ChangelogReader } from './changelog-reader.ts';
+import { Commits } from './commits.ts';
+import { GlobalStores } from './global-stores.ts';
+import { join } from './join.ts';
+import { isOfGroup, isPassing } from './passing-errors.ts';
+import type { Surroundings, ThreadStatus } from './surroundings.ts';
+import { TaskManager } from './task-manager.ts';
+import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
+
+/** A poll waits at most so long, because clocks go on without records. */
+const pollMs = 50;
+/** All tasks together work for so long before heartbeats, timers and queries have their turn. */
+const turnMs = 10;
+/** How long a task that is taken away, or closed, may wait for its promises. */
+const drainMs = { revoked: 2_000, closed: 5_000 };
+const retryMs = 100;
+const leaveMs = 5_000;
+const woken = Symbol('woken');
+
+/** The work of one thread: polls records, lets the tasks process them, and commits, one step after the other. */
+export class Worker implements MembershipListener {
+  readonly #surroundings: Surroundings;
+  readonly #client: Client;
+  readonly #membership: Membership;
+  readonly #globals: GlobalStores;
+  readonly #tasks: TaskManager;
+  readonly #commits: Commits;
+  readonly #processed: Sensor;
+  #hosts: TaskAssignment['hosts'] = new Map();
+  /** Undefined: the tasks have changed since. */
+  #reportedState: ThreadStatus['state'] | undefined;
+  /** The next poll must not wait. */
+  #hasWork = false;
+  #wait: AbortController | undefined;
+  /** Set by `stop`. */
+  #deadline: Timer | undefined;
+  #isOverdue = false;
+  #hasEnded = false;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(surroundings: Surroundings) {
+    const { settings, runtime, logger } = surroundings;
+    const wake = (): void => this.#wake();
+    const host = {
+      applicationId: settings.applicationId,
+      handlers: settings,
+      globalStore: (name: string) => this.#globals.state?.store(name),
+      now: () => runtime.clock.wallMs(),
+      wake,
+      warn: (fields: object, message: string) => logger.warn(fields, message),
+    };
+    this.#surroundings = surroundings;
+    this.#client = new Client({ ...settings.client, logger });
+    this.#membership = join(surroundings, this.#client, { offsetSums: () => this.#tasks.offsetSums(), listener: this });
+    const reader = new ChangelogReader(surroundings, this.#client, { wake, onError: (error) => this.onError(error) });
+    this.#globals = new GlobalStores(surroundings, reader, host);
+    this.#tasks = new TaskManager(surroundings, reader, this.#membership.consumer, host);
+    this.#commits = new Commits(surroundings, this.#client, this.#membership.consumer);
+    this.#processed = new Sensor(() => runtime.clock.monotonicMs());
+  }
+
+  /** Runs until `stop`, or throws the error that ends it. In both cases `close` has to follow. */
+  async run(): Promise<void> {
+    const recover = (error: unknown): void => this.#recover(error);
+    await this.#globals.start(this.#membership.consumer).catch((error) => this.onError(error));
+    while (this.#deadline === undefined && this.#failure === undefined) await this.#step().catch(recover);
+    await this.#commitNow([...this.#tasks.active.keys()], drainMs.closed).catch(recover);
+    this.#hasEnded = true;
+    this.#deadline?.cancel();
+    this.#tasks.close();
+    this.#globals.close();
+    if (this.#failure !== undefined && !this.#isOverdue) throw this.#failure.error;
+  }
+
+  /** Commits and ends. After this time it ends without the commit. */
+  async stop(timeoutMs: number): Promise<void> {
+    if (this.#hasEnded) return;
+    this.#deadline ??= this.#surroundings.runtime.timers.after(timeoutMs, () => {
+      this.#surroundings.logger.warn({ timeoutMs }, 'closing without the last commit: its records will be repeated');
+      this.#isOverdue = true;
+      void this.#client.close({ timeoutMs: 0 });
+    });
+    this.#wake();
+  }
+
+  /** Leaves the group, after telling the other instances to stop if that is wanted. */
+  async close(stopsApplication: boolean): Promise<void> {
+    try {
+      await this.#commits.close();
+      if (stopsApplication) await this.#membership.stopApplication();
+    } finally {
+      const { consumer } = this.#membership;
+      await Promise.all([consumer.close({ timeoutMs: leaveMs }), this.#membership.close()]);
+      await this.#client.close({ timeoutMs: 0 });
+    }
+  }
+
+  /** Undefined if this thread cannot answer for the task. */
+  async query(taskId: string, query: Query): Promise<QueryResult | undefined> {
+    const task = this.#tasks.open.get(taskId);
+    const [state, isReady] =
+      taskId === 'global' ? [this.#globals.state, this.#globals.isReady] : [task?.state, task?.active !== undefined];
+    if (state === undefined || !(isReady || query.stale)) return undefined;
+    // What comes from a changelog is committed, also before it is on the disk.
+    return runQuery(state, task?.active === undefined ? { ...query, uncommitted: true } : query);
+  }
+
+  async metrics(): Promise<Metric[]> {
+    const { settings, thread } = this.#surroundings;
+    const tags = { 'thread-id': `${settings.applicationId}-StreamThread-${thread}` };
+    const restorations = [this.#globals, ...this.#tasks.open.values()].flatMap(({ restoration }) => restoration ?? []);
+    const values = { ...timings('process', this.#processed), ...timings('commit', this.#commits.sensor) };
+    return [
+      ...metricsOf('stream-thread-metrics', tags, values),
+      ...this.#tasks.running.flatMap((active) => activeTaskMetrics(tags, active)),
+      ...restorations.flatMap((restoration) => restorationMetrics(tags, restoration)),
+    ];
+  }
+
+  async onRevoked(taskIds: readonly string[]): Promise<void> {
+    await this.#commitNow(taskIds, drainMs.revoked).catch((error) => this.#recover(error));
+    this.#tasks.revoke(taskIds);
+    this.#reportedState = undefined;
+  }
+
+  onLost(): void {
+    this.#rollBack();
+    this.#tasks.revoke(this.#tasks.active.keys());
+    this.#reportedState = undefined;
+  }
+
+  onAssigned(assignment: TaskAssignment): void {
+    this.#hosts = assignment.hosts;
+    this.#reportedState = undefined;
+    try {
+      this.#tasks.assign(assignment);
+    } catch (error) {
+      this.onError(error);
+    }
+    this.#wake();
+  }
+
+  onError(error: unknown): void {
+    this.#failure ??= { error };
+    this.#wake();
+  }
+
+  async #step(): Promise<void> {
+    const { settings, runtime } = this.#surroundings;
+    if (!this.#globals.isReady) return sleep(runtime.timers, turnMs);
+    if (!this.#commits.isReady) await this.#startCommits();
+    this.#tasks.add(await this.#poll());
+    if (!this.#commits.isReady || this.#failure !== undefined) return;
+    this.#tasks.reconcile();
+    this.#report();
+    this.#globals.punctuate();
+    // A rebalance can take longer than a transaction may.
+    if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
+    const count = this.#takeTurns();
+    await this.#commits.send(this.#tasks.running, count === 0);
+    if (!this.#membership.isRebalancing) await this.#commits.commitIfDue(this.#tasks.running);
+  }
+
+  async #startCommits(): Promise<void> {
+    this.#report();
+    // Without a pause, an error that comes again at once would take the whole thread.
+    if (this.#tasks.active.size > 0) await sleep(this.#surroundings.runtime.timers, retryMs);
+    await this.#commits.start();
+  }
+
+  async #poll(): Promise<readonly ConsumerRecord[]> {
+    await new Promise<void>((resolve) => this.#surroundings.runtime.timers.nextTurn(resolve));
+    this.#wait = this.#hasWork ? undefined : new AbortController();
+    try {
+      return await this.#membership.consumer.poll(this.#hasWork ? 0 : pollMs, { signal: this.#wait?.signal });
+    } catch (error) {
+      if (error === woken) return [];
+      throw error;
+    } finally {
+      this.#wait = undefined;
+      this.#hasWork = false;
+    }
+  }
+
+  #wake(): void {
+    this.#hasWork = true;
+    this.#wait?.abort(woken);
+  }
+
+  #takeTurns(): number {
+    const { clock } = this.#surroundings.runtime;
+    const { running } = this.#tasks;
+    const startMs = clock.monotonicMs();
+    let count = 0;
+    for (const task of running) count += task.takeTurn(turnMs / running.length);
+    if (count === 0) return 0;
+    this.#hasWork = true;
+    this.#processed.record((clock.monotonicMs() - startMs) / count, count);
+    return count;
+  }
+
+  #holdTasks(): void {
+    for (const { inputs } of this.#tasks.running) for (const input of inputs) input.regulate();
+  }
+
+  async #commitNow(leaving: readonly string[], waitMs: number): Promise<void> {
+    const { running } = this.#tasks;
+    if (running.length === 0) return;
+    const awaited = running.filter(({ id }) => leaving.includes(id));
+    if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
+  }
+
+  /** Goes back to the last commit. Errors that do not pass then end the thread. */
+  #recover(error: unknown): void {
+    const { settings, logger } = this.#surroundings;
+    // At least once, the next commit includes these offsets, or the next owner repeats their records.
+    if (!settings.isExactlyOnce && isOfGroup(error)) return;
+    this.#rollBack();
+    if (isPassing(error)) logger.warn({ err: error }, 'repeating the work since the last commit');
+    else this.onError(error);
+  }
+
+  #rollBack(): void {
+    this.#commits.abandon();
+    this.#tasks.rollBack();
+  }
+
+  #report(): void {
+    const { active, standby, running, open } = this.#tasks;
+    for (const id of standby) if (open.get(id)?.restoration?.isCaughtUp) this.#membership.caughtUp(id);
+    const isReady = this.#commits.isReady && !this.#membership.isRebalancing && running.length === active.size;
+    const state = isReady ? 'running' : 'rebalancing';
+    if (state === this.#reportedState) return;
+    this.#reportedState = state;
+    this.#surroundings.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts });
+  }
+}
