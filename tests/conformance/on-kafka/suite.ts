@@ -4,6 +4,7 @@ import type { OwnSuite } from '../suite.ts';
 import { ApacheBroker } from './apache-broker.ts';
 import { scenarios, scenariosSinceKafka4 } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
+import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { wordCount } from './word-count.ts';
 
 /** The SDK and Streams against a release of Apache Kafka, which they must recognize by themselves. */
@@ -18,6 +19,7 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
       const all = {
         ...scenarios,
         ...(isRecent && scenariosSinceKafka4),
+        ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.servers.PLAINTEXT) }),
         ...securityScenarios(broker),
         'Streams counts exactly once through a restart and a killed broker': wordCount(broker),
       };

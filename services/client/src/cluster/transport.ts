@@ -57,7 +57,7 @@ export class Transport {
 
   /**
    * gRPC comes first, so that Naru's clients pay nothing. Kafka closes such a connection. So does a Naru broker that
-   * restarts, which speaks Kafka's protocol as well. That is why gRPC gets a second attempt once the broker has answered.
+   * restarts, which speaks Kafka's protocol as well. So gRPC gets a second attempt once the broker has answered.
    */
   async #recognize(address: Address, timeoutMs: number): Promise<RpcChannel> {
     let attempt = await this.#tryGrpc(address, timeoutMs);
