@@ -2,7 +2,7 @@
  * A golden file has one or more runs of a topology. Apache Kafka wrote what follows from each input:
  *
  *     # what it shows
- *     topology count
+ *     topology count                 `topology count cached` runs it with the record cache
  *     > in a=x@5 #trace=7            an input: topic, key, value, time, headers; `∅` is null
  *     out a=|0000000000000001@5      a record that was written, in the order of topics; other bytes follow `|`
  *     > wait 1000                    the wall clock goes on
@@ -36,8 +36,9 @@ export function play(run: readonly string[], topologyNamed: (name: string) => To
   for (const line of run) {
     lines.push(line);
     if (line.startsWith('topology ')) {
-      topology = topologyNamed(line.slice('topology '.length));
-      driver = new TopologyTestDriver(topology, { applicationId: 'app' });
+      topology = topologyNamed(line.split(' ')[1] as string);
+      const cacheMaxBytes = line.endsWith(' cached') ? 10_485_760 : 0;
+      driver = new TopologyTestDriver(topology, { applicationId: 'app', cacheMaxBytes });
     }
     if (!line.startsWith('> ')) continue;
     try {
@@ -49,7 +50,7 @@ export function play(run: readonly string[], topologyNamed: (name: string) => To
     lines.push(...written(driver as TopologyTestDriver));
   }
   // The stores of Java that are ordered by time also list some windows that are forgotten.
-  if (!run.includes('topology tumbling-emit-on-close'))
+  if (!run.some((line) => line.startsWith('topology tumbling-emit-on-close')))
     lines.push(...rowsOf(driver as TopologyTestDriver, topology as Topology));
   if (run[0]?.startsWith('#')) lines.push((topology as Topology).describe());
   lines.push('');
@@ -101,6 +102,8 @@ function readable(bytes: Buffer | null): string {
 
 function rowsOf(driver: TopologyTestDriver, topology: Topology): string[] {
   return [...topology.stores.keys()].toSorted().flatMap((name) => {
+    // Java cannot list versions, and has no text for subscriptions. Their changelogs are compared.
+    if (/subscription|versions/i.test(name)) return [];
     const store = driver.getStore<Partial<TableStore<unknown, unknown>>>(name);
     const rows = 'row' in store ? (store as TableStore<unknown, unknown>).all() : [];
     return Array.from(rows, ({ key, value, timestamp }) => `store ${name} ${nameOf(key)}=${value}@${timestamp}`);

@@ -1,25 +1,12 @@
 // The topologies of the golden files. oracle/Topologies.java has the same by the same names.
-import {
-  type Consumed,
-  type KStream,
-  type KTable,
-  StreamsBuilder,
-  serdes,
-  type Topology,
-  windows,
-} from '../../services/streams/src/index.ts';
+import { StreamsBuilder, serdes, type Topology, windows } from '../../services/streams/src/index.ts';
+import { both, type Declarations, stream, table, ten, text, texts } from './topologies-common.ts';
+import { lookupDeclarations } from './topologies-lookups.ts';
+import { optionDeclarations } from './topologies-options.ts';
 
-const text = serdes.string();
-const texts = { key: text, value: text };
-const maybe: Consumed<string | null, string | null> = { key: serdes.nullable(text), value: serdes.nullable(text) };
-
-type Texts = KStream<string | null, string | null>;
-const stream = (builder: StreamsBuilder, topic: string): Texts => builder.stream(topic, maybe);
-const table = (builder: StreamsBuilder, topic: string): KTable<string, string> => builder.table(topic, texts);
-const ten = windows.join({ difference: 10, grace: 0 });
-const both = (left: string | null, right: string | null): string => `${left}+${right}`;
-
-const declarations: Readonly<Record<string, (builder: StreamsBuilder) => void>> = {
+const declarations: Declarations = {
+  ...lookupDeclarations,
+  ...optionDeclarations,
   'map-values': (builder) =>
     stream(builder, 'in')
       .mapValues((value) => value ?? 'none')
@@ -373,5 +360,5 @@ export function topologyNamed(name: string): Topology {
   if (declare === undefined) throw new RangeError(`topologies.ts has no topology ${name}`);
   const builder = new StreamsBuilder();
   declare(builder);
-  return builder.build();
+  return builder.build({ optimize: name.startsWith('optimized-') });
 }

@@ -13,9 +13,27 @@ export {
   type StreamsState,
 } from './application/streams.ts';
 export { ApplicationStoppedError } from './assignment/errors.ts';
-export type { Reducer } from './dsl/aggregates.ts';
+export type { Reducer, SessionAggregators, SessionMerger } from './dsl/aggregates.ts';
 export type { Branches, BranchStreams } from './dsl/branches.ts';
-export type { Named, Serdes, Stored } from './dsl/options.ts';
+export type { ForeignKeyJoined } from './dsl/foreign-key-joins.ts';
+export type { RecordMapper, Sync } from './dsl/functions.ts';
+export { GlobalKTable } from './dsl/global-table.ts';
+export type { GlobalJoined, Joined } from './dsl/lookup-joins.ts';
+export type {
+  BuildOptions,
+  Concurrent,
+  Consumed,
+  Deserialized,
+  Logged,
+  Named,
+  Processed,
+  Produced,
+  Repartitioned,
+  Serdes,
+  Stored,
+  StoredWindows,
+  StoreOptions,
+} from './dsl/options.ts';
 export type { StreamJoined } from './dsl/stream-joins.ts';
 export {
   CogroupedKStream,
@@ -23,14 +41,14 @@ export {
   KGroupedTable,
   KStream,
   KTable,
-  type RowAggregators,
-  type SessionAggregators,
   SessionWindowedKStream,
   TimeWindowedKStream,
+  WindowedCogroupedKStream,
 } from './dsl/streams.ts';
-export { type Consumed, StreamsBuilder } from './dsl/streams-builder.ts';
+export { StreamsBuilder } from './dsl/streams-builder.ts';
 export type { SuppressOptions } from './dsl/suppression.ts';
-export type { EmitOptions, StoredWindows } from './dsl/windowed.ts';
+export type { RowAggregators } from './dsl/table-aggregates.ts';
+export type { EmitOptions } from './dsl/windowed.ts';
 export * as windows from './dsl/windows.ts';
 export type { Duration } from './duration.ts';
 export { ProcessingError, TopologyError } from './errors.ts';
@@ -39,6 +57,23 @@ export type { Aggregator } from './operators/aggregate.ts';
 export type { Joiner } from './operators/joins.ts';
 export type { KeyValue, Predicate, ValueMapper } from './operators/stateless.ts';
 export type { JoinWindows, SessionWindows, SlidingWindows, TimeWindows } from './operators/windows.ts';
+export {
+  InvalidQueryError,
+  QueryError,
+  StoreElsewhereError,
+  StoreNotReadyError,
+  UnknownStoreError,
+} from './queries/errors.ts';
+export type { QueryHandler, QueryHandlerOptions } from './queries/http-handler.ts';
+export type {
+  Page,
+  PageRequest,
+  QueriedRow,
+  QueryOptions,
+  StoreLocation,
+  StoreView,
+  TimeRange,
+} from './queries/options.ts';
 export type { StreamRecord, Window, Windowed } from './record.ts';
 export type { SerdeOf } from './serialization/serde-of.ts';
 export { serdes } from './serialization/serdes.ts';
@@ -49,7 +84,9 @@ export type { StoreSerdes } from './state/store-codec.ts';
 export type { OpenedStores, StoreDefinition } from './state/store-definition.ts';
 export * as stores from './state/stores.ts';
 export type { Span } from './state/timed-keys.ts';
+export type { VersionedRow, VersionedStore, VersionedStoreOptions } from './state/versioned-store.ts';
 export type { WindowStore, WindowStoreOptions } from './state/window-store.ts';
+export { StateDirectoryError, type StateDirectoryProblem } from './storage/errors.ts';
 export type { ErrorHandlers, Failure, FailurePolicy } from './tasks/failures.ts';
 export type { SourceRecord } from './tasks/record-queue.ts';
 export { TestInputTopic, TestOutputTopic, type TestRecord } from './testing/test-topics.ts';
@@ -58,11 +95,13 @@ export type { SinkTopic, StreamPartitioner, TimestampExtractor, TopicOf } from '
 export type {
   ConnectedStores,
   GlobalStoreOptions,
+  InputType,
   ProcessorOptions,
   ReadOptions,
   SinkOptions,
   SourceOptions,
   StoreList,
+  TypedSource,
 } from './topology/options.ts';
 export type {
   Awaitable,

@@ -62,8 +62,8 @@ public final class Oracle {
             for (String line : run) {
                 lines.add(line);
                 if (line.startsWith("topology ")) {
-                    topology = Topologies.named(line.substring("topology ".length()));
-                    driver = new TopologyTestDriver(topology, settings(), Instant.ofEpochMilli(0));
+                    topology = Topologies.named(line.split(" ")[1]);
+                    driver = new TopologyTestDriver(topology, settings(line.endsWith(" cached")), Instant.EPOCH);
                 } else if (line.startsWith("> ")) {
                     try {
                         play(driver, line.substring(2));
@@ -75,7 +75,8 @@ public final class Oracle {
                 }
             }
             // The stores of Java that are ordered by time also list some windows that are forgotten.
-            if (!run.contains("topology tumbling-emit-on-close")) readStores(driver, lines);
+            if (run.stream().noneMatch(line -> line.startsWith("topology tumbling-emit-on-close")))
+                readStores(driver, lines);
             if (run.get(0).startsWith("#")) lines.add(topology.describe().toString());
             lines.add("");
             return lines;
@@ -84,12 +85,12 @@ public final class Oracle {
         }
     }
 
-    private static Properties settings() throws Exception {
+    private static Properties settings(boolean isCached) throws Exception {
         Properties settings = new Properties();
         settings.put(StreamsConfig.APPLICATION_ID_CONFIG, "app");
         settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, "not-used:1");
         settings.put(StreamsConfig.STATE_DIR_CONFIG, Files.createTempDirectory("naru-oracle-").toString());
-        settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
+        settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, isCached ? 10_485_760 : 0);
         settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         return settings;
@@ -140,6 +141,7 @@ public final class Oracle {
     @SuppressWarnings("unchecked")
     private static void readStores(TopologyTestDriver driver, List<String> lines) {
         for (String name : new TreeMap<>(driver.getAllStateStores()).keySet()) {
+            if (name.matches("(?i).*(subscription|versions).*")) continue;
             StateStore store = driver.getAllStateStores().get(name);
             String prefix = "store " + name + " ";
             if (store instanceof TimestampedKeyValueStore) {

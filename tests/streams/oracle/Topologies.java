@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Properties;
 import java.util.function.Consumer;
 import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serdes;
@@ -35,36 +36,46 @@ import org.apache.kafka.streams.processor.api.Processor;
 import org.apache.kafka.streams.processor.api.ProcessorContext;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.SessionStore;
+import org.apache.kafka.streams.state.StoreBuilder;
+import org.apache.kafka.streams.state.Stores;
 
 /** The topologies of ../topologies.ts, by the same names. */
-final class Topologies {
-    private static final Serde<String> TEXT = Serdes.String();
-    private static final Produced<String, String> TEXTS = Produced.with(TEXT, TEXT);
-    private static final Produced<String, Long> COUNTS = Produced.with(TEXT, Serdes.Long());
-    private static final ValueJoiner<String, String, String> BOTH = (left, right) -> left + "+" + right;
-    private static final Duration FIVE = Duration.ofMillis(5);
-    private static final Duration TEN = Duration.ofMillis(10);
-    private static final Duration FIFTY = Duration.ofMillis(50);
-    private static final Serde<Windowed<String>> WINDOWED = WindowedSerdes.timeWindowedSerdeFrom(String.class, 10);
-    private static final Serde<Windowed<String>> SESSION = WindowedSerdes.sessionWindowedSerdeFrom(String.class);
-    private static final StreamJoined<String, String, String> JOINED = StreamJoined.with(TEXT, TEXT, TEXT);
-    private static final Map<String, Consumer<StreamsBuilder>> ALL = new LinkedHashMap<>();
+class Topologies {
+    static final Serde<String> TEXT = Serdes.String();
+    static final Produced<String, String> TEXTS = Produced.with(TEXT, TEXT);
+    static final Produced<String, Long> COUNTS = Produced.with(TEXT, Serdes.Long());
+    static final ValueJoiner<String, String, String> BOTH = (left, right) -> left + "+" + right;
+    static final Duration FIVE = Duration.ofMillis(5);
+    static final Duration TEN = Duration.ofMillis(10);
+    static final Duration FIFTY = Duration.ofMillis(50);
+    static final Serde<Windowed<String>> WINDOWED = WindowedSerdes.timeWindowedSerdeFrom(String.class, 10);
+    static final Serde<Windowed<String>> SESSION = WindowedSerdes.sessionWindowedSerdeFrom(String.class);
+    static final StreamJoined<String, String, String> JOINED = StreamJoined.with(TEXT, TEXT, TEXT);
+    static final Map<String, Consumer<StreamsBuilder>> ALL = new LinkedHashMap<>();
 
     static Topology named(String name) {
         StreamsBuilder builder = new StreamsBuilder();
         ALL.get(name).accept(builder);
-        return builder.build();
+        Properties settings = new Properties();
+        settings.put("topology.optimization", name.startsWith("optimized-") ? "all" : "none");
+        return builder.build(settings);
     }
 
-    private static KStream<String, String> stream(StreamsBuilder builder, String topic) {
+    static KStream<String, String> stream(StreamsBuilder builder, String topic) {
         return builder.stream(topic, Consumed.with(TEXT, TEXT));
     }
 
-    private static KTable<String, String> table(StreamsBuilder builder, String topic) {
+    static KTable<String, String> table(StreamsBuilder builder, String topic) {
         return builder.table(topic, Consumed.with(TEXT, TEXT));
     }
 
+    static StoreBuilder<?> textStore(String name) {
+        return Stores.timestampedKeyValueStoreBuilder(Stores.persistentTimestampedKeyValueStore(name), TEXT, TEXT);
+    }
+
     static {
+        LookupTopologies.declare();
+        OptionTopologies.declare();
         ALL.put("map-values", builder ->
             stream(builder, "in").mapValues(value -> value == null ? "none" : value).to("out", TEXTS));
         ALL.put("words", builder ->

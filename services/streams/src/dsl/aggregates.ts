@@ -1,3 +1,4 @@
+// Aggregates of streams. `windowed.ts` has the layouts for windows and sessions.
 import { type Serde, serdes } from '@naru/client';
 import { type Aggregation, type Aggregator, aggregateStream } from '../operators/aggregate.ts';
 import { passThrough } from '../operators/stateless.ts';
@@ -5,90 +6,140 @@ import type { Table } from '../operators/table.ts';
 import type { Change, StreamRecord } from '../record.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
-import type { Operator } from './graph.ts';
-import { follow, isMaterialized, repartition, storedTable } from './operators.ts';
-import type { Stored } from './options.ts';
+import { isMaterialized, isVersioned, storedTable } from './materialization.ts';
+import type { Operator } from './operator.ts';
+import { follow } from './operators.ts';
+import type { Stored, StoredWindows } from './options.ts';
 import type { GroupOrigin, KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
+import { repartition } from './repartitioning.ts';
+
+/** Combines two values into one. Null deletes the row. */
+export type Reducer<V> = (aggregate: NonNullable<V>, value: NonNullable<V>) => NonNullable<V> | null;
+
+/** How sessions become one. */
+export interface SessionMerger<A> {
+  /** Makes one aggregate from those of two sessions that a record has connected. */
+  readonly merge: (left: A, right: A) => A;
+}
+
+/** How an aggregate follows the records of sessions. */
+export interface SessionAggregators<A, R> extends SessionMerger<A> {
+  readonly add: Aggregator<A, R>;
+}
 
 /** The records of a stream that are aggregated by key. */
 export type StreamGroup<K, V> = GroupOrigin<K, V> & StreamOrigin<K, V>;
 
+/** How records become an aggregate. Only sessions need `merge`. */
+export interface RecordAggregation<K, A> extends Aggregation<A, StreamRecord<K, unknown>> {
+  readonly merge?: ((left: A | null, right: A) => A | null) | undefined;
+}
+
 /** The table of an aggregate, and what computes it. */
-export interface AggregateTable<K, V, Key, A> {
+export interface AggregateTable<K, Key, A> {
   readonly table: Table<Key, A> & { stores(): readonly StoreDefinition[] };
-  readonly processor: ProcessorSupplier<K, V, Key, Change<A>>;
+  readonly processor: (aggregation: RecordAggregation<K, A>) => ProcessorSupplier<K, unknown, Key, Change<A>>;
   /** Serde of the table's keys. */
   readonly key: Serde<Key> | undefined;
   /** So long after their end the results of windows are final. */
   readonly finalAfter?: number;
 }
 
-/** Aggregates the records of a group in a table. `tableOf` makes it for the name of its store. */
-export function aggregateRecords<K, V, Key, A>(
-  group: StreamGroup<K, V>,
-  kind: 'AGGREGATE' | 'REDUCE',
+/** Makes a table with a row for each key, window or session. */
+export type Layout<K, Key> = <A>(
+  store: string,
+  serdes: KnownSerdes<K, A>,
+  options: Stored<K, A> & StoredWindows<K, A>,
+) => AggregateTable<K, Key, A>;
+
+/** A group with the layout of its aggregates. */
+export interface Grouping<K, V, Key> {
+  readonly group: StreamGroup<K, V>;
+  readonly layout: Layout<K, Key>;
+}
+
+/** The layout without windows. */
+export function byKey<K, A>(store: string, known: KnownSerdes<K, A>, options: Stored<K, A>): AggregateTable<K, K, A> {
+  const table = storedTable(store, known, options);
+  return { table, processor: (aggregation) => aggregateStream(table, aggregation), key: known.key };
+}
+
+export function counted<K, V, Key>(
+  grouping: Grouping<K, V, Key>,
+  options: Stored<K, bigint>,
+): TableOrigin<Key, bigint> {
+  // Java uses up a number more if there are options, but no name of the store.
+  if (isMaterialized(options)) grouping.group.graph.storeNameOf('', options.store);
+  const counting = { initial: () => 0n, add: (count: bigint) => count + 1n, merge: (a: bigint, b: bigint) => a + b };
+  return aggregated(grouping, counting, { ...options, value: options.value ?? serdes.long() });
+}
+
+/** Combines the values of records; the first one is the first result. */
+export function reduced<K, V, Key>(
+  grouping: Grouping<K, V, Key>,
+  reducer: Reducer<V>,
+  options: Stored<K, NonNullable<V>>,
+): TableOrigin<Key, NonNullable<V>> {
+  type A = NonNullable<V>;
+  const merge = (left: A | null, right: A): A | null => (left === null ? right : reducer(left, right));
+  const add = (aggregate: A | null, { value }: StreamRecord<K, A>): A | null => merge(aggregate, value);
+  const stored = { ...options, value: options.value ?? grouping.group.value } as Stored<K, A>;
+  return aggregated(grouping, { initial: () => null, add, merge }, stored, 'REDUCE');
+}
+
+/** The functions of an application. The public classes have checked the type of their records. */
+interface Aggregators<A> {
+  readonly initial: () => A | null;
+  readonly add: Aggregator<A, never>;
+  readonly merge?: Aggregator<A, A> | undefined;
+}
+
+/** Aggregates the records of a group in a table. */
+export function aggregated<K, V, Key, A>(
+  { group, layout }: Grouping<K, V, Key>,
+  aggregators: Aggregators<A>,
   options: Stored<K, A>,
-  tableOf: (store: string, serdes: KnownSerdes<K, A>) => AggregateTable<K, V, Key, A>,
+  kind: 'AGGREGATE' | 'REDUCE' = 'AGGREGATE',
 ): TableOrigin<Key, A> {
   const { graph } = group;
   const known = { key: options.key ?? group.key, value: options.value } as KnownSerdes<K, A>;
   const store = graph.storeNameOf(`KSTREAM-${kind}-`, options.store);
   const name = graph.nameOf(`KSTREAM-${kind}-`, options.name);
-  const { table, processor, key, finalAfter } = tableOf(store, known);
+  const { table, processor, key, finalAfter } = layout(store, known, options);
   const partitioned = { ...group, operator: partitionedByKey(group, store) };
-  const operator = follow(partitioned, name, processor, { stores: () => table.stores() });
-  return { graph, operator, key, value: known.value, table, finalAfter };
-}
-
-/** Counts records. */
-export const counting = { initial: () => 0n, add: (count: bigint | null) => (count as bigint) + 1n };
-
-/** Options of `count`. Java uses up a number more if there are any, but no name of the store. */
-export function countOptions<K>(group: StreamGroup<K, unknown>, options: Stored<K, bigint>): Stored<K, bigint> {
-  if (isMaterialized(options)) group.graph.storeNameOf('', options.store);
-  return { ...options, value: options.value ?? serdes.long() };
-}
-
-/** Combines two values into one. Null deletes the row. */
-export type Reducer<V> = (aggregate: NonNullable<V>, value: NonNullable<V>) => NonNullable<V> | null;
-
-/** Combines the values of records; the first one is the first result. */
-export function reducing<K, V>(reducer: Reducer<V>): Aggregation<NonNullable<V>, StreamRecord<K, V>> {
-  return {
-    initial: () => null,
-    add: (aggregate, { value }) =>
-      aggregate === null ? (value as NonNullable<V>) : reducer(aggregate, value as NonNullable<V>),
-  };
-}
-
-/** Aggregates by key alone. */
-export function byKey<K, V, A>(aggregation: Aggregation<A, StreamRecord<K, NonNullable<V>>>) {
-  return (store: string, serdes: KnownSerdes<K, A>): AggregateTable<K, V, K, A> => {
-    const table = storedTable(store, serdes);
-    return { table, processor: aggregateStream(table, aggregation), key: serdes.key };
-  };
+  const supplier = processor(aggregators as RecordAggregation<K, A>);
+  const operator = follow(partitioned, name, supplier, { stores: () => table.stores() });
+  return { graph, operator, key, value: known.value, table, finalAfter, isVersioned: isVersioned(options) };
 }
 
 /** One of the streams that are aggregated together. */
 export interface Cogrouped<K, A> {
   readonly group: StreamGroup<K, unknown>;
-  readonly add: Aggregator<A | null, StreamRecord<K, unknown>>;
+  readonly add: Aggregator<A, never>;
+}
+
+/** Several groups with the layout of their aggregate. */
+export interface Cogrouping<K, A, Key> extends Pick<Aggregators<A>, 'merge'> {
+  readonly members: readonly Cogrouped<K, A>[];
+  readonly layout: Layout<K, Key>;
 }
 
 /** Aggregates the records of several groups in one table. */
-export function aggregateTogether<K, A>(
-  members: readonly Cogrouped<K, A>[],
+export function aggregatedTogether<K, A, Key>(
+  { members, layout, merge }: Cogrouping<K, A, Key>,
   initial: () => A,
   options: Stored<K, A>,
-): TableOrigin<K, A> {
-  const { graph, key } = (members[0] as Cogrouped<K, A>).group;
-  const known = { key: options.key ?? key, value: options.value } as KnownSerdes<K, A>;
+): TableOrigin<Key, A> {
+  const { group: first } = members[0] as Cogrouped<K, A>;
+  const { graph } = first;
+  const known = { key: options.key ?? first.key, value: options.value } as KnownSerdes<K, A>;
   const store = graph.storeNameOf('COGROUPKSTREAM-AGGREGATE-', options.store);
-  const table = storedTable(store, known);
+  const { table, processor, key, finalAfter } = layout(store, known, options);
   const parents = members.map(({ group }) => ({ ...group, operator: partitionedByKey(group, store) }));
   const aggregates = members.map(({ add }, i) => {
     const name = graph.nameOf('COGROUPKSTREAM-AGGREGATE-', options.name, `-cogroup-agg-${i}`);
-    return follow(parents[i]!, name, aggregateStream(table, { initial, add }), { stores: () => table.stores() });
+    const supplier = processor({ initial, add, merge } as RecordAggregation<K, A>);
+    return follow(parents[i]!, name, supplier, { stores: () => table.stores() });
   });
   const merger = graph.nameOf('COGROUPKSTREAM-MERGE-', options.name, '-cogroup-merge');
   const operator: Operator = {
@@ -96,8 +147,8 @@ export function aggregateTogether<K, A>(
     addTo: (topology, names) => topology.addProcessor(merger, { parents: names }, passThrough),
   };
   graph.add(operator, ...aggregates);
-  if (aggregates.length > 1) graph.copartition(...aggregates);
-  return { graph, operator, ...known, table };
+  if (aggregates.length > 1) graph.copartition(operator);
+  return { graph, operator, key, value: known.value, table, finalAfter, isVersioned: isVersioned(options) };
 }
 
 /** The operator after which the records with the same key are in the same partition. */

@@ -1,5 +1,8 @@
 import { TopologyError } from '../errors.ts';
-import type { Predicate } from '../operators/stateless.ts';
+import { branch, type Predicate, passThrough } from '../operators/stateless.ts';
+import { follow } from './operators.ts';
+import type { Named } from './options.ts';
+import type { StreamOrigin } from './origins.ts';
 
 /** Name of a branch → its condition; `'otherwise'`: what no other branch takes. */
 export type Branches<K, V> = Readonly<Record<string, Predicate<K, V> | 'otherwise'>>;
@@ -14,8 +17,24 @@ interface BranchPlan<K, V> {
   readonly children: Readonly<Record<string, string>>;
 }
 
+/** Divides a stream. Returns the branches with their names. */
+export function branched<K, V>(
+  origin: StreamOrigin<K, V>,
+  branches: Branches<K, V>,
+  options: Named,
+): [string, StreamOrigin<K, V>][] {
+  const { graph } = origin;
+  const splitter = graph.nameOf('KSTREAM-BRANCH-', options.name);
+  const { conditions, otherwise, children } = branchesOf(splitter, branches);
+  const split = { ...origin, operator: follow(origin, splitter, branch(conditions, otherwise), { effect: 'selects' }) };
+  return Object.entries(children).map(([name, child]) => [
+    name,
+    { ...origin, operator: follow(split, graph.nameOf('', child), passThrough, { effect: 'selects' }) },
+  ]);
+}
+
 /** The operators of the branches are called after the one that divides the stream. */
-export function branchesOf<K, V>(splitter: string, branches: Branches<K, V>): BranchPlan<K, V> {
+function branchesOf<K, V>(splitter: string, branches: Branches<K, V>): BranchPlan<K, V> {
   const names = Object.keys(branches);
   const numeric = names.find((name) => /^\d+$/.test(name));
   if (numeric !== undefined)

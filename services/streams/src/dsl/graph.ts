@@ -1,20 +1,22 @@
+import { TopologyError } from '../errors.ts';
+import { checkFixedPartitions } from '../topology/copartitioning.ts';
+import type { ReadOptions } from '../topology/options.ts';
 import { Topology } from '../topology/topology.ts';
-
-/** An operator as it was declared. `build()` makes one or more nodes of the topology from it. */
-export interface Operator {
-  /** Name of the node that its children follow. */
-  readonly name: string;
-  /** Adds the nodes. `parents`: names of the nodes that they follow. */
-  readonly addTo: (topology: Topology, parents: readonly string[]) => void;
-  /** Also joins records without a key: the operators before it have to pass them on. */
-  readonly joinsNullKeys?: boolean;
-}
+import { mergeRepartitions } from './merge-repartitions.ts';
+import type { Operator } from './operator.ts';
+import type { BuildOptions } from './options.ts';
+import { refuseGeneratedNames } from './required-names.ts';
 
 /** What streams and tables of one builder have declared so far. */
 export class Graph {
+  /** Topics → the operator that reads them as a stream. */
+  readonly sources = new Map<string, ReadOptions<never, never> & { readonly operator: Operator }>();
+  /** Operator → the repartitioning that the joins of its records share. */
+  readonly joinRepartitions = new Map<Operator, Operator>();
   /** Operator → its parents, in the order in which they are added to the topology. */
   readonly #parents = new Map<Operator, Set<Operator>>();
   readonly #copartitioned: (readonly Operator[])[] = [];
+  readonly #generatedNames: string[] = [];
   #namesGiven = 0;
 
   /**
@@ -23,7 +25,9 @@ export class Graph {
    */
   nameOf(prefix: string, given?: string, suffix = ''): string {
     const generated = prefix + String(this.#namesGiven++).padStart(10, '0');
-    return given === undefined ? generated : given + suffix;
+    if (given !== undefined) return given + suffix;
+    this.#generatedNames.push(generated);
+    return generated;
   }
 
   /** The name of a store. Only a generated one uses up a number. */
@@ -33,6 +37,7 @@ export class Graph {
 
   /** Adds an operator. One that is added again moves behind all others. */
   add(operator: Operator, ...parents: readonly Operator[]): void {
+    this.#refuseForeign(parents);
     const all = new Set([...(this.#parents.get(operator) ?? []), ...parents]);
     this.#parents.delete(operator);
     this.#parents.set(operator, all);
@@ -40,31 +45,38 @@ export class Graph {
 
   /** The records of these operators meet by key. */
   copartition(...operators: readonly Operator[]): void {
+    this.#refuseForeign(operators);
     this.#copartitioned.push(operators);
   }
 
-  /** Whether an operator that follows this one joins records without a key. */
-  needsNullKeys(operator: Operator): boolean {
-    return [...this.#parents].some(
-      ([child, parents]) => parents.has(operator) && (child.joinsNullKeys === true || this.needsNullKeys(child)),
-    );
-  }
-
-  build(): Topology {
+  /** Leaves the graph as it is, so it can be built again. */
+  build({ optimize = false, requireNames = false }: BuildOptions): Topology {
     const topology = new Topology();
-    const waiting = new Map(this.#parents);
+    const edges = optimize ? mergeRepartitions(this.#parents) : this.#parents;
+    const waiting = new Map(edges);
     while (waiting.size > 0) {
       for (const [operator, parents] of waiting) {
         if ([...parents].some((parent) => waiting.has(parent))) continue;
         operator.addTo(
           topology,
           Array.from(parents, ({ name }) => name),
+          { edges, optimize },
         );
         waiting.delete(operator);
         break;
       }
     }
     for (const group of this.#copartitioned) topology.copartition(...group.map(({ name }) => name));
+    checkFixedPartitions(topology);
+    if (requireNames) refuseGeneratedNames(topology, this.#generatedNames);
     return topology;
+  }
+
+  #refuseForeign(operators: readonly Operator[]): void {
+    const foreign = operators.find((operator) => !this.#parents.has(operator));
+    if (foreign !== undefined)
+      throw new TopologyError(
+        `${foreign.name} belongs to another StreamsBuilder: declare both sides with the same one`,
+      );
   }
 }

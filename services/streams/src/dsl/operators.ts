@@ -1,19 +1,16 @@
 // Steps that several operators of streams and tables share.
 import type { Serde } from '@naru/client';
 import { TopologyError } from '../errors.ts';
-import { filter } from '../operators/stateless.ts';
-import { StoredTable } from '../operators/table.ts';
-import { keyValue } from '../state/key-value-store.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreList } from '../topology/options.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
-import type { Graph, Operator } from './graph.ts';
-import type { Stored } from './options.ts';
-import type { KnownSerdes, Origin } from './origins.ts';
+import type { Operator } from './operator.ts';
+import type { Serdes } from './options.ts';
+import type { KnownSerdes, Origin, StreamOrigin } from './origins.ts';
 
-export interface FollowOptions {
+export interface FollowOptions extends Pick<Operator, 'joinsNullKeys' | 'effect'> {
   /** The stores that the processor uses. It is called when the topology is built. */
-  readonly stores?: () => readonly StoreDefinition[];
-  readonly joinsNullKeys?: boolean;
+  readonly stores?: () => StoreList;
+  readonly concurrency?: number | undefined;
 }
 
 /** Adds an operator that is one processor, and returns it. */
@@ -21,12 +18,13 @@ export function follow<KIn, VIn, KOut, VOut>(
   { graph, operator: parent }: Origin<unknown, unknown>,
   name: string,
   supplier: ProcessorSupplier<KIn, VIn, KOut, VOut>,
-  { stores = () => [], joinsNullKeys = false }: FollowOptions = {},
+  { stores = () => [], concurrency, joinsNullKeys, effect }: FollowOptions = {},
 ): Operator {
   const operator: Operator = {
     name,
-    addTo: (topology, parents) => topology.addProcessor(name, { parents, stores: stores() }, supplier),
+    addTo: (topology, parents) => topology.addProcessor(name, { parents, stores: stores(), concurrency }, supplier),
     joinsNullKeys,
+    effect,
   };
   graph.add(operator, parent);
   return operator;
@@ -54,41 +52,7 @@ export function lazy<T>(make: () => T): () => T {
   };
 }
 
-/** A table that is kept in a store of this name. */
-export function storedTable<K, V>(store: string, serdes: KnownSerdes<K, V>, isStored = true): StoredTable<K, V> {
-  return new StoredTable(() => keyValue(store, completeSerdes(`Store ${store}`, serdes)), isStored);
-}
-
-/** Whether the options correspond to a `Materialized` in Java, with which some operators use up a number more. */
-export function isMaterialized({ store, key, value }: Stored<unknown, unknown>): boolean {
-  return store !== undefined || key !== undefined || value !== undefined;
-}
-
-/** Where records go to get into the partition of their key. */
-export interface Repartitioning<K, V> extends KnownSerdes<K, V> {
-  /** The name of the topic without `-repartition`. */
-  readonly topic: string;
-}
-
-/** An operator that writes records to a topic of the application's own and reads them back. */
-export function repartition<K, V>(graph: Graph, { topic: name, key, value }: Repartitioning<K, V>): Operator {
-  const topic = name.endsWith('-repartition') ? name : `${name}-repartition`;
-  // As in Java, the nodes have numbers if the topic has one.
-  const given = /^KSTREAM.*-[0-9]{10}$/.test(name) ? undefined : topic;
-  const sink = graph.nameOf('KSTREAM-SINK-', given, '-sink');
-  const nullKeyFilter = graph.nameOf('KSTREAM-FILTER-', given, '-filter');
-  const source = graph.nameOf('KSTREAM-SOURCE-', given, '-source');
-  const operator: Operator = {
-    name: source,
-    addTo: (topology, parents) => {
-      const serdes = completeSerdes(`Topic ${topic}`, { key, value });
-      const passesAll = graph.needsNullKeys(operator);
-      topology
-        .addInternalTopic(topic)
-        .addProcessor(nullKeyFilter, { parents }, filter(passesAll ? () => true : (record) => record.key !== null))
-        .addSink(sink, { topic, parents: [nullKeyFilter], ...serdes })
-        .addSource(source, { topics: [topic], ...serdes });
-    },
-  };
-  return operator;
+/** The stream with the serdes that the options give. */
+export function withSerdes<K, V>(origin: StreamOrigin<K, V>, { key, value }: Serdes<K, V>): StreamOrigin<K, V> {
+  return { ...origin, key: key ?? origin.key, value: value ?? origin.value } as StreamOrigin<K, V>;
 }

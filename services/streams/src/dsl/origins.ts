@@ -1,6 +1,7 @@
 import type { Serde } from '@naru/client';
 import type { Table } from '../operators/table.ts';
-import type { Graph, Operator } from './graph.ts';
+import type { Graph } from './graph.ts';
+import type { Operator } from './operator.ts';
 
 /** The serdes that are known for keys and values; undefined where the type has changed since the last one was given. */
 export interface KnownSerdes<K, V> {
@@ -21,6 +22,8 @@ export interface StreamOrigin<K, V> extends Origin<K, V> {
 
 export interface TableOrigin<K, V> extends Origin<K, V> {
   readonly table: Table<K, V>;
+  /** Its rows come from a versioned store. */
+  readonly isVersioned: boolean;
   /** In a table of windows: how many milliseconds after its end a row is final. */
   readonly finalAfter?: number | undefined;
 }

@@ -1,17 +1,23 @@
-import { joinStreams, keepForPartners } from '../operators/join-streams.ts';
+import { TopologyError } from '../errors.ts';
+import { joinStreams, keepForPartners, type StreamJoin } from '../operators/join-streams.ts';
 import type { Joiner } from '../operators/joins.ts';
+import { joinWithItself } from '../operators/self-join.ts';
 import { passThrough } from '../operators/stateless.ts';
 import type { JoinWindows } from '../operators/windows.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
-import { lonely, type PartnerStore, partners } from '../state/join-stores.ts';
+import { type LonelyStore, lonely, type PartnerStore, partners } from '../state/join-stores.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
-import type { Graph, Operator } from './graph.ts';
-import { completeSerdes, lazy, repartition } from './operators.ts';
-import type { Named, Serdes } from './options.ts';
-import type { KnownSerdes, Origin, StreamOrigin } from './origins.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { Graph } from './graph.ts';
+import { withLogging } from './materialization.ts';
+import { type Build, type Operator, parentsOf } from './operator.ts';
+import { completeSerdes, lazy } from './operators.ts';
+import type { Logged, Named, Serdes } from './options.ts';
+import type { KnownSerdes, StreamOrigin } from './origins.ts';
+import { partitionedForJoin } from './repartitioning.ts';
 
 /** Options of joins of two streams. */
-export interface StreamJoined<K, L, R> extends Named, Serdes<K, L> {
+export interface StreamJoined<K, L, R> extends Named, Logged, Serdes<K, L> {
   /** How far the records may be apart: `windows.join(…)`. */
   readonly windows: JoinWindows;
   /** Serde of the values on the right side; `value` is that of the left side. */
@@ -31,60 +37,85 @@ export function joinedStreams<K, L, R, Result>(
   options: StreamJoined<K, L, R>,
 ): StreamOrigin<K, Result> {
   const { name, windows } = options;
+  if (windows === undefined) throw new TopologyError("a join of two streams needs the option 'windows'");
   const [{ graph }] = given;
   const key = (options.key ?? given[0].key ?? given[1].key) as KnownSerdes<K, L>['key'];
   const [leftValue, rightValue] = [options.value ?? given[0].value, options.otherValue ?? given[1].value];
-  const left = partitioned({ ...given[0], key, value: leftValue as KnownSerdes<K, L>['value'] }, name, '-left');
-  const right = partitioned({ ...given[1], key, value: rightValue as KnownSerdes<K, R>['value'] }, name, '-right');
-  const names = namesOf(graph, outer, options);
-  const retention = windows.before + windows.after + windows.grace;
-  const leftStore = lazy(() => partners(names.leftStore, completeSerdes(`Store ${names.leftStore}`, left), retention));
-  const rightStore = lazy(() =>
-    partners(names.rightStore, completeSerdes(`Store ${names.rightStore}`, right), retention),
+  const left = partitionedForJoin({ ...given[0], key, value: leftValue } as StreamOrigin<K, L>, name && `${name}-left`);
+  const right = partitionedForJoin(
+    { ...given[1], key, value: rightValue } as StreamOrigin<K, R>,
+    name && `${name}-right`,
   );
-  const lonelyStore = lazy(() => {
-    const { key: keys, value } = completeSerdes(`Store ${names.lonelyStore}`, left);
-    const { value: other } = completeSerdes(`Store ${names.lonelyStore}`, right);
-    return lonely(names.lonelyStore, { key: keys, left: value, right: other });
+  const names = namesOf(graph, outer, options);
+  const stores = lazy(() => storesOf(left, right, names, options));
+  const needsOneStore = ({ optimize, edges }: Build): boolean =>
+    optimize && outer === 'none' && parentsOf(edges, operator).length === 1;
+  const keeper = (keep: string, side: 'left' | 'right'): Operator => ({
+    name: keep,
+    addTo: (topology, parents, build) => {
+      if (side === 'right' && needsOneStore(build)) return;
+      topology.addProcessor(keep, { parents, stores: [stores()[side]] }, keepForPartners(stores()[side]));
+    },
   });
-  const keep = <V>(
-    side: Origin<K, V>,
-    keeper: string,
-    store: () => StoreDefinition<string, PartnerStore<K, V>>,
-  ): void =>
-    graph.add(
-      {
-        name: keeper,
-        addTo: (topology, parents) =>
-          topology.addProcessor(keeper, { parents, stores: [store()] }, keepForPartners(store())),
-      },
-      side.operator,
-    );
-  keep(left, names.keepLeft, leftStore);
-  keep(right, names.keepRight, rightStore);
   const operator: Operator = {
     name: names.merger,
     joinsNullKeys: outer !== 'none',
-    addTo: (topology) => {
-      const shared = outer === 'none' ? undefined : lonelyStore();
-      const join = { windows, joiner, lonely: shared };
-      const stores = shared === undefined ? [] : [shared];
-      const ofLeft = joinStreams({ ...join, side: 'left', partners: rightStore() as never, isOuter: outer !== 'none' });
-      const ofRight = joinStreams({
-        ...join,
-        side: 'right',
-        partners: leftStore() as never,
-        isOuter: outer === 'both',
-      });
-      topology
-        .addProcessor(names.left, { parents: [names.keepLeft], stores: [rightStore(), ...stores] }, ofLeft)
-        .addProcessor(names.right, { parents: [names.keepRight], stores: [leftStore(), ...stores] }, ofRight)
-        .addProcessor(names.merger, { parents: [names.left, names.right] }, passThrough);
+    addTo: (topology, _, build) => {
+      if (!needsOneStore(build)) return addSides(topology, names, stores(), { windows, joiner }, outer);
+      const processor = joinWithItself(stores().left, windows, joiner as Joiner<K, L | R, L | R, Result>);
+      topology.addProcessor(names.merger, { parents: [names.keepLeft], stores: [stores().left] }, processor);
     },
   };
+  graph.add(keeper(names.keepLeft, 'left'), left.operator);
+  graph.add(keeper(names.keepRight, 'right'), right.operator);
   graph.add(operator, left.operator, right.operator);
-  graph.copartition(left.operator, right.operator);
+  graph.copartition(operator);
   return { graph, operator, key, value: undefined, isRekeyed: false };
+}
+
+type Names = ReturnType<typeof namesOf>;
+
+interface JoinStores<K, L, R> {
+  readonly left: StoreDefinition<string, PartnerStore<K, L | R>>;
+  readonly right: StoreDefinition<string, PartnerStore<K, L | R>>;
+  readonly lonely: StoreDefinition<string, LonelyStore<K, L, R>>;
+}
+
+function storesOf<K, L, R>(
+  left: KnownSerdes<K, L>,
+  right: KnownSerdes<K, R>,
+  names: Names,
+  options: StreamJoined<K, L, R>,
+): JoinStores<K, L, R> {
+  const { before, after, grace } = options.windows;
+  const ofLeft = completeSerdes(`Store ${names.leftStore}`, left);
+  const ofRight = completeSerdes(`Store ${names.rightStore}`, right);
+  return {
+    left: withLogging(partners(names.leftStore, ofLeft, before + after + grace), options),
+    right: withLogging(partners(names.rightStore, ofRight, before + after + grace), options),
+    lonely: withLogging(
+      lonely(names.lonelyStore, { key: ofLeft.key, left: ofLeft.value, right: ofRight.value }),
+      options,
+    ),
+  };
+}
+
+/** Adds a processor for each side, which reads the store of the other one, and merges their results. */
+function addSides<K, L, R, Result>(
+  topology: Topology,
+  names: Names,
+  stores: JoinStores<K, L, R>,
+  rules: Pick<StreamJoin<K, L, R, Result>, 'windows' | 'joiner'>,
+  outer: OuterSides,
+): void {
+  const shared = outer === 'none' ? [] : [stores.lonely];
+  const join = { ...rules, lonely: shared[0] };
+  const ofLeft = joinStreams({ ...join, side: 'left', partners: stores.right, isOuter: outer !== 'none' });
+  const ofRight = joinStreams({ ...join, side: 'right', partners: stores.left, isOuter: outer === 'both' });
+  topology
+    .addProcessor(names.left, { parents: [names.keepLeft], stores: [stores.right, ...shared] }, ofLeft)
+    .addProcessor(names.right, { parents: [names.keepRight], stores: [stores.left, ...shared] }, ofRight)
+    .addProcessor(names.merger, { parents: [names.left, names.right] }, passThrough);
 }
 
 /** The names of operators and stores. The stores are called after the numbers, even if the operators have names. */
@@ -108,12 +139,4 @@ function namesOf<K, L, R>(graph: Graph, outer: OuterSides, { name, store }: Stre
     rightStore: `${store === undefined ? right : store + ofRight}-store`,
     lonelyStore: `${store === undefined ? `KSTREAM-OUTERSHARED-${left.slice(-10)}` : store + shared}-store`,
   };
-}
-
-function partitioned<K, V>(side: StreamOrigin<K, V>, name: string | undefined, suffix: string): StreamOrigin<K, V> {
-  const { graph, operator: parent, isRekeyed, key, value } = side;
-  if (!isRekeyed) return side;
-  const operator = repartition(graph, { topic: name === undefined ? parent.name : name + suffix, key, value });
-  graph.add(operator, parent);
-  return { ...side, operator };
 }

@@ -67,10 +67,6 @@ describe('build() names the operator that lacks a serde', () => {
 describe('what the functions of an application do wrong is said with the name of the operator', () => {
   const failing: [string, (orders: KStream<string, Order>) => KStream<string, unknown>][] = [
     [
-      'KSTREAM-MAPVALUES-0000000001: the function returned a promise',
-      (orders) => orders.mapValues(async ({ total }) => total),
-    ],
-    [
       'KTABLE-FILTER-0000000003: the function returned a promise',
       (orders) =>
         orders

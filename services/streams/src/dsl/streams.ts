@@ -1,43 +1,40 @@
-import { serdes } from '@naru/client';
 import { TopologyError } from '../errors.ts';
 import type { Aggregator } from '../operators/aggregate.ts';
-import { regroup, toStream } from '../operators/derived-table.ts';
 import type { Joiner } from '../operators/joins.ts';
 import { resultOf } from '../operators/result.ts';
-import type { KeyValue, Predicate, ValueMapper } from '../operators/stateless.ts';
+import type { KeyValue, ValueMapper } from '../operators/stateless.ts';
 import * as stateless from '../operators/stateless.ts';
-import { tableSource } from '../operators/table.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
 import type { StreamRecord, Windowed } from '../record.ts';
-import type { OpenedStores, StoreDefinition } from '../state/store-definition.ts';
 import type { TopicOf } from '../topology/node.ts';
-import type { ProcessorSupplier } from '../topology/processor.ts';
-import {
-  aggregateRecords,
-  aggregateTogether,
-  byKey,
-  type Cogrouped,
-  counting,
-  countOptions,
-  type Reducer,
-  reducing,
-  type StreamGroup,
-} from './aggregates.ts';
-import { type Branches, type BranchStreams, branchesOf } from './branches.ts';
-import { completeSerdes, follow, repartition, storedTable } from './operators.ts';
-import type { Named, Serdes, Stored } from './options.ts';
-import type { GroupOrigin, KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
+import type { ConnectedStores, StoreList } from '../topology/options.ts';
+import type { Awaitable, ProcessorSupplier } from '../topology/processor.ts';
+import type { Cogrouped, Cogrouping, Grouping, Reducer, SessionAggregators, SessionMerger } from './aggregates.ts';
+import { aggregated, aggregatedTogether, byKey, counted, reduced, type StreamGroup } from './aggregates.ts';
+import { type Branches, type BranchStreams, branched } from './branches.ts';
+import type { ForeignKeyJoined } from './foreign-key-joins.ts';
+import type { RecordMapper, Sync } from './functions.ts';
+import { GlobalKTable } from './global-table.ts';
+import { type GlobalJoined, type Joined, joinedWithGlobalTable, joinedWithTable } from './lookup-joins.ts';
+import { withSerdes } from './operators.ts';
+import type {
+  Concurrent,
+  Named,
+  Processed,
+  Produced,
+  Repartitioned,
+  Serdes,
+  Stored,
+  StoredWindows,
+} from './options.ts';
+import type { GroupOrigin, StreamOrigin, TableOrigin } from './origins.ts';
+import { repartitioned } from './repartitioning.ts';
 import { joinedStreams, type OuterSides, type StreamJoined } from './stream-joins.ts';
+import { merged, processed, processedValues, step, through, writeTo } from './stream-steps.ts';
 import { type SuppressOptions, suppressed } from './suppression.ts';
-import { aggregateRows, derive, joinedWithTable, joinTables } from './tables.ts';
-import {
-  bySession,
-  byWindow,
-  type EmitOptions,
-  type SessionAggregation,
-  type StoredWindows,
-  type WindowedGroup,
-} from './windowed.ts';
+import { aggregateRows, countRows, type RowAggregators, reduceRows, regrouped } from './table-aggregates.ts';
+import { changesOf, derive, joinTables, tableOf } from './tables.ts';
+import { type EmitOptions, inWindows } from './windowed.ts';
 
 // These classes create each other, so they are in one file. What they do is in the files beside it.
 
@@ -55,124 +52,91 @@ export class KStream<K, V> {
     predicate: (record: StreamRecord<K, V>) => record is StreamRecord<K, V2>,
     options?: Named,
   ): KStream<K, V2>;
-  filter(predicate: Predicate<K, V>, options?: Named): KStream<K, V>;
-  filter(predicate: Predicate<K, V>, options: Named = {}): KStream<K, V> {
-    return this.#then('FILTER', options, stateless.filter(predicate), this.#origin);
+  filter(predicate: RecordMapper<K, V, boolean>, options?: Concurrent): KStream<K, V>;
+  filter(predicate: RecordMapper<K, V, boolean>, options: Concurrent = {}): KStream<K, V> {
+    return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate), options));
   }
 
   /** The records for which the condition does not hold. */
-  filterNot(predicate: Predicate<K, V>, options: Named = {}): KStream<K, V> {
-    return this.filter((record) => !resultOf(predicate(record)), options);
+  filterNot(predicate: RecordMapper<K, V, boolean>, options: Concurrent = {}): KStream<K, V> {
+    return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate, false), options));
   }
 
   /** Makes another record from each. The new key decides the partition as soon as that matters. */
-  map<K2, V2>(mapper: (record: StreamRecord<K, V>) => KeyValue<K2, V2>, options: Named = {}): KStream<K2, V2> {
-    return this.#then('MAP', options, stateless.map(mapper), rekeyed);
+  map<K2, V2>(mapper: RecordMapper<K, V, KeyValue<K2, V2>>, options: Concurrent = {}): KStream<K2, V2> {
+    return new KStream(step(this.#origin, 'MAP', stateless.map(mapper), options));
   }
 
   /** Makes any number of records from each. */
-  flatMap<K2, V2>(
-    mapper: (record: StreamRecord<K, V>) => Iterable<KeyValue<K2, V2>>,
-    options: Named = {},
-  ): KStream<K2, V2> {
-    return this.#then('FLATMAP', options, stateless.flatMap(mapper), rekeyed);
+  flatMap<K2, V2>(mapper: RecordMapper<K, V, Iterable<KeyValue<K2, V2>>>, options: Concurrent = {}): KStream<K2, V2> {
+    return new KStream(step(this.#origin, 'FLATMAP', stateless.flatMap(mapper), options));
   }
 
   /** Gives each record another value. */
-  mapValues<R>(mapper: ValueMapper<K, V, R>, options: Named = {}): KStream<K, R> {
-    return this.#then('MAPVALUES', options, stateless.mapValues(mapper), { ...this.#origin, value: undefined });
+  mapValues<R>(mapper: ValueMapper<K, V, Awaitable<R>>, options: Concurrent = {}): KStream<K, R> {
+    return new KStream(step(this.#origin, 'MAPVALUES', stateless.mapValues(mapper), options));
   }
 
   /** Makes any number of records with the same key from each. */
-  flatMapValues<R>(mapper: ValueMapper<K, V, Iterable<R>>, options: Named = {}): KStream<K, R> {
-    return this.#then('FLATMAPVALUES', options, stateless.flatMapValues(mapper), { ...this.#origin, value: undefined });
+  flatMapValues<R>(mapper: ValueMapper<K, V, Awaitable<Iterable<R>>>, options: Concurrent = {}): KStream<K, R> {
+    return new KStream(step(this.#origin, 'FLATMAPVALUES', stateless.flatMapValues(mapper), options));
   }
 
   /** Gives each record another key. */
   selectKey<K2>(selector: (record: StreamRecord<K, V>) => K2, options: Named = {}): KStream<K2, V> {
     const mapper = (record: StreamRecord<K, V>): KeyValue<K2, V> => ({ key: selector(record), value: record.value });
-    return this.#then('KEY-SELECT', options, stateless.map(mapper), { ...rekeyed, value: this.#origin.value });
+    return new KStream(step(this.#origin, 'KEY-SELECT', stateless.map(mapper), options));
   }
 
   /** Calls a function for each record and goes on with the same records. */
-  peek(action: (record: StreamRecord<K, V>) => void, options: Named = {}): KStream<K, V> {
-    return this.#then('PEEK', options, stateless.peek(action), this.#origin);
+  peek(action: RecordMapper<K, V, unknown>, options: Concurrent = {}): KStream<K, V> {
+    return new KStream(step(this.#origin, 'PEEK', stateless.peek(action), options));
   }
 
   /** Calls a function for each record. */
-  forEach(action: (record: StreamRecord<K, V>) => void, options: Named = {}): void {
-    this.#then('FOREACH', options, stateless.peek(action), this.#origin);
+  forEach(action: RecordMapper<K, V, unknown>, options: Concurrent = {}): void {
+    step(this.#origin, 'FOREACH', stateless.peek(action), options);
   }
 
   /** Prints each record. */
   print({ label = this.#origin.operator.name, name }: Named & { readonly label?: string } = {}): void {
     const print = ({ key, value }: StreamRecord<K, V>): void => console.log(`[${label}]:`, key, value);
-    this.#then('PRINTER', { name }, stateless.peek(print), this.#origin);
+    step(this.#origin, 'PRINTER', stateless.peek(print), { name });
   }
 
   /**
    * Divides the stream: `branch({ large: ({ value }) => value > 9, small: 'otherwise' })` returns two streams with
    * these names. A record goes to the first branch whose condition holds; without `'otherwise'`, the rest is dropped.
    */
-  branch<B extends Branches<K, V>>(branches: B, { name }: Named = {}): BranchStreams<B, KStream<K, V>> {
-    const { graph } = this.#origin;
-    const splitter = graph.nameOf('KSTREAM-BRANCH-', name);
-    const { conditions, otherwise, children } = branchesOf(splitter, branches);
-    const operator = follow(this.#origin, splitter, stateless.branch(conditions, otherwise));
-    const streams = Object.entries(children).map(([branch, child]) => {
-      const passed = follow({ ...this.#origin, operator }, graph.nameOf('', child), stateless.passThrough);
-      return [branch, new KStream({ ...this.#origin, operator: passed })];
-    });
+  branch<B extends Branches<K, V>>(branches: B, options: Named = {}): BranchStreams<B, KStream<K, V>> {
+    const streams = branched(this.#origin, branches, options).map(([name, origin]) => [name, new KStream(origin)]);
     return Object.fromEntries(streams);
   }
 
   /** The records of both streams, as they come. */
-  merge(other: KStream<K, V>, { name }: Named = {}): KStream<K, V> {
-    const { graph, key, value, isRekeyed } = this.#origin;
-    const right = other.#origin;
-    const operator = follow(this.#origin, graph.nameOf('KSTREAM-MERGE-', name), stateless.passThrough);
-    graph.add(operator, right.operator);
-    return new KStream({
-      graph,
-      operator,
-      // Two serdes may write the same type in different ways.
-      key: key === right.key ? key : undefined,
-      value: value === right.value ? value : undefined,
-      isRekeyed: isRekeyed || right.isRekeyed,
-    });
+  merge(other: KStream<K, V>, options: Named = {}): KStream<K, V> {
+    return new KStream(merged(this.#origin, other.#origin, options));
   }
 
   /** Writes the records into a topic of the application's own and reads them back, partitioned by their key. */
-  repartition({ name, key, value }: Named & Serdes<K, V> = {}): KStream<K, V> {
-    const { graph } = this.#origin;
-    const written = this.#written({ key, value });
-    const operator = repartition(graph, { topic: name ?? graph.nameOf('KSTREAM-REPARTITION-'), ...written });
-    graph.add(operator, this.#origin.operator);
-    return new KStream({ graph, operator, ...written, isRekeyed: false });
+  repartition(options: Repartitioned<K, V> = {}): KStream<K, V> {
+    return new KStream(repartitioned(this.#origin, options));
+  }
+
+  /** Writes the records to a topic that you have created, and reads that topic. */
+  through(topic: string, options: Produced<K, V> = {}): KStream<K, V> {
+    return new KStream(through(this.#origin, topic, options));
   }
 
   /** The last value of each key as a table. */
   toTable(options: Stored<K, V> = {}): KTable<NonNullable<K>, NonNullable<V>> {
-    const { graph, operator: parent, isRekeyed } = this.#origin;
-    const written = this.#written(options) as KnownSerdes<NonNullable<K>, NonNullable<V>>;
-    const name = graph.nameOf('KSTREAM-TOTABLE-', options.name);
-    const table = storedTable(
-      graph.storeNameOf('KSTREAM-TOTABLE-', options.store),
-      written,
-      options.store !== undefined,
-    );
-    const partitioned = isRekeyed ? repartition(graph, { topic: name, ...written }) : parent;
-    if (isRekeyed) graph.add(partitioned, parent);
-    const operator = follow({ ...this.#origin, operator: partitioned }, name, tableSource(table), {
-      stores: () => table.stores(),
-    });
-    return new KTable({ graph, operator, ...written, table });
+    return new KTable(tableOf(this.#origin, options));
   }
 
   /** Groups the records by their key, to aggregate them. */
   groupByKey({ name, key, value }: Named & Serdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
-    const written = this.#written({ key, value });
-    return new KGroupedStream({ ...this.#origin, ...written, name } as StreamGroup<NonNullable<K>, V>);
+    const group = { ...withSerdes(this.#origin, { key, value }), name } as StreamGroup<NonNullable<K>, V>;
+    return new KGroupedStream<NonNullable<K>, V>({ group, layout: byKey });
   }
 
   /** Groups the records by another key, to aggregate them. */
@@ -185,112 +149,89 @@ export class KStream<K, V> {
 
   /**
    * Joins each record with the row that the table has for its key at that moment; without a row there is no result. Or
-   * joins the records of two streams that have the same key and are close in time.
+   * joins the records of two streams that have the same key and are close in time. In a global table, the option
+   * `foreignKey` chooses the row.
    */
   join<R, Result>(
     table: KTable<NonNullable<K>, R>,
-    joiner: Joiner<NonNullable<K>, NonNullable<V>, R, Result>,
-    options?: Named & Serdes<K, V>,
+    joiner: Joiner<NonNullable<K>, NonNullable<V>, R, Sync<Result>>,
+    options?: Joined<K, V>,
   ): KStream<K, Result>;
   join<R, Result>(
     stream: KStream<K, R>,
-    joiner: Joiner<NonNullable<K>, NonNullable<V>, NonNullable<R>, Result>,
+    joiner: Joiner<NonNullable<K>, NonNullable<V>, NonNullable<R>, Sync<Result>>,
     options: StreamJoined<K, V, R>,
   ): KStream<K, Result>;
-  join<R, Result>(
-    other: KTable<NonNullable<K>, R> | KStream<K, R>,
-    joiner: unknown,
-    options: (Named & Serdes<K, V>) | StreamJoined<K, V, R> = {},
-  ): KStream<K, Result> {
-    return this.#join(other, joiner as Joiner<K | null, V | null, R | null, Result>, 'none', options);
+  join<F, R, Result>(
+    table: GlobalKTable<F, R>,
+    joiner: Joiner<K, NonNullable<V>, R, Sync<Result>>,
+    options: GlobalJoined<K, V, F>,
+  ): KStream<K, Result>;
+  join(other: unknown, joiner: unknown, options: Named = {}): unknown {
+    return this.#join(other, joiner, 'none', options);
   }
 
   /** The same, but a record without a partner is joined with null: among streams, when its time is over. */
   leftJoin<R, Result>(
     table: KTable<NonNullable<K>, R>,
-    joiner: Joiner<K, NonNullable<V>, R | null, Result>,
-    options?: Named & Serdes<K, V>,
+    joiner: Joiner<K, NonNullable<V>, R | null, Sync<Result>>,
+    options?: Joined<K, V>,
   ): KStream<K, Result>;
   leftJoin<R, Result>(
     stream: KStream<K, R>,
-    joiner: Joiner<K, NonNullable<V>, NonNullable<R> | null, Result>,
+    joiner: Joiner<K, NonNullable<V>, NonNullable<R> | null, Sync<Result>>,
     options: StreamJoined<K, V, R>,
   ): KStream<K, Result>;
-  leftJoin<R, Result>(
-    other: KTable<NonNullable<K>, R> | KStream<K, R>,
-    joiner: unknown,
-    options: (Named & Serdes<K, V>) | StreamJoined<K, V, R> = {},
-  ): KStream<K, Result> {
-    return this.#join(other, joiner as Joiner<K | null, V | null, R | null, Result>, 'left', options);
+  leftJoin<F, R, Result>(
+    table: GlobalKTable<F, R>,
+    joiner: Joiner<K, NonNullable<V>, R | null, Sync<Result>>,
+    options: GlobalJoined<K, V, F>,
+  ): KStream<K, Result>;
+  leftJoin(other: unknown, joiner: unknown, options: Named = {}): unknown {
+    return this.#join(other, joiner, 'left', options);
   }
 
   /** Joins two streams. On both sides, a record without a partner is joined with null when its time is over. */
   outerJoin<R, Result>(
     stream: KStream<K, R>,
-    joiner: Joiner<K, NonNullable<V> | null, NonNullable<R> | null, Result>,
+    joiner: Joiner<K, NonNullable<V> | null, NonNullable<R> | null, Sync<Result>>,
     options: StreamJoined<K, V, R>,
   ): KStream<K, Result> {
-    return this.#join(stream, joiner as Joiner<K | null, V | null, R | null, Result>, 'both', options);
+    return this.#join(stream, joiner, 'both', options);
   }
 
   /** Passes the records to a processor of your own. `key` and `value` are the serdes of what it forwards. */
-  process<K2 = K, V2 = V, const Stores extends readonly StoreDefinition[] = readonly []>(
-    supplier: ProcessorSupplier<K, V, K2, V2, OpenedStores<Stores>>,
-    { name, stores, key, value }: Named & Serdes<K2, V2> & { readonly stores?: Stores } = {},
+  process<K2 = K, V2 = V, const Stores extends StoreList = readonly []>(
+    supplier: ProcessorSupplier<K, V, K2, V2, ConnectedStores<Stores>>,
+    options: Processed<K2, V2, Stores> = {},
   ): KStream<K2, V2> {
-    const { graph } = this.#origin;
-    const untyped = supplier as ProcessorSupplier<K, V, K2, V2>;
-    const operator = follow(this.#origin, name ?? graph.nameOf('KSTREAM-PROCESSOR-'), untyped, {
-      stores: () => stores ?? [],
-    });
-    return new KStream({ graph, operator, key, value, isRekeyed: true } as StreamOrigin<K2, V2>);
+    return new KStream(processed(this.#origin, supplier as ProcessorSupplier<K, V, K2, V2>, options));
+  }
+
+  /** The same for a processor that keeps the keys, so that no repartition topic is needed after it. */
+  processValues<R = V, const Stores extends StoreList = readonly []>(
+    supplier: ProcessorSupplier<K, V, K, R, ConnectedStores<Stores>>,
+    options: Processed<K, R, Stores> = {},
+  ): KStream<K, R> {
+    return new KStream(processedValues(this.#origin, supplier as ProcessorSupplier<K, V, K, R>, options));
   }
 
   /** Writes the records to a topic, or to the one that a function chooses for each. */
-  to(topic: string | TopicOf<K, V>, { name, key, value }: Named & Serdes<K, V> = {}): void {
-    const { graph, operator } = this.#origin;
-    const sink = graph.nameOf('KSTREAM-SINK-', name);
-    const written = this.#written({ key, value });
-    const addTo: typeof operator.addTo = (topology, parents) =>
-      topology.addSink(sink, { topic, parents, ...completeSerdes(sink, written) });
-    graph.add({ name: sink, addTo }, operator);
+  to(topic: string | TopicOf<K, V>, options: Produced<K, V> = {}): void {
+    writeTo(this.#origin, topic, options);
   }
 
-  #then<K2, V2>(
-    kind: string,
-    { name }: Named,
-    supplier: ProcessorSupplier<K, V, K2, V2>,
-    result: Omit<StreamOrigin<K2, V2>, 'graph' | 'operator'>,
-  ): KStream<K2, V2> {
-    const { graph } = this.#origin;
-    const operator = follow(this.#origin, graph.nameOf(`KSTREAM-${kind}-`, name), supplier);
-    return new KStream({ ...result, graph, operator });
-  }
-
-  #join<R, Result>(
-    other: KTable<NonNullable<K>, R> | KStream<K, R>,
-    joiner: Joiner<K | null, V | null, R | null, Result>,
-    outer: OuterSides,
-    options: (Named & Serdes<K, V>) | StreamJoined<K, V, R>,
-  ): KStream<K, Result> {
-    if (other instanceof KTable) {
-      const written = this.#written(options);
-      return new KStream(
-        joinedWithTable({ ...this.#origin, ...written }, other.origin, joiner as never, outer !== 'none', options.name),
-      );
-    }
-    if (!('windows' in options)) throw new TopologyError("a join of two streams needs the option 'windows'");
-    return new KStream(
-      joinedStreams([this.#origin, other.#origin], joiner as Joiner<K, V | null, R | null, Result>, outer, options),
-    );
-  }
-
-  #written({ key, value }: Serdes<K, V>): KnownSerdes<K, V> {
-    return { key: key ?? this.#origin.key, value: value ?? this.#origin.value } as KnownSerdes<K, V>;
+  #join<Result>(other: unknown, given: unknown, outer: OuterSides, options: Named): KStream<K, Result> {
+    const [origin, joiner, isLeft] = [this.#origin, given as Joiner<K, unknown, unknown, Result>, outer === 'left'];
+    if (other instanceof KStream)
+      return new KStream(joinedStreams([origin, other.#origin], joiner, outer, options as StreamJoined<K, V, unknown>));
+    if (outer === 'both') throw new TopologyError('outerJoin needs two streams: use leftJoin with a table');
+    if (other instanceof KTable) return new KStream(joinedWithTable(origin, other.origin, joiner, isLeft, options));
+    if (other instanceof GlobalKTable)
+      return new KStream(joinedWithGlobalTable(origin, other, joiner, isLeft, options));
+    throw new TopologyError('a stream can only be joined with a KStream, a KTable or a GlobalKTable');
   }
 }
-
-const rekeyed = { key: undefined, value: undefined, isRekeyed: true } as const;
 
 /** A table: the last value of each key. A record without a value deletes the row, so functions never get null. */
 export class KTable<K, V> {
@@ -313,8 +254,8 @@ export class KTable<K, V> {
   }
 
   /** The same keys with other values. Where the function returns null, there is no row. */
-  mapValues<R>(mapper: (value: V, row: KeyValue<K, V>) => R | null, options: Stored<K, R> = {}): KTable<K, R> {
-    return new KTable(derive(this.origin, 'MAPVALUES', (row) => mapper(row.value, row), options));
+  mapValues<R>(mapper: (value: V, row: KeyValue<K, V>) => Sync<R> | null, options: Stored<K, R> = {}): KTable<K, R> {
+    return new KTable(derive<K, V, R>(this.origin, 'MAPVALUES', (row) => mapper(row.value, row), options));
   }
 
   /** Gives the rows other keys and values, to aggregate them. A row whose new key or value is null is left out. */
@@ -322,40 +263,46 @@ export class KTable<K, V> {
     selector: (row: KeyValue<K, V>) => KeyValue<K2, V2>,
     { name, key, value }: Named & Serdes<K2, V2> = {},
   ): KGroupedTable<NonNullable<K2>, NonNullable<V2>> {
-    const { graph, table } = this.origin;
-    const operator = follow(this.origin, graph.nameOf('KTABLE-SELECT-', name), regroup(selector));
-    table.sendOldValues(true);
-    return new KGroupedTable({ graph, operator, key, value, name });
+    return new KGroupedTable(regrouped(this.origin, selector, { name, key, value }));
   }
 
-  /** The rows that both tables have. */
+  /** The rows that have a partner in the other table: the row with the same key, or with their `foreignKey`. */
+  join<F, R, Result>(
+    other: KTable<F, R>,
+    joiner: Joiner<K, V, R, Sync<Result>>,
+    options: ForeignKeyJoined<K, V, F, Result>,
+  ): KTable<K, Result>;
   join<R, Result>(
     other: KTable<K, R>,
-    joiner: Joiner<K, V, R, Result>,
-    options: Stored<K, Result> = {},
-  ): KTable<K, Result> {
-    const join = { joiner: joiner as Joiner<K, V | null, R | null, Result>, required: { left: true, right: true } };
-    return new KTable(joinTables(this.origin, other.origin, join, options));
+    joiner: Joiner<K, V, R, Sync<Result>>,
+    options?: Stored<K, Result>,
+  ): KTable<K, Result>;
+  join(other: KTable<K, unknown>, joiner: unknown, options: Named = {}): unknown {
+    return new KTable(joinTables(this.origin, other.origin, joiner as never, 'none', options));
   }
 
   /** All rows of this table; the other value is null where the other table has no row. */
+  leftJoin<F, R, Result>(
+    other: KTable<F, R>,
+    joiner: Joiner<K, V, R | null, Sync<Result>>,
+    options: ForeignKeyJoined<K, V, F, Result>,
+  ): KTable<K, Result>;
   leftJoin<R, Result>(
     other: KTable<K, R>,
-    joiner: Joiner<K, V, R | null, Result>,
-    options: Stored<K, Result> = {},
-  ): KTable<K, Result> {
-    const join = { joiner: joiner as Joiner<K, V | null, R | null, Result>, required: { left: true, right: false } };
-    return new KTable(joinTables(this.origin, other.origin, join, options));
+    joiner: Joiner<K, V, R | null, Sync<Result>>,
+    options?: Stored<K, Result>,
+  ): KTable<K, Result>;
+  leftJoin(other: KTable<K, unknown>, joiner: unknown, options: Named = {}): unknown {
+    return new KTable(joinTables(this.origin, other.origin, joiner as never, 'left', options));
   }
 
   /** The rows of both tables; a value is null where its table has no row. */
   outerJoin<R, Result>(
     other: KTable<K, R>,
-    joiner: Joiner<K, V | null, R | null, Result>,
+    joiner: Joiner<K, V | null, R | null, Sync<Result>>,
     options: Stored<K, Result> = {},
   ): KTable<K, Result> {
-    const join = { joiner, required: { left: false, right: false } };
-    return new KTable(joinTables(this.origin, other.origin, join, options));
+    return new KTable<K, Result>(joinTables(this.origin, other.origin, joiner, 'both', options));
   }
 
   /** Holds changes back, so that children get fewer of them, or only the last result of each window. */
@@ -364,31 +311,28 @@ export class KTable<K, V> {
   }
 
   /** Every change of a row as a record. Its value is null when the row was deleted. */
-  toStream({ name }: Named = {}): KStream<K, V | null> {
-    const { graph, key, value } = this.origin;
-    const operator = follow(this.origin, graph.nameOf('KTABLE-TOSTREAM-', name), toStream<K, V>());
-    return new KStream<K, V | null>({ graph, operator, key, value, isRekeyed: false } as StreamOrigin<K, V | null>);
+  toStream(options: Named = {}): KStream<K, V | null> {
+    return new KStream(changesOf(this.origin, options));
   }
 }
 
 /** The records of a stream, grouped by key. Records without a key or without a value are left out. */
 export class KGroupedStream<K, V> {
-  readonly #group: StreamGroup<K, V>;
+  readonly #grouping: Grouping<K, V, K>;
 
   /** @internal */
-  constructor(group: StreamGroup<K, V>) {
-    this.#group = group;
+  constructor(grouping: Grouping<K, V, K>) {
+    this.#grouping = grouping;
   }
 
   /** The number of records of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
-    return new KTable(aggregateRecords(this.#group, 'AGGREGATE', countOptions(this.#group, options), byKey(counting)));
+    return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key into one of the same type; the first value is the first result. */
   reduce(reducer: Reducer<V>, options: Stored<K, NonNullable<V>> = {}): KTable<K, NonNullable<V>> {
-    const stored = { ...options, value: options.value ?? this.#group.value } as Stored<K, NonNullable<V>>;
-    return new KTable(aggregateRecords(this.#group, 'REDUCE', stored, byKey<K, V, NonNullable<V>>(reducing(reducer))));
+    return new KTable(reduced(this.#grouping, reducer, options));
   }
 
   /** Combines the records of each key into something new. An aggregator that returns null deletes the row. */
@@ -397,21 +341,15 @@ export class KGroupedStream<K, V> {
     aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>,
     options: Stored<K, A> = {},
   ): KTable<K, A> {
-    const add = aggregator as Aggregator<A | null, StreamRecord<K, NonNullable<V>>>;
-    return new KTable(aggregateRecords(this.#group, 'AGGREGATE', options, byKey({ initial, add })));
+    return new KTable(aggregated(this.#grouping, { initial, add: aggregator }, options));
   }
 
   /** Aggregates by time, too. Records without a value count in time windows and sessions. */
   windowedBy(windows: SessionWindows, options?: EmitOptions): SessionWindowedKStream<K, V>;
   windowedBy(windows: TimeWindows | SlidingWindows, options?: EmitOptions): TimeWindowedKStream<K, V>;
-  windowedBy(
-    windows: SessionWindows | TimeWindows | SlidingWindows,
-    { emit }: EmitOptions = {},
-  ): SessionWindowedKStream<K, V> | TimeWindowedKStream<K, V> {
-    const group = { group: this.#group, emitsFinal: emit === 'window-closes' };
-    return windows.kind === 'session'
-      ? new SessionWindowedKStream({ ...group, windows })
-      : new TimeWindowedKStream({ ...group, windows });
+  windowedBy(windows: SessionWindows | TimeWindows | SlidingWindows, options?: EmitOptions): unknown {
+    const grouping = { group: this.#grouping.group, layout: inWindows<K>(windows, options) };
+    return windows.kind === 'session' ? new SessionWindowedKStream(grouping) : new TimeWindowedKStream(grouping);
   }
 
   /** Begins an aggregate of several streams: `a.cogroup(addA).cogroup(b, addB).aggregate(initial)`. */
@@ -421,31 +359,27 @@ export class KGroupedStream<K, V> {
 
   /** @internal */
   memberWith<A>(aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>): Cogrouped<K, A> {
-    return { group: this.#group, add: aggregator } as Cogrouped<K, A>;
+    return { group: this.#grouping.group, add: aggregator };
   }
 }
 
 /** A grouped stream in tumbling, hopping or sliding windows. */
 export class TimeWindowedKStream<K, V> {
-  readonly #windowed: WindowedGroup<K, V, TimeWindows | SlidingWindows>;
+  readonly #grouping: Grouping<K, V, Windowed<K>>;
 
   /** @internal */
-  constructor(windowed: WindowedGroup<K, V, TimeWindows | SlidingWindows>) {
-    this.#windowed = windowed;
+  constructor(grouping: Grouping<K, V, Windowed<K>>) {
+    this.#grouping = grouping;
   }
 
   /** The number of records of each key and window. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
-    const { group } = this.#windowed;
-    const tableOf = byWindow(this.#windowed, counting, options);
-    return new KTable(aggregateRecords(group, 'AGGREGATE', countOptions(group, options), tableOf));
+    return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key and window into one of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
-    const { group } = this.#windowed;
-    const stored = { ...options, value: options.value ?? group.value } as Stored<K, NonNullable<V>>;
-    return new KTable(aggregateRecords(group, 'REDUCE', stored, byWindow(this.#windowed, reducing(reducer), options)));
+    return new KTable(reduced(this.#grouping, reducer, options));
   }
 
   /** Combines the records of each key and window into something new. */
@@ -454,37 +388,27 @@ export class TimeWindowedKStream<K, V> {
     aggregator: Aggregator<A, StreamRecord<K, V>>,
     options: StoredWindows<K, A> = {},
   ): KTable<Windowed<K>, A> {
-    const add = aggregator as Aggregator<A | null, StreamRecord<K, V>>;
-    const tableOf = byWindow(this.#windowed, { initial, add }, options);
-    return new KTable(aggregateRecords(this.#windowed.group, 'AGGREGATE', options, tableOf));
+    return new KTable(aggregated(this.#grouping, { initial, add: aggregator }, options));
   }
 }
 
 /** A grouped stream in sessions. */
 export class SessionWindowedKStream<K, V> {
-  readonly #windowed: WindowedGroup<K, V, SessionWindows>;
+  readonly #grouping: Grouping<K, V, Windowed<K>>;
 
   /** @internal */
-  constructor(windowed: WindowedGroup<K, V, SessionWindows>) {
-    this.#windowed = windowed;
+  constructor(grouping: Grouping<K, V, Windowed<K>>) {
+    this.#grouping = grouping;
   }
 
   /** The number of records of each key and session. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
-    const { group } = this.#windowed;
-    const merge = (left: bigint | null, right: bigint): bigint => (left ?? 0n) + right;
-    const tableOf = bySession(this.#windowed, { ...counting, merge }, options);
-    return new KTable(aggregateRecords(group, 'AGGREGATE', countOptions(group, options), tableOf));
+    return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key and session into one of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
-    const { group } = this.#windowed;
-    const merge = (left: NonNullable<V> | null, right: NonNullable<V>): NonNullable<V> | null =>
-      left === null ? right : reducer(left, right);
-    const stored = { ...options, value: options.value ?? group.value } as Stored<K, NonNullable<V>>;
-    const tableOf = bySession(this.#windowed, { ...reducing(reducer), merge }, options);
-    return new KTable(aggregateRecords(group, 'REDUCE', stored, tableOf));
+    return new KTable(reduced(this.#grouping, reducer, options));
   }
 
   /** Combines the records of each key and session into something new. `merge` makes one aggregate from two sessions. */
@@ -493,9 +417,7 @@ export class SessionWindowedKStream<K, V> {
     { add, merge }: SessionAggregators<A, StreamRecord<K, V>>,
     options: StoredWindows<K, A> = {},
   ): KTable<Windowed<K>, A> {
-    const aggregation = { initial, add, merge } as SessionAggregation<K, V, A>;
-    const tableOf = bySession(this.#windowed, aggregation, options);
-    return new KTable(aggregateRecords(this.#windowed.group, 'AGGREGATE', options, tableOf));
+    return new KTable(aggregated(this.#grouping, { initial, add, merge }, options));
   }
 }
 
@@ -518,7 +440,30 @@ export class CogroupedKStream<K, A> {
 
   /** Combines the records of each key. */
   aggregate(initial: () => A, options: Stored<K, A> = {}): KTable<K, A> {
-    return new KTable(aggregateTogether(this.#members, initial, options));
+    return new KTable(aggregatedTogether<K, A, K>({ members: this.#members, layout: byKey }, initial, options));
+  }
+
+  /** Aggregates by time, too. In time windows and sessions, the aggregators also get records without a value. */
+  windowedBy(windows: TimeWindows | SlidingWindows): WindowedCogroupedKStream<K, A>;
+  windowedBy(windows: SessionWindows, options: SessionMerger<A>): WindowedCogroupedKStream<K, A>;
+  windowedBy(windows: SessionWindows | TimeWindows | SlidingWindows, options?: SessionMerger<A>): unknown {
+    const layout = inWindows<K>(windows);
+    return new WindowedCogroupedKStream({ members: this.#members, layout, merge: options?.merge });
+  }
+}
+
+/** Grouped streams that are aggregated in one table of windows or sessions. */
+export class WindowedCogroupedKStream<K, A> {
+  readonly #cogrouping: Cogrouping<K, A, Windowed<K>>;
+
+  /** @internal */
+  constructor(cogrouping: Cogrouping<K, A, Windowed<K>>) {
+    this.#cogrouping = cogrouping;
+  }
+
+  /** Combines the records of each key and window. */
+  aggregate(initial: () => A, options: StoredWindows<K, A> = {}): KTable<Windowed<K>, A> {
+    return new KTable(aggregatedTogether(this.#cogrouping, initial, options));
   }
 }
 
@@ -533,19 +478,12 @@ export class KGroupedTable<K, V> {
 
   /** The number of rows of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
-    const aggregators = { add: (count: bigint) => count + 1n, subtract: (count: bigint) => count - 1n };
-    return this.aggregate(() => 0n, aggregators, { ...options, value: options.value ?? serdes.long() });
+    return new KTable(countRows(this.#group, options));
   }
 
   /** Combines the values of each key into one of the same type. */
   reduce({ add, subtract }: RowAggregators<V, V>, options: Stored<K, V> = {}): KTable<K, V> {
-    const aggregation = {
-      initial: () => null,
-      add: (aggregate: V | null, value: V) => (aggregate === null ? value : add(aggregate, value)),
-      subtract,
-    };
-    const stored = { ...options, value: options.value ?? this.#group.value } as Stored<K, V>;
-    return new KTable(aggregateRows(this.#group, 'REDUCE', aggregation, stored));
+    return new KTable(reduceRows(this.#group, { add, subtract }, options));
   }
 
   /** Combines the values of each key into something new. */
@@ -553,19 +491,4 @@ export class KGroupedTable<K, V> {
     const aggregation = { initial, add: add as Aggregator<A | null, V>, subtract };
     return new KTable(aggregateRows(this.#group, 'AGGREGATE', aggregation, options));
   }
-}
-
-/** How an aggregate follows the rows of a table. */
-export interface RowAggregators<A, V> {
-  /** Adds a new row, and the new value of a changed one. */
-  readonly add: Aggregator<A, V>;
-  /** Takes out a deleted row, and the old value of a changed one. */
-  readonly subtract: Aggregator<A, V>;
-}
-
-/** How an aggregate follows the records of sessions. */
-export interface SessionAggregators<A, R> {
-  readonly add: Aggregator<A, R>;
-  /** Makes one aggregate from those of two sessions that a record has connected. */
-  readonly merge: (left: A, right: A) => A;
 }

@@ -3,12 +3,13 @@ import { TopologyError } from '../errors.ts';
 import { SuppressedTable, type Suppression } from '../operators/suppress.ts';
 import type { Windowed } from '../record.ts';
 import { suppressionBuffer } from '../state/suppression-buffer.ts';
+import { withLogging } from './materialization.ts';
 import { completeSerdes, follow } from './operators.ts';
-import type { Named } from './options.ts';
+import type { Logged, Named } from './options.ts';
 import type { TableOrigin } from './origins.ts';
 
 /** Options of `suppress`. */
-export interface SuppressOptions extends Named {
+export interface SuppressOptions extends Named, Logged {
   /** `window-closes`: the result of each window, once. `{ after }`: so much later than the first change that waits. */
   readonly until: 'window-closes' | { readonly after: Duration };
   /** How many rows may wait; default: any number. */
@@ -24,11 +25,15 @@ export function suppressed<K, V>(origin: TableOrigin<K, V>, options: SuppressOpt
   const { graph, key, value, finalAfter } = origin;
   const suppression = suppressionOf<K>(options, finalAfter);
   const name = options.name ?? graph.nameOf('KTABLE-SUPPRESS-');
+  if (origin.isVersioned)
+    throw new TopologyError(
+      `${name} cannot suppress a versioned table: versions would be lost. Remove 'historyRetention'`,
+    );
   const store = options.name === undefined ? graph.storeNameOf('KTABLE-SUPPRESS-', undefined) : `${name}-store`;
-  const define = () => suppressionBuffer(store, completeSerdes(`Store ${store}`, { key, value }));
+  const define = () => withLogging(suppressionBuffer(store, completeSerdes(`Store ${store}`, { key, value })), options);
   const table = new SuppressedTable(origin.table, define, suppression);
   const operator = follow(origin, name, table.processor(), { stores: () => [table.buffer] });
-  return { graph, operator, key, value, table, finalAfter };
+  return { graph, operator, key, value, table, finalAfter, isVersioned: false };
 }
 
 function suppressionOf<K>(options: SuppressOptions, finalAfter: number | undefined): Suppression<K> {

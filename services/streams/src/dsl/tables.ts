@@ -1,12 +1,42 @@
-import { type Aggregation, type Aggregator, aggregateTable } from '../operators/aggregate.ts';
-import { DerivedTable } from '../operators/derived-table.ts';
-import { JoinedTable, type Joiner, joinWithTable, type RequiredSides } from '../operators/joins.ts';
+// Operators that make a table from a stream or from other tables.
+import { TopologyError } from '../errors.ts';
+import { DerivedTable, toStream } from '../operators/derived-table.ts';
+import { JoinedTable, type Joiner } from '../operators/joins.ts';
 import type { KeyValue } from '../operators/stateless.ts';
-import { changeSerde } from '../serialization/change-serde.ts';
-import type { Operator } from './graph.ts';
-import { completeSerdes, follow, isMaterialized, repartition, storedTable } from './operators.ts';
-import type { Stored } from './options.ts';
-import type { GroupOrigin, KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
+import { tableSource } from '../operators/table.ts';
+import { type ForeignKeyJoined, joinedByForeignKey } from './foreign-key-joins.ts';
+import { isMaterialized, isVersioned, storedTable } from './materialization.ts';
+import type { Operator } from './operator.ts';
+import { follow, withSerdes } from './operators.ts';
+import type { Named, Stored } from './options.ts';
+import type { KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
+import { repartition } from './repartitioning.ts';
+import type { OuterSides } from './stream-joins.ts';
+
+/** The last value of each key of a stream. */
+export function tableOf<K, V>(
+  origin: StreamOrigin<K, V>,
+  options: Stored<K, V>,
+): TableOrigin<NonNullable<K>, NonNullable<V>> {
+  const { graph, operator: parent, isRekeyed, key, value } = withSerdes(origin, options);
+  const serdes = { key, value } as KnownSerdes<NonNullable<K>, NonNullable<V>>;
+  const name = graph.nameOf('KSTREAM-TOTABLE-', options.name);
+  const store = graph.storeNameOf('KSTREAM-TOTABLE-', options.store);
+  const table = storedTable(store, serdes, options, options.store !== undefined);
+  const partitioned = isRekeyed ? repartition(graph, { topic: name, ...serdes }) : parent;
+  if (isRekeyed) graph.add(partitioned, parent);
+  const operator = follow({ ...origin, operator: partitioned }, name, tableSource(table), {
+    stores: () => table.stores(),
+  });
+  return { graph, operator, ...serdes, table, isVersioned: isVersioned(options) };
+}
+
+/** The changes of a table as a stream. */
+export function changesOf<K, V>(origin: TableOrigin<K, V>, { name }: Named): StreamOrigin<K, V | null> {
+  const { graph, key, value } = origin;
+  const operator = follow(origin, graph.nameOf('KTABLE-TOSTREAM-', name), toStream<K, V>());
+  return { graph, operator, key, value, isRekeyed: false };
+}
 
 /** A table whose rows are computed from those of `origin`; null: there is no row. */
 export function derive<K, V, R>(
@@ -21,42 +51,34 @@ export function derive<K, V, R>(
   const isFilter = kind === 'FILTER';
   const value = options.value ?? (isFilter ? origin.value : undefined);
   const serdes = { key: options.key ?? origin.key, value } as KnownSerdes<K, R>;
-  const stored = options.store === undefined ? undefined : storedTable(options.store, serdes);
-  const table = new DerivedTable(parent, { compute, isFilter, stored });
+  const stored = options.store === undefined ? undefined : storedTable(options.store, serdes, options);
+  // Below a versioned table every tombstone is a version, so a filter passes on all of them.
+  const table = new DerivedTable(parent, { compute, isFilter: isFilter && !origin.isVersioned, stored });
   const operator = follow(origin, name, table.processor(), { stores: () => stored?.stores() ?? [] });
-  return { graph, operator, ...serdes, table, finalAfter };
+  const hasVersions = isVersioned(options) || (stored === undefined && origin.isVersioned);
+  return { graph, operator, ...serdes, table, finalAfter, isVersioned: hasVersions };
 }
 
-/** Joins the records of a stream with the rows of a table. */
-export function joinedWithTable<K, L, R, Result>(
-  stream: StreamOrigin<K, L>,
-  { table, operator: rows }: TableOrigin<NonNullable<K>, R>,
-  joiner: Joiner<K | null, L, R | null, Result>,
-  isLeft: boolean,
-  name: string | undefined,
-): StreamOrigin<K, Result> {
-  const { graph, isRekeyed, operator: parent, key } = stream;
-  const partitioned = isRekeyed ? repartition(graph, { ...stream, topic: name ?? parent.name }) : parent;
-  if (isRekeyed) graph.add(partitioned, parent);
-  graph.copartition(partitioned, rows);
-  const reader = table.reader();
-  const options = { stores: () => reader.stores(), joinsNullKeys: isLeft };
-  const joined = graph.nameOf(isLeft ? 'KSTREAM-LEFTJOIN-' : 'KSTREAM-JOIN-', name);
-  const operator = follow({ ...stream, operator: partitioned }, joined, joinWithTable(reader, joiner, isLeft), options);
-  return { graph, operator, key, value: undefined, isRekeyed: false };
-}
-
-/** Joins tables of the same key. */
+/** Joins tables by their keys, or by the option `foreignKey`. */
 export function joinTables<K, L, R, Result>(
   left: TableOrigin<K, L>,
   right: TableOrigin<K, R>,
-  { joiner, required }: { readonly joiner: Joiner<K, L | null, R | null, Result>; readonly required: RequiredSides },
-  options: Stored<K, Result>,
+  joiner: Joiner<K, L | null, R | null, Result>,
+  outer: OuterSides,
+  options: Stored<K, Result> | ForeignKeyJoined<K, L, K, Result>,
 ): TableOrigin<K, Result> {
+  if (right?.table === undefined) throw new TopologyError('a table can only be joined with a KTable');
+  if (typeof options === 'function')
+    throw new TopologyError('a foreign key is an option of the join: join(other, joiner, { foreignKey })');
+  if ('foreignKey' in options) {
+    if (outer === 'both') throw new TopologyError('there is no outer join by a foreign key: use join or leftJoin');
+    return joinedByForeignKey(left, right, joiner, outer === 'left', options);
+  }
+  const required = { left: outer !== 'both', right: outer === 'none' };
   const { graph } = left;
   const serdes = { key: options.key ?? left.key, value: options.value } as KnownSerdes<K, Result>;
   const store = isMaterialized(options) ? graph.storeNameOf('KTABLE-MERGE-', options.store) : undefined;
-  const stored = store === undefined ? undefined : storedTable(store, serdes);
+  const stored = store === undefined ? undefined : storedTable(store, serdes, options);
   const table = new JoinedTable({ left: left.table, right: right.table, required, joiner, stored });
   const merger = graph.nameOf('KTABLE-MERGE-', options.name);
   const ofLeft = graph.nameOf('KTABLE-JOINTHIS-', options.name, '-join-this');
@@ -75,39 +97,5 @@ export function joinTables<K, L, R, Result>(
   graph.copartition(left.operator, right.operator);
   const isWindowed = left.finalAfter !== undefined && right.finalAfter !== undefined;
   const finalAfter = isWindowed ? Math.max(left.finalAfter, right.finalAfter) : undefined;
-  return { graph, operator, ...serdes, table, finalAfter };
-}
-
-/** Aggregates the rows of a table by new keys. Their changes travel through a repartition topic. */
-export function aggregateRows<K, V, A>(
-  group: GroupOrigin<K, V>,
-  kind: 'AGGREGATE' | 'REDUCE',
-  aggregation: Aggregation<A, V> & { readonly subtract: Aggregator<A, V> },
-  options: Stored<K, A>,
-): TableOrigin<K, A> {
-  const { graph, key, value } = group;
-  const serdes = { key: options.key ?? key, value: options.value } as KnownSerdes<K, A>;
-  const store = graph.storeNameOf('KTABLE-AGGREGATE-', options.store);
-  const sink = graph.nameOf('KSTREAM-SINK-', options.name, '-sink');
-  const source = graph.nameOf('KSTREAM-SOURCE-', options.name, '-source');
-  const name = graph.nameOf(`KTABLE-${kind}-`, options.name);
-  const topic = `${group.name ?? store}-repartition`;
-  if (group.repartition === undefined || group.name === undefined) {
-    group.repartition = {
-      name: source,
-      addTo: (topology, parents) => {
-        const rows = completeSerdes(`Topic ${topic}`, { key, value });
-        const changes = { key: rows.key, value: changeSerde(rows.value) };
-        topology
-          .addInternalTopic(topic)
-          .addSink(sink, { topic, parents, ...changes })
-          .addSource(source, { topics: [topic], ...changes });
-      },
-    };
-  }
-  graph.add(group.repartition, group.operator);
-  const table = storedTable(store, serdes);
-  const partitioned = { ...group, operator: group.repartition };
-  const operator = follow(partitioned, name, aggregateTable(table, aggregation), { stores: () => table.stores() });
-  return { graph, operator, ...serdes, table };
+  return { graph, operator, ...serdes, table, finalAfter, isVersioned: isVersioned(options) };
 }

@@ -1,4 +1,6 @@
-import { type Change, withValue } from '../record.ts';
+import { type Change, type StreamRecord, withValue } from '../record.ts';
+import type { GraceBuffer } from '../state/grace-buffer.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable, Table, TableReader } from './table.ts';
@@ -6,21 +8,37 @@ import type { StoredTable, Table, TableReader } from './table.ts';
 /** Combines the values of two sides that have the same key. */
 export type Joiner<K, L, R, Result> = (left: L, right: R, key: K) => Result;
 
-/** Joins the records of a stream with the rows of a table as they are at that moment. */
-export function joinWithTable<K, L, R, Result>(
-  table: TableReader<K, R>,
-  joiner: Joiner<K | null, L, R | null, Result>,
-  isLeft: boolean,
-): ProcessorSupplier<K | null, L | null, K | null, Result> {
+/** A join of a stream with a table. */
+export interface LookupJoin<K, L, F, R, Result> {
+  readonly reader: TableReader<F, R>;
+  /** The key of a record's row. */
+  readonly keyOf: (record: StreamRecord<K, L>) => F | null;
+  readonly joiner: Joiner<K, L, R | null, Result>;
+  readonly isLeft: boolean;
+  /** Where records wait before they are joined. */
+  readonly buffer?: (() => StoreDefinition<string, GraceBuffer<K, L>>) | undefined;
+}
+
+/** Joins each record with its row as it is at that moment; in a versioned table, as it was at the record's time. */
+export function joinWithTable<K, L, F, R, Result>(
+  plan: LookupJoin<K, L, F, R, Result>,
+): ProcessorSupplier<K, L, K, Result> {
+  const { keyOf, joiner, isLeft } = plan;
   return (context) => {
-    const read = table.open(context);
+    const read = plan.reader.open(context);
+    const buffer = plan.buffer && context.store(plan.buffer());
+    const join = (record: StreamRecord<K, L>): void => {
+      const key = resultOf(keyOf(record));
+      const right = key === null ? undefined : read(key, record.timestamp);
+      if (right !== undefined || isLeft)
+        context.forward(withValue(record, resultOf(joiner(record.value, right?.value ?? null, record.key))));
+      else if (key === null) context.drop();
+    };
     return {
       process: (record) => {
-        const { key, value } = record;
-        if (value === null || (key === null && !isLeft)) return context.drop();
-        const right = key === null ? undefined : read(key);
-        if (right === undefined && !isLeft) return;
-        context.forward(withValue(record, resultOf(joiner(value, right?.value ?? null, key))));
+        if (record.value === null) context.drop();
+        else if (buffer === undefined || record.key === null) join(record);
+        else buffer.delay(record, join);
       },
     };
   };
@@ -73,13 +91,8 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
   /** Stores the results of both sides, if the table has a store, and passes them on. */
   merger(): ProcessorSupplier<K, Change<Result>, K, Change<Result>> {
     return (context) => {
-      const store = this.#join.stored?.openStore(context);
-      return {
-        process: (record) => {
-          store?.put(record.key, record.value.newValue, record.timestamp);
-          context.forward(record);
-        },
-      };
+      const write = this.#join.stored?.writer(context) ?? context.forward;
+      return { process: (record) => write(record) };
     };
   }
 
@@ -103,6 +116,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
   sendOldValues(): boolean {
     this.#join.left.sendOldValues(true);
     this.#join.right.sendOldValues(true);
+    this.#join.stored?.sendOldValues(true);
     this.#sendsOldValues = true;
     return true;
   }
@@ -116,7 +130,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
       const read = reader.open(context);
       return {
         process: ({ key, value: change, timestamp, headers }) => {
-          if (key === null) return context.drop();
+          if (key === null || change.isLatest === false) return context.drop();
           const other = read(key);
           const isNothing = change.newValue === null && change.oldValue === null;
           if (other === undefined && (isOtherRequired || isNothing)) return;

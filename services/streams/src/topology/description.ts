@@ -22,7 +22,8 @@ export function describeTopology(parts: readonly SubTopology[]): string {
 }
 
 function describePart(part: readonly TopologyNode[]): string {
-  const inOrder = inHashOrder(part, ({ name }) => name, false);
+  const shown = part.filter((node) => node.kind !== 'sink' || node.isDescribed !== false);
+  const inOrder = inHashOrder(shown, ({ name }) => name, false);
   const all = new Map(inOrder.map((node) => [node.name, { node, size: 1, parents: [], children: [] } as Described]));
   // Java sorts relatives while it still counts sizes, so the order of this loop can be seen in the text.
   for (const described of all.values()) {

@@ -53,6 +53,8 @@ export interface SinkNode {
   readonly partitioner?: StreamPartitioner<unknown, unknown> | undefined;
   /** The part of a serialized key that is hashed, if not all of it: the windows of a key share a partition. */
   readonly partitionKey?: ((key: Buffer) => Buffer) | undefined;
+  /** False: `describe()` leaves it out. */
+  readonly isDescribed?: boolean | undefined;
 }
 
 export type TopologyNode = SourceNode | ProcessorNode | SinkNode;

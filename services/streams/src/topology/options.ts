@@ -25,10 +25,25 @@ export type StoreList = readonly (StoreDefinition | string)[];
 export type ConnectedStores<Stores extends StoreList> = OpenedStores<Extract<Stores[number], StoreDefinition>[]> &
   Record<Extract<Stores[number], string>, unknown>;
 
+/** Lets the compiler follow the types of a source along a chain of calls. */
+export interface TypedSource<Name extends string, K, V> {
+  /** Never set. */
+  readonly '~sources'?: Record<Name, { readonly key: K; readonly value: V }>;
+}
+
+/** The type of a processor's keys or values: as it declares them, or else as in the sources that are its parents. */
+export type InputType<Declared, Chain, Parent extends string, Part extends 'key' | 'value'> = unknown extends Declared
+  ? string extends Parent
+    ? Declared
+    : Chain extends { readonly '~sources'?: Record<Parent, Record<Part, infer T>> }
+      ? T
+      : Declared
+  : Declared;
+
 /** Options of `addProcessor`. */
-export interface ProcessorOptions<Stores extends StoreList = readonly []> {
+export interface ProcessorOptions<Stores extends StoreList = readonly [], Parent extends string = string> {
   /** Names of the nodes whose records it gets. */
-  readonly parents: readonly string[];
+  readonly parents: readonly Parent[];
   /** Nodes that use the same store are in the same task. */
   readonly stores?: Stores | undefined;
   /** How many asynchronous calls of `process` may run at once; default: 1. Results keep the order of the input. */
@@ -44,6 +59,8 @@ export interface SinkOptions<K, V> {
   readonly value: Serializer<V>;
   /** Default: the hash of the key, without its window. */
   readonly partitioner?: StreamPartitioner<K, V> | undefined;
+  /** False: Java has no such node, so `describe()` leaves it out. @internal */
+  readonly isDescribed?: boolean | undefined;
 }
 
 /** Options of `addGlobalStore`. */

@@ -7,10 +7,12 @@ import type { GlobalStore, SinkNode, SourceNode, TopologyNode } from './node.ts'
 import type {
   ConnectedStores,
   GlobalStoreOptions,
+  InputType,
   ProcessorOptions,
   SinkOptions,
   SourceOptions,
   StoreList,
+  TypedSource,
 } from './options.ts';
 import type { ProcessorSupplier } from './processor.ts';
 import { type SubTopology, subTopologies } from './sub-topologies.ts';
@@ -30,19 +32,28 @@ export class Topology {
   #copartitioned: ReadonlySet<SourceNode>[] = [];
 
   /** Adds a node that reads topics. */
-  addSource<K, V>(name: string, options: SourceOptions<K, V>): this {
+  addSource<K, V, Name extends string = string>(
+    name: Name,
+    options: SourceOptions<K, V>,
+  ): this & TypedSource<Name, K, V> {
     const { topics, key, value, timestamp, offsetReset } = options as SourceOptions<unknown, unknown>;
     const node: SourceNode = { kind: 'source', name, parents: [], topics, key, value, timestamp, offsetReset };
     checkSource(node);
     this.#refuseReadTopics(node);
-    return this.#add(node);
+    return this.#add(node) as this & TypedSource<Name, K, V>;
   }
 
   /** Adds a node that processes the records of its parents. */
-  addProcessor<KIn, VIn, KOut, VOut, const Stores extends StoreList = readonly []>(
+  addProcessor<KIn, VIn, KOut, VOut, const Stores extends StoreList = readonly [], Parent extends string = string>(
     name: string,
-    { parents, stores, concurrency }: ProcessorOptions<Stores>,
-    supplier: ProcessorSupplier<KIn, VIn, KOut, VOut, ConnectedStores<Stores>>,
+    { parents, stores, concurrency }: ProcessorOptions<Stores, Parent>,
+    supplier: ProcessorSupplier<
+      InputType<KIn, this, Parent, 'key'>,
+      InputType<VIn, this, Parent, 'value'>,
+      KOut,
+      VOut,
+      ConnectedStores<Stores>
+    >,
   ): this {
     checkCount(`The concurrency of ${name}`, concurrency);
     // The context of the task has the stores that are named here.
@@ -53,12 +64,12 @@ export class Topology {
 
   /** Adds a node that writes the records of its parents to a topic. */
   addSink<K, V>(name: string, options: SinkOptions<K, V>): this {
-    const { topic, parents, key, value, partitioner } = options as SinkOptions<unknown, unknown>;
+    const { topic, parents, key, value, partitioner, isDescribed } = options as SinkOptions<unknown, unknown>;
     if (typeof topic !== 'function') checkTopicName(`The topic of ${name}`, topic);
     // Java hashes the whole key on the way into a repartition topic.
-    const isInternal = typeof topic === 'string' && this.#internalTopics.has(topic);
-    const partitionKey: SinkNode['partitionKey'] = isInternal ? undefined : withoutWindow(key);
-    return this.#add({ kind: 'sink', name, parents, topic, key, value, partitioner, partitionKey });
+    const repartitions = typeof topic === 'string' && topic.endsWith('-repartition') && this.#internalTopics.has(topic);
+    const partitionKey: SinkNode['partitionKey'] = repartitions ? undefined : withoutWindow(key);
+    return this.#add({ kind: 'sink', name, parents, topic, key, value, partitioner, partitionKey, isDescribed });
   }
 
   /** Adds a store for these processors. Those that are added later can list it by its name. */

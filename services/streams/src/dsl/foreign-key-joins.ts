@@ -1,0 +1,136 @@
+import { type Serde, serdes } from '@naru/client';
+import { TopologyError } from '../errors.ts';
+import {
+  answerSubscription,
+  type ForeignKeyJoin,
+  keepSubscriptions,
+  notifySubscribers,
+  resolveAnswers,
+  subscribe,
+} from '../operators/foreign-key-join.ts';
+import type { Joiner } from '../operators/joins.ts';
+import type { KeyValue } from '../operators/stateless.ts';
+import { tableSource } from '../operators/table.ts';
+import { type Answer, answerSerde, subscriptionSerde } from '../serialization/subscription-serdes.ts';
+import { keyValue } from '../state/key-value-store.ts';
+import type { SinkTopic, StreamPartitioner } from '../topology/node.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { Graph } from './graph.ts';
+import { isVersioned, storedTable } from './materialization.ts';
+import type { Operator } from './operator.ts';
+import { completeSerdes } from './operators.ts';
+import type { Stored } from './options.ts';
+import type { KnownSerdes, TableOrigin } from './origins.ts';
+
+/** Options of joins of tables by a foreign key. Serdes and store are those of the result. */
+export interface ForeignKeyJoined<K, V, F, Result> extends Stored<K, Result> {
+  /** The key of the row in the other table; null: none. */
+  foreignKey(row: KeyValue<K, V>): NoInfer<F> | null;
+  /** The partition of a key in the other table, if its topic is not partitioned by the default hash. */
+  readonly otherPartitioner?: ((key: F, sink: SinkTopic) => number | undefined) | undefined;
+}
+
+export function joinedByForeignKey<K, L, F, R, Result>(
+  left: TableOrigin<K, L>,
+  right: TableOrigin<F, R>,
+  joiner: Joiner<K, L, R | null, Result>,
+  isLeft: boolean,
+  options: ForeignKeyJoined<K, L, F, Result>,
+): TableOrigin<K, Result> {
+  const { graph } = left;
+  const { foreignKey, otherPartitioner } = options;
+  const names = namesOf(graph, options.name);
+  if (typeof foreignKey !== 'function')
+    throw new TopologyError(`The foreignKey of ${names.result} must be a function, such as ({ value }) => value.id`);
+  left.table.sendOldValues(true);
+  right.table.sendOldValues(true);
+  const [leftReader, rightReader] = [left.table.reader(), right.table.reader()];
+  const known = { key: options.key ?? left.key, value: options.value } as KnownSerdes<K, Result>;
+  const store = graph.storeNameOf('KTABLE-FK-JOIN-OUTPUT-', options.store);
+  const table = storedTable(store, known, options, options.store !== undefined);
+  const partitioner: StreamPartitioner<F, unknown> | undefined =
+    otherPartitioner && (({ key }, sink) => (key === null ? undefined : otherPartitioner(key, sink)));
+  const operator: Operator = {
+    name: names.result,
+    addTo: (topology) => {
+      const join = {
+        left: { reader: leftReader, ...completeSerdes(left.operator.name, left) },
+        right: { reader: rightReader, ...completeSerdes(right.operator.name, right) },
+        foreignKey,
+        joiner,
+        isLeft,
+        topic: names.subscriptionTopic,
+        subscriptions: keyValue(names.store, { key: serdes.bytes(), value: subscriptionSerde }),
+      };
+      addNodes(topology, join, { ...names, left: left.operator.name, right: right.operator.name }, partitioner);
+      topology.addProcessor(names.result, { parents: [names.resolve], stores: table.stores() }, tableSource(table));
+    },
+  };
+  graph.add(operator, left.operator, right.operator);
+  return { graph, operator, ...known, table, isVersioned: isVersioned(options) };
+}
+
+/** Adds the way from the left table to the right one and back. */
+function addNodes<K, L, F, R, Result>(
+  topology: Topology,
+  join: ForeignKeyJoin<K, L, F, R, Result>,
+  names: ReturnType<typeof namesOf> & { readonly left: string; readonly right: string },
+  partitioner: StreamPartitioner<F, unknown> | undefined,
+): void {
+  const { left, right } = join;
+  const { subscriptionTopic, answerTopic } = names;
+  const stores = [join.subscriptions];
+  const subscriptions = { key: right.key, value: subscriptionSerde };
+  const toRight = { topic: subscriptionTopic, ...subscriptions, partitioner };
+  const answers: Serde<Answer<R>> = answerSerde(right.value);
+  const children = { result: names.result, retry: `${names.resolve}-retry` };
+  topology
+    .addInternalTopic(subscriptionTopic)
+    .addInternalTopic(answerTopic)
+    .addProcessor(names.subscribe, { parents: [names.left] }, subscribe(join))
+    .addSink(names.subscriptionSink, { ...toRight, parents: [names.subscribe] })
+    .addSource(names.subscriptionSource, { topics: [subscriptionTopic], ...subscriptions })
+    .addProcessor(names.keep, { parents: [names.subscriptionSource], stores }, keepSubscriptions(join))
+    .addProcessor(
+      names.answer,
+      { parents: [names.keep], stores: right.reader.stores() },
+      answerSubscription(right.reader),
+    )
+    .addProcessor(names.notify, { parents: [names.right], stores }, notifySubscribers(join))
+    .addSink(names.answerSink, {
+      topic: answerTopic,
+      parents: [names.answer, names.notify],
+      key: serdes.bytes(),
+      value: answers,
+      partitioner: ({ value }) => value.partition,
+    })
+    .addSource(names.answerSource, { topics: [answerTopic], key: left.key, value: answers })
+    .addProcessor(
+      names.resolve,
+      { parents: [names.answerSource], stores: left.reader.stores() },
+      resolveAnswers(join, children),
+    )
+    .copartition(names.right, names.subscriptionSource)
+    .copartition(names.left, names.answerSource);
+  if (!join.isLeft) topology.addSink(children.retry, { ...toRight, parents: [names.resolve], isDescribed: false });
+}
+
+/** In the order in which Java gives out the numbers. */
+function namesOf(graph: Graph, name: string | undefined) {
+  const own = (kind: string, suffix: string): string => graph.nameOf(`KTABLE-FK-JOIN-${kind}-`, name, suffix);
+  return {
+    subscriptionTopic: `${own('SUBSCRIPTION-REGISTRATION', '-subscription-registration')}-topic`,
+    subscribe: own('SUBSCRIPTION-REGISTRATION', '-subscription-registration-processor'),
+    subscriptionSink: graph.nameOf('KTABLE-SINK-', name, '-subscription-registration-sink'),
+    subscriptionSource: graph.nameOf('KTABLE-SOURCE-', name, '-subscription-registration-source'),
+    store: own('SUBSCRIPTION-STATE-STORE', '-subscription-store'),
+    keep: own('SUBSCRIPTION-PROCESSOR', '-subscription-receive'),
+    answer: own('SUBSCRIPTION-PROCESSOR', '-subscription-join-foreign'),
+    notify: own('SUBSCRIPTION-PROCESSOR', '-foreign-join-subscription'),
+    answerTopic: `${own('SUBSCRIPTION-RESPONSE', '-subscription-response')}-topic`,
+    answerSink: graph.nameOf('KTABLE-SINK-', name, '-subscription-response-sink'),
+    answerSource: graph.nameOf('KTABLE-SOURCE-', name, '-subscription-response-source'),
+    resolve: own('SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR', '-subscription-response-resolver'),
+    result: own('OUTPUT', '-result'),
+  };
+}

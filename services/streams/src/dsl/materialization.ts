@@ -1,0 +1,59 @@
+// Turns the options of operators into stores.
+import { TopologyError } from '../errors.ts';
+import { StoredTable } from '../operators/table.ts';
+import { keyValue } from '../state/key-value-store.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
+import { versioned } from '../state/versioned-store.ts';
+import { completeSerdes } from './operators.ts';
+import type { Logged, Serdes, StoreOptions } from './options.ts';
+import type { KnownSerdes } from './origins.ts';
+
+/** A table that is kept in a store of this name. Unless `isStored`, the store comes only when an operator reads it. */
+export function storedTable<K, V>(
+  store: string,
+  serdes: KnownSerdes<K, V>,
+  options: StoreOptions,
+  isStored = true,
+): StoredTable<K, V> {
+  const { historyRetention } = options;
+  return new StoredTable<K, V>(() => {
+    const complete = completeSerdes(`Store ${store}`, serdes);
+    return historyRetention === undefined
+      ? tableStore(keyValue(store, complete), options)
+      : withLogging(versioned(store, complete, { historyRetention }), options);
+  }, isStored);
+}
+
+/** The store with the options of its table. */
+export function tableStore<Store>(
+  store: StoreDefinition<string, Store>,
+  options: StoreOptions,
+): StoreDefinition<string, Store> {
+  return { ...withLogging(store, options), isCached: options.caching ?? true };
+}
+
+export function withLogging<Store>(
+  store: StoreDefinition<string, Store>,
+  { logging = true }: Logged,
+): StoreDefinition<string, Store> {
+  if (typeof logging === 'boolean') return { ...store, isLogged: logging };
+  return { ...store, topicConfigs: { ...store.topicConfigs, ...logging } };
+}
+
+/** Whether the options ask for a versioned store. Throws if it has no name: some tables then have no store at all. */
+export function isVersioned({ store, historyRetention }: StoreOptions): boolean {
+  if (historyRetention !== undefined && store === undefined)
+    throw new TopologyError("a table with 'historyRetention' needs a name for its store: add the option 'store'");
+  return historyRetention !== undefined;
+}
+
+/** Whether the options correspond to a `Materialized` in Java, with which some operators use up a number more. */
+export function isMaterialized({
+  store,
+  key,
+  value,
+  logging,
+  caching,
+}: StoreOptions & Serdes<unknown, unknown>): boolean {
+  return [store, key, value, logging, caching].some((option) => option !== undefined);
+}

@@ -1,0 +1,20 @@
+import { TopologyError } from '../errors.ts';
+import type { Topology } from '../topology/topology.ts';
+
+/** Throws if a store or internal topic is called after one of the generated names. The first lines are Java's. */
+export function refuseGeneratedNames(topology: Topology, generated: readonly string[]): void {
+  const isGenerated = (name: string): boolean => generated.some((part) => name.includes(part));
+  const stores = [...topology.stores.keys()].filter(isGenerated);
+  const logged = stores.filter((store) => topology.changelogOf(store, '')?.isSource === false);
+  const lines = Object.entries({
+    'changelog topic': logged.map((store) => `${store}-changelog`),
+    'state store': stores,
+    'repartition topic': [...topology.internalTopics].filter(isGenerated),
+  })
+    .filter(([, names]) => names.length > 0)
+    .map(([kind, names]) => `Following ${kind}(s) has not been named: ${names.join(', ')}\n`);
+  if (lines.length > 0)
+    throw new TopologyError(
+      `${lines.join('')}Give their operators the options 'store' and 'name'; describe() shows them.`,
+    );
+}

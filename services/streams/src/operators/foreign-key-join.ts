@@ -1,0 +1,211 @@
+// The two tables have different keys, so matching rows are in different tasks. A left row subscribes to its right row
+// through one topic, and gets each value of it through another. Answers from different partitions overtake each other:
+// each has the hash of the left value that asked, and counts only while the left row has that value.
+import type { Serde } from '@naru/client';
+import { type Change, withValue } from '../record.ts';
+import { toBytes } from '../serialization/bytes.ts';
+import { murmur3 } from '../serialization/murmur3.ts';
+import {
+  type Answer,
+  type Instruction,
+  type Subscription,
+  subscriptionKey,
+} from '../serialization/subscription-serdes.ts';
+import type { KeyValueStore } from '../state/key-value-store.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
+import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
+import type { Joiner } from './joins.ts';
+import { resultOf } from './result.ts';
+import type { KeyValue } from './stateless.ts';
+import type { TableReader } from './table.ts';
+
+/** A table with its serdes. */
+interface JoinedSide<K, V> {
+  readonly reader: TableReader<K, V>;
+  readonly key: Serde<K>;
+  readonly value: Serde<V>;
+}
+
+export interface ForeignKeyJoin<K, L, F, R, Result> {
+  readonly left: JoinedSide<K, L>;
+  readonly right: JoinedSide<F, R>;
+  readonly foreignKey: (row: KeyValue<K, L>) => F | null;
+  readonly joiner: Joiner<K, L, R | null, Result>;
+  readonly isLeft: boolean;
+  /** The topic of the subscriptions, without the application's id. */
+  readonly topic: string;
+  readonly subscriptions: StoreDefinition<string, KeyValueStore<Buffer, Subscription>>;
+}
+
+/** In the left task: turns the change of a row into subscriptions. */
+export function subscribe<K, L, F, R, Result>(
+  join: ForeignKeyJoin<K, L, F, R, Result>,
+): ProcessorSupplier<K, Change<L>, F | null, Subscription> {
+  return (context) => {
+    const rows = new RowCodec(join, context);
+    return {
+      process: ({ key, value: { newValue, oldValue, isLatest }, timestamp, headers }) => {
+        if (isLatest === false) return context.drop();
+        if (newValue === null && oldValue === null) return;
+        const subscriber = rows.subscriber(key, newValue);
+        const send = (foreignKey: F | null, instruction: Instruction): void =>
+          context.forward({ key: foreignKey, value: { ...subscriber, instruction }, timestamp, headers });
+        const [from, to] = [rows.foreignKey(key, oldValue), rows.foreignKey(key, newValue)];
+        if (to === null && !join.isLeft) {
+          if (newValue !== null) context.drop();
+          if (from !== null) send(from, 'unsubscribe-and-answer');
+          return;
+        }
+        const hasMoved = from !== null && (to === null || !rows.storeKey(from).equals(rows.storeKey(to)));
+        if (hasMoved) send(from, 'unsubscribe');
+        send(to, hasMoved || join.isLeft ? 'answer' : 'answer-if-present');
+      },
+    };
+  };
+}
+
+/** In the right task: keeps subscriptions for later changes of the right row. */
+export function keepSubscriptions<K, L, F, R, Result>(
+  join: ForeignKeyJoin<K, L, F, R, Result>,
+): ProcessorSupplier<F | null, Subscription, F | null, Subscription> {
+  return (context) => {
+    const rows = new RowCodec(join, context);
+    const store = context.store(join.subscriptions);
+    return {
+      process: (record) => {
+        const { key, value, timestamp } = record;
+        const ends = value.instruction === 'unsubscribe' || value.instruction === 'unsubscribe-and-answer';
+        if (key !== null) store.put(rows.storeKey(key, value.leftKey), ends ? null : value, timestamp);
+        context.forward(record);
+      },
+    };
+  };
+}
+
+/** In the right task: answers a subscription with the row as it is now. */
+export function answerSubscription<F, R>(
+  right: TableReader<F, R>,
+): ProcessorSupplier<F | null, Subscription, Buffer, Answer<R>> {
+  return (context) => {
+    const read = right.open(context);
+    return {
+      process: ({ key, value: { instruction, hash, leftKey, partition }, timestamp, headers }) => {
+        if (instruction === 'unsubscribe') return;
+        const row = key === null ? undefined : read(key);
+        if (row === undefined && instruction === 'answer-if-present') return;
+        const value = {
+          hash,
+          partition,
+          right: instruction === 'unsubscribe-and-answer' ? null : (row?.value ?? null),
+        };
+        context.forward({ key: leftKey, value, timestamp: Math.max(timestamp, row?.timestamp ?? 0), headers });
+      },
+    };
+  };
+}
+
+/** In the right task: sends the change of a row to all its subscribers. */
+export function notifySubscribers<K, L, F, R, Result>(
+  join: ForeignKeyJoin<K, L, F, R, Result>,
+): ProcessorSupplier<F, Change<R>, Buffer, Answer<R>> {
+  return (context) => {
+    const rows = new RowCodec(join, context);
+    const store = context.store(join.subscriptions);
+    return {
+      process: ({ key, value: { newValue, isLatest }, timestamp, headers }) => {
+        if (isLatest === false) return context.drop();
+        const from = rows.storeKey(key);
+        const to = afterPrefix(from);
+        for (const { key: stored, value } of store.range({ from, to })) {
+          // A range includes its end, which belongs to the next foreign key.
+          if (stored.equals(to)) return;
+          const { hash, partition, leftKey } = value;
+          context.forward({ key: leftKey, value: { hash, partition, right: newValue }, timestamp, headers });
+        }
+      },
+    };
+  };
+}
+
+/**
+ * In the left task: joins an answer with its row. `children` names the nodes that take results and subscriptions.
+ *
+ * An inner join gets no answer for a missing right row, unless the foreign key has just changed. So an outdated answer
+ * may be the only sign that a result has ended. Java drops it and keeps the old result. Here the row asks again.
+ */
+export function resolveAnswers<K, L, F, R, Result>(
+  join: ForeignKeyJoin<K, L, F, R, Result>,
+  children: { readonly result: string; readonly retry: string },
+): ProcessorSupplier<K, Answer<R>, K | F, Result | Subscription | null> {
+  return (context) => {
+    const rows = new RowCodec(join, context);
+    const read = join.left.reader.open(context);
+    const stores = join.left.reader.stores().map((store) => context.store(store) as { flush?(): void });
+    return {
+      process: (record) => {
+        const { key, value: answer } = record;
+        const left = read(key)?.value ?? null;
+        if (left === null ? answer.hash === null : answer.hash?.equals(rows.hash(left))) {
+          const isMissing = left === null || (answer.right === null && !join.isLeft);
+          const result = isMissing ? null : resultOf(join.joiner(left, answer.right, key));
+          return context.forward(withValue(record, result), children.result);
+        }
+        context.drop();
+        if (join.isLeft || answer.right !== null) return;
+        // A value that is only in a cache must not subscribe: it could be replaced without unsubscribing.
+        for (const store of stores) store.flush?.();
+        const row = read(key);
+        const foreignKey = rows.foreignKey(key, row?.value ?? null);
+        if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);
+        const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'answer' };
+        // A value that differs each time it is serialized would ask for ever.
+        if (!value.hash?.equals(rows.hash((read(key) ?? row).value)))
+          throw new TypeError('the left value of a foreign-key join must have the same bytes each time it is read');
+        const timestamp = Math.max(record.timestamp, row.timestamp);
+        context.forward({ key: foreignKey, value, timestamp, headers: record.headers }, children.retry);
+      },
+    };
+  };
+}
+
+/** Computes keys and hashes from rows. */
+class RowCodec<K, L, F, R, Result> {
+  readonly #join: ForeignKeyJoin<K, L, F, R, Result>;
+  readonly #topic: string;
+  readonly #partition: number;
+
+  constructor(join: ForeignKeyJoin<K, L, F, R, Result>, { applicationId, taskId }: ProcessorContext) {
+    this.#join = join;
+    this.#topic = `${applicationId}-${join.topic}`;
+    this.#partition = Number(taskId.split('_')[1]);
+  }
+
+  foreignKey(key: K, value: L | null): F | null {
+    return value === null ? null : resultOf(this.#join.foreignKey({ key, value }));
+  }
+
+  subscriber(key: K, value: L | null): Omit<Subscription, 'instruction'> {
+    const leftKey = this.#bytes(this.#join.left.key, key, 'pk');
+    return { hash: value === null ? null : this.hash(value), leftKey, partition: this.#partition };
+  }
+
+  hash(value: L): Buffer {
+    return murmur3(this.#bytes(this.#join.left.value, value, 'vh'));
+  }
+
+  storeKey(foreignKey: F, leftKey?: Buffer): Buffer {
+    return subscriptionKey(this.#bytes(this.#join.right.key, foreignKey, 'fk'), leftKey);
+  }
+
+  /** Serdes with a schema registry need a topic for each type. The suffixes are Java's. */
+  #bytes<T>(serde: Serde<T>, content: T, suffix: 'pk' | 'fk' | 'vh'): Buffer {
+    const part = suffix === 'vh' ? 'value' : 'key';
+    return toBytes(serde, content, { topic: `${this.#topic}-${suffix}`, part, headers: [] }) ?? Buffer.alloc(0);
+  }
+}
+
+/** The first key after all that begin with the prefix. It begins with a length, so not all of its bytes are 255. */
+function afterPrefix(prefix: Buffer): Buffer {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  return Buffer.concat([prefix.subarray(0, last), Buffer.of(prefix.readUInt8(last) + 1)]);
+}

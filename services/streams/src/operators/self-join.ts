@@ -1,0 +1,37 @@
+import type { PartnerStore } from '../state/join-stores.ts';
+import type { StoreDefinition } from '../state/store-definition.ts';
+import type { ProcessorSupplier } from '../topology/processor.ts';
+import type { Joiner } from './joins.ts';
+import { resultOf } from './result.ts';
+import type { JoinWindows } from './windows.ts';
+
+/** An inner join of a stream with itself. One store serves both sides; it gets each record after this processor. */
+export function joinWithItself<K, V, Result>(
+  store: StoreDefinition<string, PartnerStore<K, V>>,
+  { before, after, grace }: JoinWindows,
+  joiner: Joiner<K, V, V, Result>,
+): ProcessorSupplier<K | null, V | null, K, Result> {
+  return (context) => {
+    const partners = context.store(store);
+    let streamTime = -1;
+    return {
+      process: ({ key, value, timestamp, headers }) => {
+        if (key === null || value === null) return context.drop();
+        streamTime = Math.max(streamTime, timestamp);
+        const emit = (left: V, right: V, time: number): void =>
+          context.forward({
+            key,
+            value: resultOf(joiner(left, right, key)),
+            timestamp: Math.max(timestamp, time),
+            headers,
+          });
+        for (const right of partners.fetch(key, { from: Math.max(0, timestamp - before), to: timestamp + after }))
+          emit(value, right.value, right.timestamp);
+        const lefts = [...partners.fetch(key, { from: Math.max(0, timestamp - after), to: timestamp + before })];
+        // The record is its own partner, unless it is too old for the store.
+        if (timestamp > streamTime - (before + after + grace) + 1) lefts.push({ value, timestamp });
+        for (const left of lefts.sort((a, b) => a.timestamp - b.timestamp)) emit(left.value, value, left.timestamp);
+      },
+    };
+  };
+}
