@@ -201,7 +201,8 @@ export class Copiers {
     const transactionalId = transactionalIdOf(id);
     for (const { transactions } of this.#options.world.brokers.values()) {
       for (const shard of transactions.shards) {
-        const state = shard.transactions.get(transactionalId);
+        const stored = shard.transactions.get(transactionalId);
+        const state = stored && shard.stateOf(transactionalId, stored.updatedMs);
         if (state === undefined || shard.isChanging(transactionalId)) continue;
         if (!/empty|complete/.test(state.status) || state.producer.epoch > epochMax / 2) continue;
         const producer = { ...state.producer, epoch: epochMax - this.#random.nextInt(5) };
