@@ -1,93 +1,69 @@
-import type { ConsumedHeader } from '@naru/client';
-import { type ByteText, bytesOf, textOf } from '../storage/byte-text.ts';
+import { RowMap } from '../storage/row-map.ts';
+import { CachedRecords } from './cached-records.ts';
 import { type FlushListener, type KeyedRows, type LoggedRows, write } from './logged-rows.ts';
 import type { Row } from './rows.ts';
 import type { CacheHost, StoreHost } from './store-definition.ts';
 
 /** About what Java counts for an entry besides key and value, so that a cache of the same size merges as much. */
 const entryBytes = 64;
-const noHeaders: readonly never[] = [];
-
-/** The last update of a key, and where its record came from. It is changed in place, which spares the collector. */
-class Update {
-  readonly key: ByteText;
-  value: ByteText | null = null;
-  timestamp = 0;
-  /** The value at the last flush. Undefined: the rows still have it. */
-  before: ByteText | null | undefined = undefined;
-  isSettled = true;
-  sequence = 0;
-  bytes = 0;
-  topic = '';
-  partition = 0;
-  offset = 0;
-  recordTime = 0;
-  headers: readonly (readonly [string, ByteText | null])[] = noHeaders;
-
-  constructor(key: ByteText) {
-    this.key = key;
-  }
-}
 
 /** Merges the updates of each key until `flush`. Only the last one reaches the changelog and the table's children. */
 export class RecordCache implements LoggedRows {
   readonly #host: StoreHost;
   readonly #cache: CacheHost;
   readonly #rows: KeyedRows;
-  readonly #updates = new Map<ByteText, Update>();
-  #unsettled: Update[] = [];
-  #sequence = 0;
+  #updates: RowMap;
+  #records = new CachedRecords();
+  /** The values at the last flush, of the keys that have been overwritten in the rows since. */
+  #before: RowMap;
+  /** By the number of an update: the rows do not have it yet. */
+  #isAhead: boolean[] = [];
+  #ahead: number[] = [];
   #listener: FlushListener<Buffer, Buffer> | undefined;
 
   constructor(host: StoreHost, cache: CacheHost, rows: KeyedRows) {
     this.#host = host;
     this.#cache = cache;
     this.#rows = rows;
+    this.#updates = new RowMap(cache.seed);
+    this.#before = new RowMap(cache.seed);
   }
 
   get(key: Buffer): Row<Buffer> | undefined {
-    const update = this.#unsettled.length === 0 ? undefined : this.#updates.get(textOf(key));
-    if (update === undefined || update.isSettled) return this.#rows.get(key);
-    return update.value === null ? undefined : { value: bytesOf(update.value), timestamp: update.timestamp };
+    const id = this.#ahead.length === 0 ? -1 : this.#updates.find(key);
+    return id < 0 ? this.#rows.get(key) : this.#updates.row(id);
   }
 
   put(key: Buffer, value: Buffer | null, timestamp: number): void {
     const record = this.#host.current();
-    const text = textOf(key);
-    let update = this.#updates.get(text);
-    if (update === undefined) {
-      update = new Update(text);
-      this.#updates.set(text, update);
+    const id = this.#updates.set(key, value, timestamp);
+    if (this.#isAhead[id] !== true) {
+      this.#isAhead[id] = true;
+      this.#ahead.push(id);
     }
-    if (update.isSettled) this.#unsettled.push(update);
-    update.isSettled = false;
-    update.value = value && textOf(value);
-    // As in Java, a cached tombstone has no time of its own.
-    update.timestamp = value === null ? record.timestamp : timestamp;
-    update.sequence = this.#sequence++;
-    update.topic = record.topic;
-    update.partition = record.partition;
-    update.offset = Number(record.offset);
-    update.recordTime = record.timestamp;
-    update.headers =
-      record.headers.length === 0 ? noHeaders : record.headers.map(([name, one]) => [name, one && textOf(one)]);
-    let bytes = entryBytes + key.length + (value?.length ?? 0);
-    for (const [name, one] of update.headers) bytes += name.length + (one?.length ?? 0);
-    this.#cache.total.bytes += bytes - update.bytes;
-    update.bytes = bytes;
+    const { bytes } = this.#records;
+    this.#records.set(id, record, entryBytes + key.length + (value?.length ?? 0));
+    this.#cache.total.bytes += this.#records.bytes - bytes;
   }
 
   settle(): void {
-    for (const update of this.#unsettled) if (!update.isSettled) this.#store(update, bytesOf(update.key), true);
-    this.#unsettled = [];
+    for (let id = this.#ahead.pop(); id !== undefined; id = this.#ahead.pop()) {
+      if (!this.#isAhead[id]) continue;
+      const key = this.#updates.key(id);
+      if (this.#before.find(key) < 0) this.#before.set(key, this.#rows.get(key)?.value ?? null, 0);
+      this.#store(id, key, this.#updates.row(id));
+    }
   }
 
   /** In the order of the last updates. Children may read and write the store meanwhile. */
   flush(): void {
-    while (this.#updates.size > 0)
-      for (const update of [...this.#updates.values()].sort((a, b) => a.sequence - b.sequence)) this.#emit(update);
-    this.#unsettled = [];
-    this.#sequence = 0;
+    if (this.#updates.size === 0) return;
+    while (this.#records.bytes > 0) for (const id of this.#records.ids()) this.#emit(id);
+    this.#updates = new RowMap(this.#cache.seed);
+    if (this.#before.size > 0) this.#before = new RowMap(this.#cache.seed);
+    this.#records = new CachedRecords();
+    this.#isAhead = [];
+    this.#ahead = [];
   }
 
   listen(listener: FlushListener<Buffer, Buffer>): boolean {
@@ -95,39 +71,33 @@ export class RecordCache implements LoggedRows {
     return true;
   }
 
-  #emit(update: Update): void {
-    const listener = this.#listener;
-    const wantsOld = listener?.wantsOldValues === true;
-    const key = bytesOf(update.key);
-    if (!update.isSettled) this.#store(update, key, wantsOld || update.value === null);
-    this.#updates.delete(update.key);
-    this.#cache.total.bytes -= update.bytes;
-    const { before = null, timestamp, topic, partition } = update;
+  #emit(id: number): void {
+    const wantsOld = this.#listener?.wantsOldValues === true;
+    const key = this.#updates.key(id);
+    const row = this.#updates.row(id);
+    const value = row?.value ?? null;
+    const kept = this.#before.find(key);
+    let before: Row<Buffer> | undefined;
+    if (wantsOld || row === undefined) before = kept < 0 ? this.#rows.get(key) : this.#before.row(kept);
+    // For the case that a child updates the key again during this flush.
+    if (kept >= 0) this.#before.set(key, value, 0);
+    if (this.#isAhead[id]) this.#store(id, key, row);
+    const { bytes } = this.#records;
+    const record = this.#records.take(id);
+    this.#cache.total.bytes += this.#records.bytes - bytes;
     // The row came and went between two flushes.
-    if (update.value === null && before === null) return;
-    const value = nullableBytes(update.value);
-    const headers = update.headers.map(([name, one]): ConsumedHeader => [name, nullableBytes(one)]);
-    this.#cache.as({ topic, partition, offset: BigInt(update.offset), timestamp: update.recordTime, headers }, () => {
+    if (row === undefined && before === undefined) return;
+    // As in Java, a cached tombstone has the time of its record.
+    const { timestamp } = row ?? record;
+    const change = { newValue: value, oldValue: wantsOld ? (before?.value ?? null) : null };
+    this.#cache.as(record, () => {
       this.#host.logChange({ key, value, timestamp });
-      listener?.forward({
-        key,
-        value: { newValue: value, oldValue: wantsOld ? nullableBytes(before) : null },
-        timestamp,
-        headers,
-      });
+      this.#listener?.forward({ key, value: change, timestamp, headers: record.headers });
     });
   }
 
-  #store(update: Update, key: Buffer, needsBefore: boolean): void {
-    if (needsBefore && update.before === undefined) {
-      const row = this.#rows.get(key);
-      update.before = row === undefined ? null : textOf(row.value);
-    }
-    write(this.#rows, key, nullableBytes(update.value), update.timestamp);
-    update.isSettled = true;
+  #store(id: number, key: Buffer, row: Row<Buffer> | undefined): void {
+    write(this.#rows, key, row?.value ?? null, row?.timestamp ?? 0);
+    this.#isAhead[id] = false;
   }
-}
-
-function nullableBytes(text: ByteText | null): Buffer | null {
-  return text === null ? null : bytesOf(text);
 }

@@ -18,6 +18,8 @@ export interface StoreHost extends StoreStorage {
 export interface CacheHost {
   /** The size of all caches of the task. */
   readonly total: { bytes: number };
+  /** For the hashes of keys. */
+  readonly seed: number;
   /** Makes an earlier record the current one during a call. */
   as(record: CurrentRecord, call: () => void): void;
 }

@@ -1,6 +1,5 @@
 import type { Change, StreamRecord } from '../record.ts';
 import { int64, readInt64 } from '../serialization/int64.ts';
-import { type ByteText, bytesOf, textOf } from '../storage/byte-text.ts';
 import { compacted } from './changelog-configs.ts';
 import { decodeHeld, encodeHeld, formatVersion } from './held-change-format.ts';
 import type { Row, Rows } from './rows.ts';
@@ -38,7 +37,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
   readonly #held: Rows;
   /** Has only keys: that time and the key. */
   readonly #order: Rows;
-  readonly #changed = new Set<ByteText>();
+  readonly #changed = new Set<string>();
   /** No change is earlier. It spares most records a look at the order. */
   #earliest = 0;
 
@@ -67,7 +66,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
     const time = known?.timestamp ?? given;
     const value = encodeHeld({ record: this.#host.current(), before, oldValue, newValue, time });
     this.#replace(bytes, known, { value, timestamp: time });
-    this.#changed.add(textOf(bytes));
+    this.#changed.add(bytes.toString('latin1'));
   }
 
   restore({ key, value, headers = [] }: RestoredChange): void {
@@ -87,7 +86,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
       const key = place.subarray(8);
       const held = this.#held.get(key)!;
       this.#replace(key, held, undefined);
-      this.#changed.add(textOf(key));
+      this.#changed.add(key.toString('latin1'));
       const { record, newValue, oldValue } = decodeHeld(held.value);
       const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(oldValue) };
       yield { key: this.#codec.key(key), value, timestamp: record.timestamp, headers: record.headers };
@@ -101,7 +100,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
 
   flush(): void {
     for (const text of this.#changed) {
-      const key = bytesOf(text);
+      const key = Buffer.from(text, 'latin1');
       const held = this.#held.get(key);
       if (held === undefined) this.#host.logChange({ key, value: null });
       else this.#host.logChange({ key, value: held.value, headers: [['v', Buffer.of(formatVersion)]] });

@@ -149,7 +149,8 @@ export class TaskState {
     return definition.open({
       ...storage,
       changelogTopic,
-      cache: isCached && this.#options.isCaching ? { total: this.#cache, as } : undefined,
+      cache:
+        isCached && this.#options.isCaching ? { total: this.#cache, seed: this.#options.storage.seed, as } : undefined,
       current: () => active().current(),
       logChange: isLogged ? (change) => active().logChange(name, change) : () => {},
     }) as OpenStore;

@@ -1,3 +1,5 @@
+import { copyInto } from '../storage/bytes.ts';
+
 /** A span of times, both included. */
 export interface Span {
   readonly from: number;
@@ -17,7 +19,7 @@ export function timedKey(key: Buffer, time: number, number = 0): Buffer {
 /** A key and a suffix that begins with a time. The caller writes the rest of the suffix. */
 export function keyWithTime(key: Buffer, time: number, suffixBytes: number): Buffer {
   const bytes = Buffer.allocUnsafe(key.length + suffixBytes);
-  bytes.set(key);
+  copyInto(key, bytes, 0);
   writeTime(time, bytes, key.length);
   return bytes;
 }

@@ -1,29 +1,12 @@
-import type { ByteText } from './byte-text.ts';
+import type { Row } from '../state/rows.ts';
+import type { Walk } from './key-order.ts';
+import type { RowMap } from './row-map.ts';
 
-/** A row, or with a null value its absence. */
-export interface Entry {
-  readonly key: ByteText;
-  readonly value: ByteText | null;
-  readonly timestamp: number;
-}
-
-/** About what an entry takes on the heap. */
-export function sizeOf({ key, value }: Entry): number {
-  return key.length + (value?.length ?? 0) + 128;
-}
-
-/** A walk through keys. An undefined bound is the end of the table. */
-export interface Walk {
-  start: ByteText | undefined;
-  includesStart: boolean;
-  /** The last key in the direction of the walk, included. */
-  readonly end: ByteText | undefined;
-  readonly reverse: boolean;
-}
+export type Entry = readonly [key: Buffer, row: Row<Buffer>];
 
 /** The committed rows of a store, or of one part of it. */
 export interface CommittedTable {
-  get(key: ByteText): Entry | undefined;
+  get(key: Buffer): Row<Buffer> | undefined;
   /** The first rows of a walk. Fewer than `limit`: there are no more. */
   page(walk: Walk, limit: number): readonly Entry[];
 }
@@ -56,18 +39,14 @@ export const emptyCheckpoint: Checkpoint = { positions: [], tables: [], numbers:
 
 /** The committed state of a task. */
 export interface Database {
+  /** For the hashes of keys in memory. */
+  readonly seed: number;
   readonly checkpoint: Checkpoint;
   /** Undefined until a checkpoint lists the table. */
   table(id: number): CommittedTable | undefined;
   /** Writes all or nothing. Creates the tables that are new in the checkpoint and drops those that it lacks. */
-  write(checkpoint: Checkpoint, changes: ReadonlyMap<number, Changes>): void;
+  write(checkpoint: Checkpoint, changes: ReadonlyMap<number, RowMap>): void;
   /** Throws the error of an earlier read or write, if there was one. */
   check(): void;
   close(): void;
-}
-
-/** The changed rows of a table, one entry for each key. */
-export interface Changes {
-  values(): Iterable<Entry>;
-  sorted(): readonly Entry[];
 }

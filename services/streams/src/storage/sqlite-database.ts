@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
-import { bytesOf, textOf } from './byte-text.ts';
-import { type Changes, type Checkpoint, type CommittedTable, type Database, emptyCheckpoint } from './database.ts';
+import { type Checkpoint, type CommittedTable, type Database, emptyCheckpoint } from './database.ts';
 import type { StateDirectoryError } from './errors.ts';
 import type { ReadCacheBudget } from './read-cache.ts';
+import { RowMap } from './row-map.ts';
 import { ChecksumError, explain, openLocked, stateFormat } from './sqlite.ts';
 import { SqliteTable, type TableFile } from './sqlite-table.ts';
 import type { TaskFiles } from './task-files.ts';
@@ -17,7 +17,7 @@ const settings = `
   PRAGMA temp_store = MEMORY`;
 
 /** Table 0 has one row: the checkpoint as JSON. */
-const checkpointKey = 'checkpoint';
+const checkpointKey = Buffer.from('checkpoint');
 
 /** The committed state of a task in one SQLite file. */
 export class SqliteDatabase implements Database {
@@ -51,11 +51,15 @@ export class SqliteDatabase implements Database {
     }
   }
 
+  get seed(): number {
+    return this.#file.budget.seed;
+  }
+
   table(id: number): CommittedTable | undefined {
     return this.#tables.get(id);
   }
 
-  write(checkpoint: Checkpoint, changes: ReadonlyMap<number, Changes>): void {
+  write(checkpoint: Checkpoint, changes: ReadonlyMap<number, RowMap>): void {
     this.check();
     if (changes.size === 0 && JSON.stringify(checkpoint) === JSON.stringify(this.checkpoint)) return;
     const ids = new Set([0, ...checkpoint.tables.map(({ id }) => id)]);
@@ -67,7 +71,7 @@ export class SqliteDatabase implements Database {
         this.#tables.delete(id);
       }
       for (const id of ids) if (!this.#tables.has(id)) this.#tables.set(id, SqliteTable.create(this.#file, id));
-      for (const [id, changed] of changes) this.#tables.get(id)!.write(changed.sorted());
+      for (const [id, changed] of changes) this.#tables.get(id)!.write(changed);
       this.#commit(checkpoint);
       this.#writeOffsetSum();
     } catch (error) {
@@ -97,15 +101,16 @@ export class SqliteDatabase implements Database {
   #load(): void {
     const table = new SqliteTable(this.#file, 0);
     this.#tables.set(0, table);
-    const { value } = table.get(checkpointKey);
-    if (value === null) throw new ChecksumError('its checkpoint is missing');
-    this.checkpoint = JSON.parse(bytesOf(value).toString());
+    const row = table.get(checkpointKey);
+    if (row === undefined) throw new ChecksumError('its checkpoint is missing');
+    this.checkpoint = JSON.parse(row.value.toString());
     for (const { id } of this.checkpoint.tables) this.#tables.set(id, new SqliteTable(this.#file, id));
   }
 
   #commit(checkpoint: Checkpoint): void {
-    const value = textOf(Buffer.from(JSON.stringify(checkpoint)));
-    this.#tables.get(0)!.write([{ key: checkpointKey, value, timestamp: 0 }]);
+    const changes = new RowMap(this.seed);
+    changes.set(checkpointKey, Buffer.from(JSON.stringify(checkpoint)), 0);
+    this.#tables.get(0)!.write(changes);
     this.#file.connection.exec('COMMIT');
     this.checkpoint = checkpoint;
   }

@@ -1,8 +1,10 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
-import { type ByteText, bytesOf, textOf, writeText } from './byte-text.ts';
-import type { CommittedTable, Entry, Walk } from './database.ts';
+import type { Row } from '../state/rows.ts';
+import type { CommittedTable, Entry } from './database.ts';
+import { sortedIds, type Walk } from './key-order.ts';
 import { ReadCache, type ReadCacheBudget } from './read-cache.ts';
-import { blobOf, readRow, trailerBytes, writeRow } from './row-format.ts';
+import { blobOf, readRow } from './row-format.ts';
+import type { RowMap } from './row-map.ts';
 
 /** What the tables of a file share. */
 export interface TableFile {
@@ -43,43 +45,37 @@ export class SqliteTable implements CommittedTable {
     this.#cache = new ReadCache(file.budget);
   }
 
-  get(key: ByteText): Entry {
-    const cached = this.#cache.get(key);
-    if (cached !== undefined) return cached;
-    try {
-      const found = this.#get.get(bytesOf(key));
-      const entry = found === undefined ? { key, value: null, timestamp: 0 } : readRow(key, found.v);
-      this.#cache.add(entry);
-      return entry;
-    } catch (error) {
-      return this.#file.fail(error);
-    }
+  get(key: Buffer): Row<Buffer> | undefined {
+    return this.#cache.get(key, this.#load);
   }
 
   page(walk: Walk, limit: number): Entry[] {
     const bounds: Buffer[] = [];
-    if (walk.start !== undefined) bounds.push(bytesOf(walk.start));
-    if (walk.end !== undefined) bounds.push(bytesOf(walk.end));
+    if (walk.start !== undefined) bounds.push(bindable(walk.start));
+    if (walk.end !== undefined) bounds.push(bindable(walk.end));
     try {
       const found = this.#pageStatement(walk, limit).all(...bounds);
-      return found.map(({ k, v }) => readRow(textOf(blobOf(k)), v));
+      return found.map(({ k, v }) => {
+        const key = blobOf(k);
+        return [key, readRow(key, v)];
+      });
     } catch (error) {
       return this.#file.fail(error);
     }
   }
 
-  /** Called in a transaction. Sorted entries touch each page once. */
-  write(entries: readonly Entry[]): void {
-    let batch: Entry[] = [];
-    for (const entry of entries) {
-      this.#cache.update(entry);
-      if (entry.value === null) this.#delete.run(bytesOf(entry.key));
-      else if (batch.push(entry) === rowsPerStatement) {
-        this.#putMany.run(...parametersOf(batch));
-        batch = [];
-      }
+  /** Called in a transaction. Sorted rows touch each page once. */
+  write(changes: RowMap): void {
+    let columns: Uint8Array[] = [];
+    for (const id of sortedIds(changes)) {
+      if (changes.valueLength(id) < 0) this.#delete.run(bindable(changes.key(id)));
+      else changes.pushColumns(id, columns);
+      if (columns.length < 2 * rowsPerStatement) continue;
+      this.#putMany.run(...columns);
+      columns = [];
     }
-    for (const entry of batch) this.#putOne.run(...parametersOf([entry]));
+    for (let i = 0; i < columns.length; i += 2) this.#putOne.run(columns[i]!, columns[i + 1]!);
+    this.#cache.update(changes);
   }
 
   drop(): void {
@@ -90,6 +86,15 @@ export class SqliteTable implements CommittedTable {
   close(): void {
     this.#cache.close();
   }
+
+  readonly #load = (key: Buffer): Row<Buffer> | undefined => {
+    try {
+      const found = this.#get.get(bindable(key));
+      return found && readRow(key, found.v);
+    } catch (error) {
+      return this.#file.fail(error);
+    }
+  };
 
   #pageStatement({ start, includesStart, end, reverse }: Walk, limit: number): StatementSync {
     const shape =
@@ -107,22 +112,9 @@ export class SqliteTable implements CommittedTable {
   }
 }
 
-/** SQLite copies parameters, so all statements can use the same bytes. */
-const scratch = Buffer.allocUnsafeSlow(128 * 1024);
+/** An empty Buffer may have no address, which SQLite takes for NULL. This one has. */
+const emptyKey = Buffer.alloc(1).subarray(0, 0);
 
-function parametersOf(entries: readonly Entry[]): Uint8Array[] {
-  let size = 0;
-  for (const { key, value } of entries) size += key.length + value!.length + trailerBytes;
-  const bytes = size <= scratch.length ? scratch : Buffer.allocUnsafeSlow(size);
-  const { buffer, byteOffset } = bytes;
-  const parameters: Uint8Array[] = [];
-  let offset = 0;
-  for (const entry of entries) {
-    const keyEnd = writeText(entry.key, bytes, offset);
-    const end = writeRow(entry, bytes, keyEnd);
-    parameters.push(new Uint8Array(buffer, byteOffset + offset, keyEnd - offset));
-    parameters.push(new Uint8Array(buffer, byteOffset + keyEnd, end - keyEnd));
-    offset = end;
-  }
-  return parameters;
+function bindable(key: Buffer): Buffer {
+  return key.length === 0 ? emptyKey : key;
 }

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { hashOf } from './bytes.ts';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { StateDirectoryError } from './errors.ts';
 import { memoryStorage } from './memory-storage.ts';
@@ -41,7 +42,10 @@ export class StateDirectory {
   /** For a thread of the process that has the lock. */
   constructor(shared: SharedStateDirectory) {
     this.shared = shared;
-    this.#budget = new ReadCacheBudget(shared.readCacheBytes ?? 64 * 1024 * 1024);
+    this.#budget = new ReadCacheBudget(
+      shared.readCacheBytes ?? 64 * 1024 * 1024,
+      hashOf(Buffer.from(shared.processId), 0),
+    );
   }
 
   /** Stays the same over restarts, so that the instance gets its tasks back. */
@@ -57,7 +61,7 @@ export class StateDirectory {
   /** A damaged file is replaced by an empty one; `discarded` of the result then says why. */
   openTask(taskId: string): TaskStorage {
     const files = this.#filesOf(taskId);
-    if (files === undefined) return memoryStorage();
+    if (files === undefined) return memoryStorage(this.#budget.seed);
     try {
       return new TaskStorage(SqliteDatabase.open(files, this.#budget));
     } catch (error) {

@@ -15,7 +15,7 @@ describe('in memory', () => {
 describe('in SQLite', () => {
   const path = mkdtempSync(join(tmpdir(), 'naru-storage-'));
   // The read cache is so small that its rows age all the time.
-  const directory = new StateDirectory({ path, processId: 'p', readCacheBytes: 700 });
+  const directory = new StateDirectory({ path, processId: 'p', readCacheBytes: 300 });
   let storage: TaskStorage | undefined;
   afterAll(() => {
     storage?.close();

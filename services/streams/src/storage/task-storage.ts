@@ -1,5 +1,5 @@
 import type { StoreStorage } from '../state/rows.ts';
-import { type ChangelogPosition, type Checkpoint, type Database, sizeOf, type TableName } from './database.ts';
+import type { ChangelogPosition, Checkpoint, Database, TableName } from './database.ts';
 import { LayeredRows } from './layered-rows.ts';
 
 interface OpenTable {
@@ -7,9 +7,9 @@ interface OpenTable {
   readonly rows: LayeredRows;
 }
 
-/** The rows of all stores of a task. Changes stay in memory until `commit`, so the database has only committed state. */
+/** The stores of a task. Changes stay in memory until `commit`, and only then reach the database. */
 export class TaskStorage {
-  /** About what the changes since the last commit take on the heap. */
+  /** About what the changes since the last commit take in memory. */
   uncommittedBytes = 0;
   /** Set if the task's file was damaged and has been deleted: what was wrong with it. */
   readonly discarded: string | undefined;
@@ -27,6 +27,11 @@ export class TaskStorage {
     this.#numbers = new Map(numbers.map(([store, values]) => [store, new Map(values)]));
     this.#nextId = Math.max(0, ...tables.map(({ id }) => id)) + 1;
     for (const name of tables) this.#open(name);
+  }
+
+  /** For the hashes of keys in memory. */
+  get seed(): number {
+    return this.#database.seed;
   }
 
   get positions(): readonly ChangelogPosition[] {
@@ -66,7 +71,6 @@ export class TaskStorage {
     this.#database.write(checkpoint, new Map(changed.map(({ name, rows }) => [name.id, rows.changes])));
     for (const { name, rows } of changed) rows.reset(this.#database.table(name.id));
     this.#positions = checkpoint.positions;
-    this.uncommittedBytes = 0;
   }
 
   /** Drops the rows, numbers and positions of a store, for good with the next commit. */
@@ -104,7 +108,6 @@ export class TaskStorage {
   #drop(matches: (name: TableName) => boolean): void {
     for (const table of this.#tables) {
       if (!matches(table.name)) continue;
-      for (const entry of table.rows.changes.values()) this.uncommittedBytes -= sizeOf(entry);
       table.rows.reset(undefined);
       this.#tables.delete(table);
     }

@@ -1,0 +1,39 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { hashOf } from './bytes.ts';
+import { sortedIds } from './key-order.ts';
+import { RowMap } from './row-map.ts';
+
+test('keeps rows that grow and shrink, and sorts keys that begin alike', () => {
+  const key = fc
+    .array(fc.constantFrom('00', '000000', 'ff', 'ffffff', '80'), { maxLength: 4 })
+    .map((all) => all.join(''));
+  fc.assert(
+    fc.property(fc.array(fc.tuple(key, fc.option(fc.nat(90))), { minLength: 50 }), (writes) => {
+      const map = new RowMap(0);
+      const expected = new Map<string, string>();
+      writes.forEach(([hex, length], i) => {
+        map.set(Buffer.from(hex, 'hex'), length === null ? null : Buffer.alloc(length, i), i);
+        expected.set(hex, length === null ? `${hex} none` : `${hex} ${Buffer.alloc(length, i)}@${i}`);
+      });
+      const found = Array.from(sortedIds(map), (id) => {
+        const row = map.row(map.find(map.key(id)));
+        return `${map.key(id).toString('hex')} ${row === undefined ? 'none' : `${row.value}@${row.timestamp}`}`;
+      });
+      expect(found).toEqual([...expected.values()].sort());
+    }),
+  );
+});
+
+test('keeps keys apart that have the same hash', () => {
+  const [a, b] = [Buffer.from('b5j72b'), Buffer.from('6sxwcw')];
+  expect(hashOf(a, 0)).toBe(hashOf(b, 0));
+  const map = new RowMap(0);
+  expect([map.set(a, a, 0), map.find(b), map.set(b, b, 0), map.find(a)]).toEqual([0, -1, 1, 0]);
+});
+
+test('a value that keeps growing counts once', () => {
+  const map = new RowMap(0);
+  for (let length = 0; length <= 1_000; length++) map.set(Buffer.of(1), Buffer.alloc(length), 0);
+  expect(Math.floor(map.bytes / 100)).toBe(10);
+});
