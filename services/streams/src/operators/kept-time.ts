@@ -1,5 +1,4 @@
 import type { ProcessorContext } from '../topology/processor.ts';
-import { metadataOf } from './metadata.ts';
 
 /**
  * A time of an operator that only goes forward. It is committed with the offsets, so a restart or a move of the task
@@ -17,7 +16,7 @@ export class KeptTime {
 
   /** -1 in the beginning. Not to be read before the first record: the task may not have its offsets until then. */
   get value(): number {
-    this.#value ??= metadataOf(this.#context, this).get(this.#name) ?? -1;
+    this.#value ??= this.#context.metadata.get(this.#name) ?? -1;
     return this.#value;
   }
 
@@ -25,7 +24,7 @@ export class KeptTime {
   advance(time: number): number {
     if (time <= this.value) return this.value;
     this.#value = time;
-    metadataOf(this.#context, this).set(this.#name, time);
+    this.#context.metadata.set(this.#name, time);
     return time;
   }
 }

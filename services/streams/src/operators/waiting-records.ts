@@ -1,7 +1,6 @@
 import type { LonelyKey, LonelyStore, Side } from '../state/join-stores.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
-import { metadataOf } from './metadata.ts';
 import type { JoinWindows } from './windows.ts';
 
 /** In the place of the earliest time: no record waits. */
@@ -33,14 +32,14 @@ export class WaitingRecords<K, L, R> {
 
   /** The store is searched again when the window of this time has closed. As in Java, it is where the last search ended. */
   get earliest(): number {
-    return metadataOf(this.#context, this.#store).get(this.#earliestName) ?? never;
+    return this.#context.metadata.get(this.#earliestName) ?? never;
   }
 
   /** Takes note of a record's time. Returns the highest time of both sides. */
   advance(timestamp: number): number {
     if (!this.#isChecked) this.#check();
-    const known = metadataOf(this.#context, this.#store).get(this.#timeName) ?? -1;
-    if (timestamp > known) metadataOf(this.#context, this.#store).set(this.#timeName, timestamp);
+    const known = this.#context.metadata.get(this.#timeName) ?? -1;
+    if (timestamp > known) this.#context.metadata.set(this.#timeName, timestamp);
     return Math.max(known, timestamp);
   }
 
@@ -74,6 +73,6 @@ export class WaitingRecords<K, L, R> {
   }
 
   #setEarliest(time: number): void {
-    metadataOf(this.#context, this.#store).set(this.#earliestName, time);
+    this.#context.metadata.set(this.#earliestName, time);
   }
 }

@@ -30,7 +30,6 @@ export class Segments {
   #latest: number;
 
   constructor(storage: StoreStorage, retentionMs: number, suffixBytes: number) {
-    if (storage.numbers === undefined) Object.assign(storage, { numbers: new Map(), parts: () => [] });
     this.#storage = storage;
     this.#retentionMs = retentionMs;
     this.#suffixBytes = suffixBytes;

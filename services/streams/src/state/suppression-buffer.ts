@@ -42,7 +42,6 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
   #earliest = 0;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>) {
-    if (host.numbers === undefined) Object.assign(host, { numbers: new Map() });
     this.#host = host;
     this.#codec = codec;
     this.#held = host.openRows();

@@ -1,4 +1,0 @@
-import { rowsContract } from './contracts/rows-contract.ts';
-import { MemoryRows } from './memory-rows.ts';
-
-rowsContract(() => new MemoryRows());
