@@ -1,8 +1,8 @@
 /**
  * `npm run streams:golden`: plays the inputs of the golden files through Apache Kafka Streams and writes the results.
  * With `--check` it writes nothing and exits with 1 if an answer differs. `--random SEED` draws new inputs for the
- * files in `golden/random`. `--only PATTERN` limits all that to the files whose paths match. `golden/cached` repeats the
- * cases and some random runs with the record cache. Needs Java and Maven.
+ * files in `golden/random`. `--only PATTERN` limits all that to the files whose paths match. `golden/cached` repeats
+ * the cases and some random runs with the record cache. Needs Java and Maven.
  */
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';

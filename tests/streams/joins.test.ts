@@ -6,7 +6,7 @@ import { both, texts } from './topologies-common.ts';
 
 function ordersWithCountries(): Topology {
   const builder = new StreamsBuilder();
-  const countries = builder.globalTable('countries', texts);
+  const countries = builder.globalTable('countries', { ...texts, store: 'countries' });
   const customers = builder.table('customers', { ...texts, store: 'customers' });
   builder
     .stream(/orders-.*/, texts)
@@ -44,7 +44,12 @@ test('a pattern, a foreign key and a global table work across partitions and a r
   for (const [code, country] of Object.entries({ fr: 'France', it: 'Italy' })) {
     await producer.send({ topic: 'countries', key: code, value: country });
     await Promise.all(ids.map((i) => producer.send({ topic: 'customers', key: `c${i}`, value: code })));
-    await using app = new Streams(ordersWithCountries(), { ...connection, applicationId: 'shop', commitInterval: 50 });
+    await using app = new Streams(ordersWithCountries(), {
+      ...connection,
+      applicationId: 'shop',
+      commitInterval: 50,
+      stateDir: false,
+    });
     await app.start();
     const expected = Object.fromEntries(ids.map((i) => [`o${i}`, both(code, country)]));
     await expect.poll(readResults, { timeout: 45_000, interval: 10 }).toEqual(expected);

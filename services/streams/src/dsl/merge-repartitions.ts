@@ -1,4 +1,3 @@
-import { groupBy } from '@naru/runtime';
 import { childrenOf, type Edges, type Operator, parentsOf } from './operator.ts';
 
 /** The way from a change of the key to a repartitioning that it causes. */
@@ -13,7 +12,8 @@ interface Path {
 /** Replaces the repartitionings that follow the same change of the key by one, directly after that change. */
 export function mergeRepartitions(declared: Edges): Edges {
   const paths = [...declared.keys()].flatMap((operator) => (operator.shared ? (pathTo(declared, operator) ?? []) : []));
-  return [...groupBy(paths, ({ start }) => start).values()].reduce(merged, declared);
+  const starts = new Set(paths.map(({ start }) => start));
+  return Array.from(starts, (start) => paths.filter((path) => path.start === start)).reduce(merged, declared);
 }
 
 function pathTo(edges: Edges, repartition: Operator): Path | undefined {

@@ -1,10 +1,11 @@
 // The two tables have different keys, so matching rows are in different tasks. A left row subscribes to its right row
 // through one topic, and gets each value of it through another. Answers from different partitions overtake each other:
 // each has the hash of the left value that asked, and counts only while the left row has that value.
-import type { Serde } from '@naru/client';
+
 import { type Change, withValue } from '../record.ts';
 import { toBytes } from '../serialization/bytes.ts';
 import { murmur3 } from '../serialization/murmur3.ts';
+import type { SerdeOf } from '../serialization/serde-of.ts';
 import {
   type Answer,
   type Instruction,
@@ -22,8 +23,8 @@ import type { TableReader } from './table.ts';
 /** A table with its serdes. */
 interface JoinedSide<K, V> {
   readonly reader: TableReader<K, V>;
-  readonly key: Serde<K>;
-  readonly value: Serde<V>;
+  readonly key: SerdeOf<K>;
+  readonly value: SerdeOf<V>;
 }
 
 export interface ForeignKeyJoin<K, L, F, R, Result> {
@@ -198,9 +199,11 @@ class RowCodec<K, L, F, R, Result> {
   }
 
   /** Serdes with a schema registry need a topic for each type. The suffixes are Java's. */
-  #bytes<T>(serde: Serde<T>, content: T, suffix: 'pk' | 'fk' | 'vh'): Buffer {
+  #bytes<T>(serde: SerdeOf<T>, content: T, suffix: 'pk' | 'fk' | 'vh'): Buffer {
     const part = suffix === 'vh' ? 'value' : 'key';
-    return toBytes(serde, content, { topic: `${this.#topic}-${suffix}`, part, headers: [] }) ?? Buffer.alloc(0);
+    return (
+      toBytes(serde, content as never, { topic: `${this.#topic}-${suffix}`, part, headers: [] }) ?? Buffer.alloc(0)
+    );
   }
 }
 
