@@ -1,6 +1,6 @@
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { mavenClassPath } from './installed.ts';
 import { lastLine, type Output, type RunOptions, run } from './processes.ts';
@@ -46,10 +46,10 @@ export class KafkaRelease {
     return { ...output, stderr: output.stderr.replaceAll(/^SLF4J:.*\n/gm, '') };
   }
 
-  /** Compiles a driver against this release. Returns the directory of its classes. */
+  /** Compiles a driver, or the file at an absolute path, against this release. Returns the directory of its classes. */
   async compile(source: string): Promise<string> {
     const classes = await mkdtemp(join(tmpdir(), 'naru-conformance-classes-'));
-    const argv = ['-nowarn', '-d', classes, '-cp', await this.classPath(), join(drivers, source)];
+    const argv = ['-nowarn', '-d', classes, '-cp', await this.classPath(), resolve(drivers, source)];
     const { status, stderr } = await run('javac', argv, { timeoutMs: 90_000 });
     if (status === null) throw new Unavailable(`javac is not installed: ${lastLine(stderr)}`);
     if (status !== 0) throw new Error(`${source} does not compile with ${this.version}: ${stderr.slice(0, 500)}`);

@@ -14,6 +14,7 @@ import { javaClient, KafkaRelease } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
 import { javaTools } from './java-tools.ts';
 import { kcat } from './kcat.ts';
+import { sdkOnKafka } from './on-kafka/suite.ts';
 import { scriptClients } from './script-clients.ts';
 import { securityMatrix } from './security/matrix.ts';
 import { sdkClient } from './security/sdk-client.ts';
@@ -40,6 +41,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   security,
   transactionalJava(newest),
   ...[kcat, ...scriptClients, javaClient(newest)].map(asSuite),
+  sdkOnKafka('4.4.0'),
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
   restOfSecurity,
@@ -49,6 +51,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   ...[javaTools(newest), javaTools(older)].map(asSuite),
   transactionalKafkaStreams(newest),
   transactionalJava(older),
+  sdkOnKafka(older.version),
   transactionalKafkaJs,
   transactionalConfluent,
   transactionalFranzGo,
