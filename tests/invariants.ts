@@ -81,6 +81,9 @@ export const invariants: Readonly<Record<string, string>> = {
   T19: 'the state of a transaction coordinator is what its log says',
   T20: 'a transaction whose abort was answered is not visible',
   T21: 'a read_committed consumer reads each committed record once, in the order of the log',
+  // Streams applications.
+  A1: 'with exactly_once_v2 the final tables equal those computed from the input',
+  A2: 'with exactly_once_v2 no committed update is repeated, and only a cache skips one',
   // What clients may do.
   S1: 'no request is carried out that was sent after the removal of its right was answered',
   S2: 'a request is carried out only if the metadata of its broker has the right for it',

@@ -22,6 +22,11 @@ describe('arguments of npm run chaos', () => {
     expect(parse('--once --fault-seconds 0.5')).toMatchObject({ limitMs: Number.POSITIVE_INFINITY, faultMs: 500 });
   });
 
+  test('--runs has a time limit only with --minutes', () => {
+    expect(parse('--runs 100')).toMatchObject({ runs: 100, limitMs: Number.POSITIVE_INFINITY });
+    expect(parse('--runs 100 --minutes 2')).toMatchObject({ runs: 100, limitMs: 120_000 });
+  });
+
   test('--list prints all cells or the selected ones', () => {
     expect(parse('--list')).toEqual({ kind: 'list', cells });
     expect(parse('--list --cell kafkajs/none')).toMatchObject({ cells: [{ name: 'kafkajs/none' }] });
@@ -35,6 +40,10 @@ describe('arguments of npm run chaos', () => {
     ['--minutes 0', "--minutes is a number above 0, not '0'"],
     ['--minutes x', "not 'x'"],
     ['--once --minutes 3', 'cannot be combined with --minutes'],
+    ['--runs 0', '--runs is a whole number from 1 on'],
+    ['--runs 2 --once', 'both set the number of runs'],
+    ['--streams {', '--streams is a JSON object'],
+    ['--streams 3', '--streams is a JSON object'],
     ['--profile nosuch', "--profile is smoke or nightly, not 'nosuch'"],
     ['--profile smoke --cell kill', 'both choose cells'],
     ['--network air', "--network is namespaces or proxies, not 'air'"],

@@ -4,6 +4,7 @@ import type { Mutant } from '../simulation/mutants/mutant.ts';
 import { mutantNamed } from '../simulation/mutants/mutants.ts';
 import { type Cell, cells, smokeCells } from './cells.ts';
 import type { NetworkKind } from './network/network.ts';
+import type { StreamsOverrides } from './workload/streams/settings.ts';
 
 export const usage = `usage: npm run chaos -- [options]
 
@@ -11,11 +12,13 @@ export const usage = `usage: npm run chaos -- [options]
   --cell NAME          run the cell with this name, or all cells whose names contain it; may be repeated
   --minutes N          start no new cell after N minutes (default 5; nightly 120), and repeat the cells until then
   --once               run every selected cell once, without a time limit
+  --runs N             make N runs of the selected cells in turn; no time limit unless --minutes sets one
   --profile NAME       smoke (default): one cell of each kind; nightly: all cells
   --network KIND       namespaces or proxies (default: namespaces if the host permits them)
   --fault-seconds N    duration of a fault (default 6)
   --seed N             seed for the random choices of the faults (default: from the clock)
   --mutant NAME        run the nodes with a wrong rule (npm run sim:mutants -- --list)
+  --streams JSON       options for the application of the cells streams/…, such as {"numStandbyReplicas":2}
   --out DIRECTORY      directory for the report and the files of failed runs (default: naru-chaos in the temporary
                        directory, with a number appended while another run uses it)
 
@@ -25,8 +28,11 @@ Exit status 1: an invariant was violated, or nothing ran. 2: wrong arguments. 13
 export interface ChaosOptions {
   readonly kind: 'run';
   readonly cells: readonly Cell[];
-  /** Infinity: every cell once. */
+  /** No run starts after this time. May be infinite. */
   readonly limitMs: number;
+  /** The largest number of runs, which may be infinite; `once`: one of each cell. */
+  readonly runs: number | 'once';
+  readonly streams: StreamsOverrides | undefined;
   readonly network: NetworkKind | undefined;
   readonly faultMs: number;
   readonly seed: number | undefined;
@@ -50,6 +56,8 @@ export function parseArguments(argv: readonly string[]): Command {
     once: { type: 'boolean', default: false },
     cell: { type: 'string', multiple: true },
     minutes: { type: 'string' },
+    runs: { type: 'string' },
+    streams: { type: 'string' },
     profile: { type: 'string' },
     network: { type: 'string' },
     'fault-seconds': { type: 'string', default: '6' },
@@ -63,15 +71,20 @@ export function parseArguments(argv: readonly string[]): Command {
     throw new UsageError('--cell and --profile both choose cells');
   if (values.once && values.minutes !== undefined)
     throw new UsageError('--once has no time limit: it cannot be combined with --minutes');
+  if (values.once && values.runs !== undefined) throw new UsageError('--once and --runs both set the number of runs');
   const chosen = values.cell?.flatMap(cellsNamed) ?? (profile === 'nightly' ? cells : smokeCells.flatMap(cellsNamed));
   const once = new Set(chosen);
   if (values.list)
     return { kind: 'list', cells: values.cell === undefined && profile === undefined ? cells : [...once] };
   const minutes = positiveNumber('minutes', values.minutes ?? minutesDefault[profile ?? 'smoke']);
+  const runs = values.runs === undefined ? Number.POSITIVE_INFINITY : wholeNumber('runs', values.runs, 1);
+  const isCounted = values.once || values.runs !== undefined;
   return {
     kind: 'run',
     cells: [...once],
-    limitMs: values.once ? Number.POSITIVE_INFINITY : minutes * 60_000,
+    runs: values.once ? 'once' : runs,
+    streams: values.streams === undefined ? undefined : streamsOptions(values.streams),
+    limitMs: isCounted && values.minutes === undefined ? Number.POSITIVE_INFINITY : minutes * 60_000,
     network: oneOf('network', values.network, ['namespaces', 'proxies']),
     faultMs: 1_000 * positiveNumber('fault-seconds', values['fault-seconds']),
     seed: values.seed === undefined ? undefined : wholeNumber('seed', values.seed, 0),
@@ -88,6 +101,15 @@ function cellsNamed(name: string): readonly Cell[] {
     throw new UsageError(`no cell matches '${name}'; --list prints the ${cells.length} cells`);
   }
   return found;
+}
+
+function streamsOptions(text: string): StreamsOverrides {
+  try {
+    if (text.trimStart().startsWith('{')) return JSON.parse(text);
+  } catch {
+    // The message below says what is expected.
+  }
+  throw new UsageError(`--streams is a JSON object, not '${text}'`);
 }
 
 function oneOf<T extends string>(option: string, text: string | undefined, allowed: readonly T[]): T | undefined {

@@ -60,6 +60,16 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'power-loss-everything',
     'clock-jump-leader',
   ],
+  // An odd number: consecutive seeds then give each cell every combination of settings.
+  streams: [
+    'kill-leader',
+    'cut-leader',
+    'pause-leader',
+    'kill-controller',
+    'cut-flapping',
+    'kill-all-brokers',
+    'cut-acks-to-clients',
+  ],
   kafkajs: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
   java: ['none', 'kill-leader', 'kill-everything', 'cut-leader', 'pause-leader', 'rolling-restart', 'kill-any'],
 };
@@ -83,10 +93,11 @@ export const cells: readonly Cell[] = [
 
 /** One cell of each kind first, for a run of a few minutes. */
 export const smokeCells: readonly string[] = [
-  'steady/kill-leader',
+  'transactions/kill-leader',
+  'streams/kill-leader',
   'steady/power-loss-everything',
   'groups/group-storm',
-  'transactions/kill-leader',
+  'steady/kill-leader',
   'steady/cut-leader',
   'many/kill-everything',
   'steady/pause-leader',

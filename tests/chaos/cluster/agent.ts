@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 type Response = { readonly id: number; readonly ok: boolean; readonly value?: number; readonly message?: string };
 
 /** Compiled code is kept, because a run starts many processes. */
-const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/chaos', import.meta.url));
+export const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/chaos', import.meta.url));
 
 export interface AgentOptions {
   readonly script: URL;

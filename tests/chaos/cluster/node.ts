@@ -3,6 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { compiledPath } from './agent.ts';
 
 export type NodeKind = 'broker' | 'coordinator';
 
@@ -62,7 +63,8 @@ export class ChaosNode {
       properties,
       '--supervised',
     ];
-    const child = spawn(command[0] as string, command.slice(1), { stdio: ['pipe', 'pipe', 'pipe'] });
+    const env = { NODE_COMPILE_CACHE: compiledPath, ...process.env };
+    const child = spawn(command[0] as string, command.slice(1), { stdio: ['pipe', 'pipe', 'pipe'], env });
     this.#child = child;
     let lastLine = '';
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on('line', (line) => {

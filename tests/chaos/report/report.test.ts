@@ -49,6 +49,7 @@ const result: CellResult = {
   },
   group: undefined,
   transactions: undefined,
+  streams: undefined,
   violations: [],
   faultFromMs: 10_000,
   faultToMs: 16_000,

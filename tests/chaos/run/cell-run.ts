@@ -6,6 +6,7 @@ import type { Cell } from '../cells.ts';
 import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-groups.ts';
 import { checkHistory } from '../checker/check-history.ts';
 import { checkAckedOnDisks, checkLogs, type ReplicaLog } from '../checker/check-logs.ts';
+import { checkStreams, streamsFiguresOf } from '../checker/check-streams.ts';
 import { abortedByErrors, checkTransactions, transactionFiguresOf } from '../checker/check-transactions.ts';
 import { figuresOf } from '../checker/figures.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
@@ -26,6 +27,9 @@ import type { FaultContext, Targets } from '../faults/fault.ts';
 import { type ChaosNetwork, client, type Endpoint } from '../network/network.ts';
 import { GroupMembers } from '../workload/groups/members.ts';
 import { type History, parseHistory } from '../workload/history.ts';
+import { type StreamsOverrides, streamsBrokerSettings, variantOf } from '../workload/streams/settings.ts';
+import { StreamsApplication } from '../workload/streams/streams-application.ts';
+import { streamsTopics } from '../workload/streams/streams-history.ts';
 import type { TrafficOptions } from '../workload/traffic.ts';
 import {
   TransactionalClients,
@@ -47,6 +51,7 @@ export interface CellRunOptions {
   readonly library: string;
   /** A wrong rule in all nodes. */
   readonly mutant?: Mutant | undefined;
+  readonly streams?: StreamsOverrides | undefined;
 }
 
 const topic = 'chaos';
@@ -88,6 +93,7 @@ export class CellRun {
   #traffic: Agent | undefined;
   #members: GroupMembers | undefined;
   #transactions: TransactionalClients | undefined;
+  #streams: StreamsApplication | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(options: CellRunOptions) {
@@ -105,6 +111,7 @@ export class CellRun {
       const traffic = await this.#startTraffic(cluster);
       await this.#startMembers(cluster);
       await this.#startTransactions(cluster);
+      await this.#startStreams(cluster);
       await delay(warmUpMs);
       window.fromMs = monotonicMs();
       const stalls = new StallMeter();
@@ -113,10 +120,11 @@ export class CellRun {
       this.#stalledMs = stalls.stop();
       await this.#heal(cluster);
       const full = this.#awaitFullIsr(cluster, window.toMs);
-      await delay(recoveryMs);
+      await Promise.all([delay(recoveryMs), this.#streams?.recover()]);
       await this.#finishTransactions(window.toMs);
       await traffic.request({ command: 'stop-producers' });
       window.fullIsrMs = await full;
+      await this.#streams?.finish();
       await this.#finalRead(traffic);
       // A complete ISR may still shrink: 1. All links stall, no write is possible, and no ISR shrinks. 2. The links
       // heal, but TCP retransmits on some of them only after seconds. 3. A leader finds that those followers lag.
@@ -143,6 +151,7 @@ export class CellRun {
       figures: figuresOf(history, window),
       group: this.#members && groupFiguresOf(this.#members.histories),
       transactions: this.#transactions && transactionFiguresOf(this.#transactions.history),
+      streams: this.#streams && streamsFiguresOf(this.#streams.history, this.#streams.settings),
       violations: this.#violations,
       faultFromMs: since(window.fromMs),
       faultToMs: since(window.toMs),
@@ -165,6 +174,7 @@ export class CellRun {
     this.#closed ??= (async () => {
       await this.#members?.close();
       await this.#transactions?.close();
+      await this.#streams?.close();
       await this.#traffic?.close();
       await this.#cluster?.close();
       this.#options.network.heal();
@@ -174,7 +184,7 @@ export class CellRun {
   }
 
   async #start(): Promise<ChaosCluster> {
-    const { cell, network, directory, shim } = this.#options;
+    const { cell, network, directory, shim, seed, streams } = this.#options;
     if (cell.fault.needs.includes('mount')) for (const name of brokerNames) this.#mount(join(directory, name, 'data'));
     if (shim !== undefined && cell.fault.needs.includes('shim')) {
       for (const name of nodeNames) {
@@ -182,12 +192,14 @@ export class CellRun {
         this.#shims.set(name, new ShimControl(shim, join(directory, name)));
       }
     }
+    const { members, hasTransactions, hasStreams } = cell.workload;
     const cluster = new ChaosCluster({
       directory,
       network,
       brokerSettings: {
-        ...(cell.workload.members > 0 || cell.workload.hasTransactions ? groupBrokerSettings : {}),
-        ...(cell.workload.hasTransactions ? transactionalBrokerSettings : {}),
+        ...(members > 0 || hasTransactions || hasStreams ? groupBrokerSettings : {}),
+        ...(hasTransactions || hasStreams ? transactionalBrokerSettings : {}),
+        ...(hasStreams ? streamsBrokerSettings(variantOf(seed, streams)) : {}),
       },
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });
@@ -204,16 +216,13 @@ export class CellRun {
 
   /** With their numbers of partitions. */
   get #topics(): readonly (readonly [string, number])[] {
-    const { partitions, hasTransactions } = this.#options.cell.workload;
-    const { source, copies, partitions: count } = transactionalTopics;
+    const { partitions, hasTransactions, hasStreams } = this.#options.cell.workload;
+    const transactional = hasTransactions ? [transactionalTopics.source, transactionalTopics.copies] : [];
+    const output = hasStreams ? [streamsTopics.counts, streamsTopics.sums] : [];
     return [
       [topic, partitions],
-      ...(hasTransactions
-        ? ([
-            [source, count],
-            [copies, count],
-          ] as const)
-        : []),
+      ...transactional.map((name) => [name, transactionalTopics.partitions] as const),
+      ...output.map((name) => [name, streamsTopics.partitions] as const),
     ];
   }
 
@@ -263,6 +272,16 @@ export class CellRun {
     const note = (text: string) => this.#note(text);
     this.#transactions = new TransactionalClients({ network, directory, servers, dice: this.#dice, note });
     await this.#transactions.start();
+  }
+
+  async #startStreams({ bootstrapServers: servers }: ChaosCluster): Promise<void> {
+    const { cell, network, directory, seed, streams } = this.#options;
+    if (!cell.workload.hasStreams) return;
+    const input = { servers, topic, partitions: cell.workload.partitions };
+    const note = (text: string) => this.#note(text);
+    const variant = variantOf(seed, streams);
+    this.#streams = new StreamsApplication({ ...input, network, directory, variant, dice: this.#dice, note });
+    await this.#streams.start();
   }
 
   async #finishTransactions(healedMs: number): Promise<void> {
@@ -412,6 +431,7 @@ export class CellRun {
     }
     this.#judgeGroup(history, window);
     this.#judgeTransactions();
+    this.#judgeStreams();
     const figures = figuresOf(history, window);
     if (figures.acked < ackedMin) this.#violate('vacuous', `only ${figures.acked} records were acknowledged`);
     // On a busy machine sessions expire and writes wait because processes do not run.
@@ -450,6 +470,12 @@ export class CellRun {
     if (committed < committedMin || aborted === 0) {
       this.#violate('vacuous', `only ${committed} transactions were committed, and ${aborted} aborted`);
     }
+  }
+
+  #judgeStreams(): void {
+    if (this.#streams === undefined) return;
+    for (const failure of this.#streams.failures) this.#violate('liveness', failure);
+    this.#violations.push(...checkStreams(this.#streams.history));
   }
 
   get #historyFile(): string {

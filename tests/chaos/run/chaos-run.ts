@@ -36,7 +36,7 @@ export class ChaosRun {
   }
 
   async run(): Promise<void> {
-    const { cells, limitMs } = this.#options;
+    const { cells, limitMs, runs } = this.#options;
     const endMs = performance.now() + limitMs;
     let seed = this.#options.seed ?? Date.now() % 1_000_000;
     const runnable: { readonly cell: Cell; readonly library: string }[] = [];
@@ -47,9 +47,10 @@ export class ChaosRun {
       else if ('missing' in library) this.#skip(cell, library.missing);
       else runnable.push({ cell, library: library.path });
     }
-    for (let round = 0; runnable.length > 0 && (round === 0 || Number.isFinite(limitMs)); round++) {
+    const runsMax = runs === 'once' ? runnable.length : runs;
+    while (runnable.length > 0) {
       for (const { cell, library } of runnable) {
-        if (performance.now() > endMs || this.#isInterrupted) return;
+        if (this.#results.length >= runsMax || performance.now() > endMs || this.#isInterrupted) return;
         await this.#runCell(cell, library, seed++);
       }
     }
@@ -89,8 +90,18 @@ export class ChaosRun {
     const { network, release } = await networkFor(cell, this.#host);
     this.#release = release;
     const directory = this.#out.next(cell.name);
-    const { faultMs, mutant } = this.#options;
-    const run = new CellRun({ cell, network, directory, seed, faultMs, shim: this.#host.shim, library, mutant });
+    const { faultMs, mutant, streams } = this.#options;
+    const run = new CellRun({
+      cell,
+      network,
+      directory,
+      seed,
+      faultMs,
+      shim: this.#host.shim,
+      library,
+      mutant,
+      streams,
+    });
     this.#current = { run, directory };
     const result = await run.run();
     if (this.#isInterrupted) return;

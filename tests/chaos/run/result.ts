@@ -1,4 +1,5 @@
 import type { GroupFigures } from '../checker/check-groups.ts';
+import type { StreamsFigures } from '../checker/check-streams.ts';
 import type { TransactionFigures } from '../checker/check-transactions.ts';
 import type { Figures } from '../checker/figures.ts';
 import type { Violation } from '../checker/violation.ts';
@@ -21,6 +22,8 @@ export interface CellResult {
   readonly group: GroupFigures | undefined;
   /** Undefined if the workload has no transactions. */
   readonly transactions: TransactionFigures | undefined;
+  /** Undefined if the workload has no Streams application. */
+  readonly streams: StreamsFigures | undefined;
   readonly violations: readonly Violation[];
   readonly faultFromMs: number;
   readonly faultToMs: number;
@@ -48,7 +51,7 @@ export const ackBucketMs = 100;
 
 /** One line for the terminal. */
 export function summaryLine(result: CellResult): string {
-  const { cell, figures, group, transactions, violations, fullIsrMs, network, unseen } = result;
+  const { cell, figures, group, transactions, streams, violations, fullIsrMs, network, unseen } = result;
   const rules = [...new Set(violations.map((violation) => violation.rule))];
   const verdict = rules.length === 0 ? 'ok  ' : 'FAIL';
   const { acked, unknown, failed, lost, duplicated, reordered, torn } = figures;
@@ -62,7 +65,11 @@ export function summaryLine(result: CellResult): string {
     transactions === undefined
       ? ''
       : ` transactions: ${transactions.committed} committed, ${transactions.aborted} aborted, ${transactions.unknown} unknown`;
-  return `${verdict} ${cell.padEnd(44)} ${counts} unseen ${unseen} ${times}${groupCounts}${transactionCounts} (${network})${rules.length > 0 ? ` ${rules.join(' ')}` : ''}`;
+  const streamsCounts =
+    streams === undefined
+      ? ''
+      : ` streams: ${streams.updates} updates, ${streams.faults.join(' ')}, ${streams.settings}`;
+  return `${verdict} ${cell.padEnd(44)} ${counts} unseen ${unseen} ${times}${groupCounts}${transactionCounts}${streamsCounts} (${network})${rules.length > 0 ? ` ${rules.join(' ')}` : ''}`;
 }
 
 /** The summary of all runs. With acks=1 (`single/`) acknowledged records may be lost, so those are not counted. */

@@ -18,6 +18,8 @@ export interface Workload {
   readonly strategy: 'range' | 'cooperative-sticky';
   /** Further clients write, copy and read transactions, in topics of their own. */
   readonly hasTransactions: boolean;
+  /** A Streams application reads the topic. */
+  readonly hasStreams: boolean;
   /**
    * How much longer than the session timeout writes may stop because of the client, in milliseconds: until its request
    * times out and it finds the new leader.
@@ -49,6 +51,7 @@ const steady: Workload = {
   members: 0,
   strategy: 'range',
   hasTransactions: false,
+  hasStreams: false,
   clientSlackMs: 0,
   recordsPerSecond: 600,
   valueBytes: 100,
@@ -114,6 +117,17 @@ export const workloads = {
     hasTransactions: true,
     // Its many processes share the machine with the nodes.
     clientSlackMs: 2_000,
+  },
+  streams: {
+    ...steady,
+    name: 'streams',
+    doc: 'three instances of a Streams application with exactly_once_v2 that are killed, wiped, frozen and restarted',
+    producers: 1,
+    consumers: 0,
+    recordsPerSecond: 12,
+    hasStreams: true,
+    // Its processes share the machine with the nodes, and a partition gets only four records a second.
+    clientSlackMs: 3_000,
   },
   kafkajs: {
     ...steady,
