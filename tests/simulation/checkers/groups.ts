@@ -71,8 +71,7 @@ function asText(state: CommittedState): string {
         a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
       );
       // After compaction the members are in another order.
-      const consumer = state.serverAssignedGroups
-        .get(id)
+      const consumer = (state.serverAssignedGroups.get(id) ?? state.streamsGroups.get(id))
         ?.records(id)
         .map((record) => JSON.stringify(record, bytesAsHex));
       return { id, metadata: state.classicGroups.get(id), consumer: consumer?.sort(), offsets };

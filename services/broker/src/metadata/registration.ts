@@ -32,7 +32,8 @@ export class RegistrationError extends Error {
 }
 
 /** The data with which a broker registers. */
-export interface BrokerIdentity extends Omit<BrokerRegistration, 'stopping' | 'knowsTransactions'> {
+export interface BrokerIdentity
+  extends Omit<BrokerRegistration, 'stopping' | 'knowsTransactions' | 'knowsStreamsGroups'> {
   readonly brokerId: number;
 }
 
@@ -101,7 +102,7 @@ export async function registerBroker(session: CoordinatorSession, identity: Brok
     operations.push({
       kind: 'create',
       path: paths.broker(brokerId),
-      data: encodeBroker({ ...identity, stopping: false, knowsTransactions: true }),
+      data: encodeBroker({ ...identity, stopping: false, knowsTransactions: true, knowsStreamsGroups: true }),
       ephemeral: true,
     });
     operations.push(...(await directoryWrites(session, identity)));

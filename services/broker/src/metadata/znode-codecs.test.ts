@@ -72,6 +72,7 @@ const broker = fc.record({
   rack: fc.option(text, { nil: undefined }),
   directoryId: text,
   knowsTransactions,
+  knowsStreamsGroups: fc.constantFrom(true, undefined),
   damaged: fc
     .array(
       fc.tuple(

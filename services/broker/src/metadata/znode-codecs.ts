@@ -22,6 +22,8 @@ export interface BrokerRegistration {
   readonly inMaintenance?: boolean | undefined;
   /** The broker's release knows transactions. */
   readonly knowsTransactions?: boolean | undefined;
+  /** The broker's release can coordinate streams groups. */
+  readonly knowsStreamsGroups?: boolean | undefined;
 }
 
 export type DamagedReplicas = ReadonlyMap<string, DamagedReplica>;
@@ -55,6 +57,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     stopping: broker.stopping,
     maintenance: broker.inMaintenance || undefined,
     transactions: broker.knowsTransactions || undefined,
+    streams_groups: broker.knowsStreamsGroups || undefined,
   });
 }
 
@@ -69,6 +72,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     stopping: fields.flag('stopping'),
     inMaintenance: fields.flag('maintenance') || undefined,
     knowsTransactions: fields.flag('transactions') || undefined,
+    knowsStreamsGroups: fields.flag('streams_groups') || undefined,
   };
 }
 

@@ -127,7 +127,7 @@ export class GroupCoordinator {
       shardFor: (groupId) => this.shardForMembers(groupId),
       activeShards: () => this.shards,
       olderBrokers: () =>
-        [...publisher.image.brokers.values()].filter((one) => !one.knowsTransactions).map(({ id }) => id),
+        [...publisher.image.brokers.values()].filter((one) => !one.knowsStreamsGroups).map(({ id }) => id),
     });
     this.#waiting = new WaitingHeartbeats(timers, turnEnd);
     this.#alarm = new Alarm(clock, timers, (nowMs) => this.#tick(nowMs));
@@ -284,6 +284,8 @@ export class GroupCoordinator {
     groupId: string,
     { memberId, instanceId }: { readonly memberId: string; readonly instanceId: string },
   ): GroupError | undefined {
+    const streams = shard.streamsGroups.get(groupId);
+    if (streams !== undefined) return this.streamsGroups.leaveNow({ shard, group: streams }, memberId);
     const serverAssigned = shard.serverAssignedGroups.get(groupId);
     if (serverAssigned !== undefined) {
       return this.serverAssignedGroups.leaveNow(shard, serverAssigned, memberId, instanceId);

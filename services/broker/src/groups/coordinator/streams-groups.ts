@@ -72,6 +72,14 @@ export class StreamsGroups {
     return result;
   }
 
+  /** For administrators: the tasks of a killed instance need not wait for the end of its session. */
+  leaveNow(found: Found, memberId: string): 'UNKNOWN_MEMBER_ID' | 'COORDINATOR_NOT_AVAILABLE' | undefined {
+    const records = found.group.remove(memberId);
+    if (records.length === 0) return 'UNKNOWN_MEMBER_ID';
+    void this.#write(found, records);
+    return found.group.state.members.has(memberId) ? 'COORDINATOR_NOT_AVAILABLE' : undefined;
+  }
+
   /** Topics were created or deleted, or have more partitions. */
   onTopicsChanged(): void {
     this.#waiting.allChanged();

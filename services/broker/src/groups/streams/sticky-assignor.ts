@@ -1,3 +1,4 @@
+import { groupBy } from '@naru/runtime';
 import type { TaskOffset } from './group-types.ts';
 import type { TaskGroup } from './task-plan.ts';
 import { inRole, type TaskSet, taskKey } from './task-set.ts';
@@ -24,6 +25,7 @@ interface Share extends Assignee {
  * 1. A process has a task at most once, in any role.
  * 2. The members' numbers of active tasks differ by at most one, and so do those of stateful ones.
  * 3. A task stays with its member, or else goes to a process that has its state.
+ * 4. The standbys of each process are spread evenly over the members of the others.
  */
 export function assignTasks(
   members: readonly Assignee[],
@@ -34,10 +36,7 @@ export function assignTasks(
   const stateful = taskGroups.filter(({ isStateful }) => isStateful);
   placement.placeActive(stateful);
   placement.placeActive(taskGroups.filter(({ isStateful }) => !isStateful));
-  placement.placeStandbys(
-    tasksOf(stateful).map(({ key }) => key),
-    standbyReplicas,
-  );
+  placement.placeStandbys(stateful, standbyReplicas);
   return new Map(placement.shares.map(({ id, tasks }) => [id, tasks]));
 }
 
@@ -90,27 +89,24 @@ class Placement {
     for (const key of homeless) place(key, shares);
   }
 
-  placeStandbys(tasks: readonly string[], replicas: number): void {
+  placeStandbys(taskGroups: readonly TaskGroup[], replicas: number): void {
     const copies = Math.min(replicas, this.#processes.size - 1);
     if (copies <= 0) return;
+    const tasks = tasksOf(taskGroups).map(({ key }) => key);
     const quota = Math.ceil((tasks.length * copies) / this.shares.length);
-    const lacking = new Map(tasks.map((key) => [key, copies]));
-    const place = (key: string, candidates: readonly Share[], limit: number): void => {
-      const count = lacking.get(key) ?? 0;
-      const isEligible = (share: Share): boolean => share.standbys < limit && !share.ofProcess.has(key);
-      const share = count === 0 ? undefined : leastLoaded(candidates.filter(isEligible));
-      if (share === undefined) return;
-      lacking.set(key, count - 1);
-      share.standbys++;
-      share.tasks.add(inRole('standby', key));
-      share.ofProcess.add(key);
-    };
-    for (const key of tasks)
-      for (const share of this.#formerHolders(inRole('standby', key))) place(key, [share], quota);
-    for (const key of tasks) for (const process of this.#processesWithState(key)) place(key, process, quota);
-    // Owner by owner, so that the standbys of one member are spread, and several members can take over from it.
-    for (const key of this.shares.flatMap((share) => [...share.tasks])) {
-      for (let i = 0; i < copies; i++) place(key, this.shares, Number.POSITIVE_INFINITY);
+    const byProcess = groupBy(tasks, (key) => this.#owners.get(key)?.processId);
+    const rounds = [...byProcess].map(([processId, keys]) => {
+      const others = this.shares.filter((share) => share.processId !== processId);
+      return { keys, others, place: standbyPlacer(copies, Math.ceil((keys.length * copies) / others.length)) };
+    });
+    for (const { keys, place } of rounds) {
+      const hasRoom = (share: Share): boolean => share.standbys < quota;
+      for (const key of keys) place(key, this.#formerHolders(inRole('standby', key)).filter(hasRoom));
+      for (const key of keys) for (const process of this.#processesWithState(key)) place(key, process.filter(hasRoom));
+    }
+    for (const { keys, others, place } of rounds) {
+      for (const key of keys) place(key, others);
+      for (const key of keys) place(key, others, Number.POSITIVE_INFINITY);
     }
   }
 
@@ -125,6 +121,27 @@ class Placement {
     const ids = [...holders.map(({ processId }) => processId), ...onDisk.map(([processId]) => processId)];
     return ids.map((id) => this.#processes.get(id) ?? []);
   }
+}
+
+/**
+ * Returns a function that gives the missing copies of a task to candidates, for the tasks of one process. Each member
+ * gets at most `evenShare` of them, because that is how many it has room for when the process fails.
+ */
+function standbyPlacer(copies: number, evenShare: number) {
+  const ofTask = new Map<string, number>();
+  const ofMember = new Map<Share, number>();
+  return (key: string, candidates: readonly Share[], limit = evenShare): void => {
+    const isEligible = (share: Share): boolean => (ofMember.get(share) ?? 0) < limit && !share.ofProcess.has(key);
+    for (let placed = ofTask.get(key) ?? 0; placed < copies; placed++) {
+      const share = leastLoaded(candidates.filter(isEligible));
+      if (share === undefined) return;
+      ofTask.set(key, placed + 1);
+      ofMember.set(share, (ofMember.get(share) ?? 0) + 1);
+      share.standbys++;
+      share.tasks.add(inRole('standby', key));
+      share.ofProcess.add(key);
+    }
+  };
 }
 
 function tasksOf(taskGroups: readonly TaskGroup[]): readonly { readonly key: string; readonly partition: number }[] {

@@ -285,6 +285,12 @@ export class StreamsGroup {
     return { ok: true, records: this.#removal([member], this.#stoppedBy(request)), answer: left };
   }
 
+  /** An administrator removes a member. No records for an unknown one. */
+  remove(memberId: string): readonly StreamsGroupRecord[] {
+    const member = this.state.members.get(memberId);
+    return member === undefined ? [] : this.#removal([member], this.state.metadata.stoppedBy);
+  }
+
   /** Ends the initial delay, and removes members whose session or rebalance timeout has expired. */
   tick(nowMs: number): readonly StreamsGroupRecord[] {
     if (this.#delayEndMs !== undefined && this.#delayEndMs <= nowMs) this.#delayEndMs = undefined;

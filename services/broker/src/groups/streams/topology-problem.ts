@@ -72,7 +72,8 @@ function connectionProblem(topology: Topology): string | undefined {
   if (shared !== undefined) return `Topic ${shared} is a source or a changelog more than once.`;
   const derived = derivePartitions(topology, () => 1);
   const unfed = subtopologies.flatMap((one) => namesOf(one.repartitionSourceTopics)).find((name) => !derived.has(name));
-  return unfed && `No source topic leads to repartition topic ${unfed}, so its number of partitions is unknown.`;
+  if (unfed === undefined) return undefined;
+  return `No source topic leads to repartition topic ${unfed}, so its number of partitions is unknown.`;
 }
 
 function firstDuplicate(names: readonly string[]): string | undefined {
