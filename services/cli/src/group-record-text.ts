@@ -40,13 +40,8 @@ function dataOfKey(record: GroupRecord): object {
       return { group: record.group, topic: record.topic, partition: record.partition };
     case 'group':
       return { group: record.group };
-    case 'consumer-group':
-    case 'target-epoch':
-      return { groupId: record.group };
-    case 'consumer-member':
-    case 'target-assignment':
-    case 'current-assignment':
-      return { groupId: record.group, memberId: record.member };
+    default:
+      return 'member' in record ? { groupId: record.group, memberId: record.member } : { groupId: record.group };
   }
 }
 
@@ -66,9 +61,9 @@ function dataOfValue(record: GroupRecord, decodeMembers: boolean): object | null
       const { classic, ...member } = record.value;
       return { ...member, classicMemberMetadata: classic === null ? undefined : classicOf(classic) };
     }
-    case 'target-epoch':
-    case 'target-assignment':
-    case 'current-assignment':
+    case 'streams-group':
+      return { ...record.value, stoppedBy: record.value.stoppedBy || undefined };
+    default:
       return record.value;
   }
 }

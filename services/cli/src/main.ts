@@ -30,6 +30,7 @@ const commands: Readonly<Record<string, { summary: string; load: () => Promise<{
     summary: 'List, describe and delete consumer groups, reset their offsets',
     load: () => import('./commands/consumer-groups.ts'),
   },
+  'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
   'get-offsets': { summary: 'Print the offsets of partitions', load: () => import('./commands/get-offsets.ts') },
   'reassign-partitions': {
     summary: 'Move partitions to other brokers',

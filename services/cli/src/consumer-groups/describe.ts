@@ -47,7 +47,11 @@ interface OffsetRow extends TopicPartition {
   readonly member: GroupMemberDescription | undefined;
 }
 
-async function printOffsets(admin: Admin, group: GroupDescription, values: Values): Promise<void> {
+export async function printOffsets(
+  admin: Admin,
+  group: GroupDescription,
+  values: Pick<Values, 'timeout' | 'verbose'>,
+): Promise<void> {
   const timeoutMs = timeoutOf(values);
   const committed = await admin.listGroupOffsets(group.groupId, { timeoutMs });
   const rows = offsetRows(group, committed);

@@ -29,7 +29,7 @@ export const flags = {
   type: {
     kind: 'optional',
     value: 'type,…',
-    doc: 'With --list: show types, or only groups of these types (classic,consumer)',
+    doc: 'With --list: show types, or only groups of these types (classic,consumer,streams)',
   },
   'validate-regex': {
     kind: 'value',
@@ -61,12 +61,21 @@ export const flags = {
 
 export type Values = FlagValues<typeof flags>;
 
-const states = ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead', 'Assigning', 'Reconciling'];
+const states = [
+  'Empty',
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Stable',
+  'Dead',
+  'Assigning',
+  'Reconciling',
+  'NotReady',
+];
 
-const types = ['Classic', 'Consumer'];
+const types = ['Classic', 'Consumer', 'Streams'];
 
 /** The states that `--state` filters by; none if it has no value. */
-export function statesOf(values: Values): readonly string[] {
+export function statesOf(values: Pick<Values, 'state'>): readonly string[] {
   return named('state', values.state, states);
 }
 
@@ -84,7 +93,7 @@ function named(what: string, list: string | undefined, known: readonly string[])
   });
 }
 
-export function timeoutOf(values: Values): number {
+export function timeoutOf(values: Pick<Values, 'timeout'>): number {
   return wholeNumber('timeout', values.timeout, 1);
 }
 

@@ -121,6 +121,7 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
     'min.insync.replicas': String(Math.min(2, layout.brokers)),
     // The delay lets many consumers join a new group in one rebalance. A local cluster has few.
     'group.initial.rebalance.delay.ms': '0',
+    'group.streams.initial.rebalance.delay.ms': '0',
     ...security,
   };
 }

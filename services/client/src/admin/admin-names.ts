@@ -7,6 +7,7 @@ import type { TopicPartition } from '../topic-partition.ts';
 import { checkOptions, checkPartitions, checkTopic, isCount, isListOf, isObject, isText, mustBe } from '../usage.ts';
 import { type AdminCallOptions, AdminCalls } from './admin.ts';
 import type { ListedOffset, OffsetSpec, TopicDescription } from './admin-results.ts';
+import { GroupAdmin } from './group-admin.ts';
 import type {
   GroupDescription,
   GroupListing,
@@ -14,6 +15,7 @@ import type {
   GroupOffsetChange,
   GroupOffsetOutcome,
   GroupOutcome,
+  StreamsGroupDescription,
 } from './group-results.ts';
 import { type Outcomes, outcomesOf } from './outcomes.ts';
 import { QuotaAdmin } from './quota-admin.ts';
@@ -53,6 +55,7 @@ export interface TopicOffsets {
  * `AdminCalls`.
  */
 export class Admin extends AdminCalls {
+  readonly #groups: GroupAdmin;
   readonly #quotas: QuotaAdmin;
   readonly #transactions: TransactionAdmin;
   readonly #nowMs: () => number;
@@ -61,6 +64,7 @@ export class Admin extends AdminCalls {
   /** @internal Created by `Client.admin`. */
   constructor(cluster: Cluster, config: CommonConfig) {
     super(cluster, config);
+    this.#groups = new GroupAdmin(cluster);
     this.#quotas = new QuotaAdmin(cluster);
     this.#transactions = new TransactionAdmin(cluster);
     this.#nowMs = () => cluster.nowMs();
@@ -148,6 +152,18 @@ export class Admin extends AdminCalls {
   /** `describeGroups` by the name of Java's Admin. */
   describeConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupDescription> {
     return this.describeGroups(groupIds, options);
+  }
+
+  /** Describes streams groups with their topologies and tasks, in the order of the ids. Other ids have an `error`. */
+  describeStreamsGroups(
+    groupIds: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<StreamsGroupDescription> {
+    return outcomesOf(async () => {
+      mustBe(isListOf(isText, groupIds), "describeStreamsGroups takes ids: describeStreamsGroups(['word-count'])");
+      const describe = (deadlineMs: number) => this.#groups.describeStreams(groupIds, deadlineMs);
+      return this.#limited('describeStreamsGroups', options, describe);
+    });
   }
 
   /** `listGroupOffsets` by the name of Java's Admin. */

@@ -3,7 +3,7 @@ import { groupMethods, type groups, type UnaryMethod } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { wireOffset } from '../consumer/groups/offset-commits.ts';
-import type { KafkaError } from '../errors.ts';
+import { type KafkaError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { describedByCoordinator, describedClassic } from './group-description.ts';
@@ -17,8 +17,10 @@ import type {
   GroupState,
   MemberOutcome,
   MemberToRemove,
+  StreamsGroupDescription,
 } from './group-results.ts';
 import { retried } from './retried.ts';
+import { describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
 
 interface Answer {
   readonly errorCode: number;
@@ -74,7 +76,7 @@ export class GroupAdmin {
     return answer;
   }
 
-  /** The classic API reports KIP-848 groups as dead, so dead groups are looked up with the other API as well. */
+  /** The classic API reports groups of other types as dead, so dead groups are looked up with their APIs as well. */
   async describe(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
     const classic = await this.#atCoordinators(groupIds, groupMethods.describeGroups, deadlineMs);
     const described = new Map<string, GroupDescription>();
@@ -84,7 +86,33 @@ export class GroupAdmin {
     for (const [groupId, { answer, place }] of others) {
       if (answer.errorCode === 0) described.set(groupId, describedByCoordinator(answer, place));
     }
+    const unknown = dead.filter((groupId) => others.get(groupId)?.answer.errorCode === errorCodes.GROUP_ID_NOT_FOUND);
+    if (unknown.length > 0) {
+      for (const group of await this.#streamsGroupsAmong(unknown, deadlineMs)) described.set(group.groupId, group);
+    }
     return groupIds.map((groupId) => described.get(groupId) as GroupDescription);
+  }
+
+  async describeStreams(groupIds: readonly string[], deadlineMs: number): Promise<StreamsGroupDescription[]> {
+    const answers = await this.#atCoordinators(groupIds, groupMethods.streamsGroupDescribe, deadlineMs);
+    return groupIds.map((groupId) => {
+      const { answer, place } = answers.get(groupId) as Placed<groups.DescribedStreamsGroup>;
+      return describedStreamsGroup(answer, place);
+    });
+  }
+
+  async #streamsGroupsAmong(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
+    const described = await this.describeStreams(groupIds, deadlineMs).catch((error: unknown) => {
+      // Brokers of earlier releases have none.
+      if (error instanceof UnsupportedVersionError) return [];
+      throw error;
+    });
+    const found = described.filter(({ error }) => error === undefined);
+    if (found.length === 0) return [];
+    const inputs = new Set(found.flatMap(({ subtopologies }) => subtopologies.flatMap(inputsOf)));
+    const { topics } = await this.#cluster.metadataBy({ topics: [...inputs], allTopics: false }, deadlineMs);
+    const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
+    return found.map((group) => withPartitions(group, counts));
   }
 
   /** `partitions` undefined: all that have a committed offset. */

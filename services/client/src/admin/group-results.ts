@@ -9,7 +9,8 @@ export type GroupState =
   | 'Stable'
   | 'Dead'
   | 'Assigning'
-  | 'Reconciling';
+  | 'Reconciling'
+  | 'NotReady';
 
 /** A group in the result of `listGroups`. */
 export interface GroupListing {
@@ -17,7 +18,7 @@ export interface GroupListing {
   /** "consumer" for consumer groups; empty for a group that has only committed offsets. */
   readonly protocolType: string;
   readonly state: GroupState;
-  /** "Classic", or "Consumer" when the coordinator computes the assignment (KIP-848). */
+  /** "Classic", "Consumer" when the coordinator computes the assignment (KIP-848), or "Streams" (KIP-1071). */
   readonly type: string;
 }
 
@@ -96,4 +97,57 @@ export interface MemberOutcome {
   readonly memberId: string;
   readonly groupInstanceId: string | undefined;
   readonly error: KafkaError | undefined;
+}
+
+/** A streams group (KIP-1071) with its topology and the tasks of its members. */
+export interface StreamsGroupDescription {
+  readonly groupId: string;
+  /** Set when the group could not be described; the other fields then have no meaning. */
+  readonly error: KafkaError | undefined;
+  /** `NotReady` while topics are missing or have the wrong number of partitions. */
+  readonly state: GroupState;
+  readonly groupEpoch: number;
+  readonly targetAssignmentEpoch: number;
+  readonly topologyEpoch: number;
+  readonly coordinator: GroupDescription['coordinator'];
+  readonly subtopologies: readonly StreamsSubtopologyDescription[];
+  readonly members: readonly StreamsMemberDescription[];
+}
+
+/** The names of the topics that one part of an application reads and writes. */
+export interface StreamsSubtopologyDescription {
+  readonly subtopologyId: string;
+  readonly sourceTopics: readonly string[];
+  readonly repartitionSourceTopics: readonly string[];
+  readonly repartitionSinkTopics: readonly string[];
+  readonly stateChangelogTopics: readonly string[];
+}
+
+/** A member of a streams group: one thread of an application. */
+export interface StreamsMemberDescription {
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  readonly clientId: string;
+  /** "/" followed by the address. */
+  readonly clientHost: string;
+  /** The same for all threads of an instance. */
+  readonly processId: string;
+  /** Where the instance answers queries. */
+  readonly userEndpoint: { readonly host: string; readonly port: number } | undefined;
+  readonly assignment: StreamsGroupTasks;
+  /** The assignment that the member is moving to. */
+  readonly targetAssignment: StreamsGroupTasks;
+}
+
+/** The tasks of a member by their role. */
+export interface StreamsGroupTasks {
+  readonly active: readonly StreamsGroupTask[];
+  readonly standby: readonly StreamsGroupTask[];
+  readonly warmup: readonly StreamsGroupTask[];
+}
+
+/** A task reads one partition of each input of its subtopology. */
+export interface StreamsGroupTask {
+  readonly subtopologyId: string;
+  readonly partition: number;
 }
