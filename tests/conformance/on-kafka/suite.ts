@@ -21,7 +21,8 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.servers.PLAINTEXT) }),
         ...securityScenarios(broker),
-        'Streams counts exactly once through a restart and a killed broker': wordCount(broker),
+        'Streams counts exactly once through a restart and a killed broker': wordCount(broker, 'classic'),
+        ...(isRecent && { 'Streams does the same in a streams group': wordCount(broker, 'streams') }),
       };
       for (const [i, [title, scenario]] of Object.entries(all).entries()) {
         if (!only.test(title)) continue;

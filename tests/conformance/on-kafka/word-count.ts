@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { Streams, StreamsBuilder, serdes } from '../../../services/streams/src/index.ts';
 import type { ApacheBroker } from './apache-broker.ts';
 import { createTopic, eventually, numbers, type Scenario, text } from './stage.ts';
+
+type GroupProtocol = 'classic' | 'streams';
 
 const words = numbers(12).map((number) => `word${number}`);
 const linesPerStep = 100;
 
 /** Two instances count words exactly once, while one of them restarts and the broker is killed. */
-export function wordCount(broker: ApacheBroker): Scenario {
+export function wordCount(broker: ApacheBroker, groupProtocol: GroupProtocol): Scenario {
   return async (stage, name) => {
     await createTopic(stage, `${name}-lines`, 4);
     await using producer = stage.client.producer({ deliveryTimeoutMs: 300_000 });
@@ -24,7 +27,7 @@ export function wordCount(broker: ApacheBroker): Scenario {
     let linesCount = 0;
     const start = async (id: string): Promise<void> => {
       await instances.get(id)?.close();
-      const app = instanceOf(broker, name, id);
+      const app = instanceOf(broker, name, id, groupProtocol);
       instances.set(id, app);
       await app.start();
       app.ended().catch((error: unknown) => {
@@ -50,12 +53,19 @@ export function wordCount(broker: ApacheBroker): Scenario {
         assert.deepEqual(counts, new Map(words.map((word) => [word, linesCount])));
       });
     };
-    await using admin = stage.client.admin();
+    const untilShared = (): Promise<void> =>
+      eventually(stage, () =>
+        assert.deepEqual(
+          [...instances.values()].map(({ tasks }) => tasks.active.length),
+          [4, 4],
+        ),
+      );
     try {
       await countDuring(() => start('a'));
       await countDuring(() => start('b'));
-      await eventually(stage, async () => assert.equal((await admin.describeGroups([name]))[0]?.members.length, 2));
+      await untilShared();
       await countDuring(() => start('a'));
+      await untilShared();
       await countDuring(() => broker.kill().then(() => broker.start()));
       await countDuring(async () => instances.get('a')?.close());
     } finally {
@@ -64,7 +74,7 @@ export function wordCount(broker: ApacheBroker): Scenario {
   };
 }
 
-function instanceOf(broker: ApacheBroker, name: string, id: string): Streams {
+function instanceOf(broker: ApacheBroker, name: string, id: string, groupProtocol: GroupProtocol): Streams {
   const builder = new StreamsBuilder();
   builder
     .stream(`${name}-lines`, text)
@@ -76,7 +86,9 @@ function instanceOf(broker: ApacheBroker, name: string, id: string): Streams {
   return new Streams(builder.build(), {
     applicationId: name,
     bootstrapServers: broker.servers.PLAINTEXT,
-    clientId: id,
+    groupProtocol,
+    stateDir: join(broker.directory, name, id),
+    logger: false,
     processingGuarantee: 'exactly_once_v2',
   });
 }
