@@ -189,9 +189,9 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/streams/src/topology': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'state'],
+    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state'],
   },
-  'services/streams/src/operators': { packages: [], within: ['record.ts', 'state', 'topology'] },
+  'services/streams/src/operators': { packages: [], within: ['record.ts', 'serialization', 'state', 'topology'] },
   'services/streams/src/dsl': {
     packages: ['client'],
     within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state', 'operators', 'topology'],

@@ -13,6 +13,6 @@ export * from './sasl/plain.ts';
 export * from './sasl/scram.ts';
 export * from './sasl/scram-messages.ts';
 export * as schema from './schema.ts';
-export { type Decoded, type Encodable, type Fields, zeroUuid } from './schema.ts';
+export { type Decoded, type Encodable, type Field, type Fields, zeroUuid } from './schema.ts';
 export type { VersionRange } from './versions.ts';
 export { bytesOf } from './writer.ts';
