@@ -1,4 +1,6 @@
+import { compareAt } from './bytes.ts';
 import type { RowArena } from './row-arena.ts';
+import { sortedIds } from './sort-keys.ts';
 
 /** A walk through keys. An undefined bound is the end of the table. */
 export interface Walk {
@@ -9,67 +11,65 @@ export interface Walk {
   readonly reverse: boolean;
 }
 
-/** A digit of 26 bits and a row's number fit into one double. */
-export const rowsMax: number = 2 ** 27;
-
-/** The numbers of all rows in the order of their keys. It sorts plain numbers, three bytes of the keys at a time. */
-export function sortedIds(rows: RowArena): Int32Array {
-  const ids = new Int32Array(rows.size).map((_, id) => id);
-  const packed = new Float64Array(rows.size);
-  const runs = [{ from: 0, to: rows.size, depth: 0 }];
-  for (let run = runs.pop(); run !== undefined; run = runs.pop()) {
-    const { from, to, depth } = run;
-    let isSorted = true;
-    for (let i = from; i < to; i++) {
-      packed[i] = rows.digit(ids[i]!, depth) * rowsMax + ids[i]!;
-      if (i > from && packed[i]! < packed[i - 1]!) isSorted = false;
-    }
-    if (!isSorted) packed.subarray(from, to).sort();
-    for (let i = from; i < to; ) {
-      const first = i;
-      const base = Math.floor(packed[i]! / rowsMax) * rowsMax;
-      for (; i < to && packed[i]! - base < rowsMax; i++) ids[i] = packed[i]! - base;
-      if (i - first > 1) runs.push({ from: first, to: i, depth: depth + 3 });
-    }
-  }
-  return ids;
-}
-
 /** A block is split when it has more rows, so that an insertion moves few of them. */
-const blockRowsMax = 128;
+const blockRowsMax = 64;
+/** The order is built again each time the common prefix shrinks. This bounds how often. */
+const prefixBytesMax = 32;
 
-/** The order of the rows in an arena, kept up while rows are added. */
+/**
+ * Rows as pairs of a hint and a row's number. The hint is the six bytes after the prefix that all keys have in common.
+ * Most comparisons end at it and need not fetch a key from another place in memory.
+ */
+type Block = number[];
+
+/** The order of the rows in an arena that is not empty, kept up while rows are added. */
 export class KeyOrder {
   readonly #rows: RowArena;
-  /** No block is empty, except the only one of an empty arena. */
-  readonly #blocks: number[][];
-  /** The first row of each block. */
-  readonly #firsts: number[];
+  readonly #prefix: Buffer;
+  readonly #blocks: Block[] = [];
+  /** The last row of each block but the last. */
+  readonly #lasts: Block = [];
   /** Where the last search ended. A walk goes on from there without a search. */
   #block = 0;
   #index = 0;
 
   constructor(rows: RowArena) {
     const ids = sortedIds(rows);
-    const size = blockRowsMax / 2;
-    const length = Math.max(1, Math.ceil(ids.length / size));
+    const [first, last] = [rows.key(ids[0]!), rows.key(ids.at(-1)!)];
+    const differs = first.findIndex((byte, i) => i === prefixBytesMax || byte !== last[i]);
     this.#rows = rows;
-    this.#blocks = Array.from({ length }, (_, i) => [...ids.subarray(i * size, (i + 1) * size)]);
-    this.#firsts = this.#blocks.map(([first = 0]) => first);
+    this.#prefix = differs < 0 ? first : first.subarray(0, differs);
+    ids.forEach((id, i) => {
+      if (i % blockRowsMax === 0) this.#blocks.push([]);
+      this.#blocks.at(-1)!.push(this.#hintOf(rows.key(id)), id);
+    });
+    for (const block of this.#blocks.slice(0, -1)) this.#lasts.push(...block.slice(-2));
   }
 
-  add(id: number, key: Uint8Array): void {
-    this.#seek(key);
-    const ids = this.#blocks[this.#block]!;
-    ids.splice(this.#index, 0, id);
-    if (ids.length <= blockRowsMax) return;
-    this.#firsts.splice(this.#block + 1, 0, ids[blockRowsMax / 2]!);
-    this.#blocks.splice(this.#block + 1, 0, ids.splice(blockRowsMax / 2));
+  ids(): Int32Array {
+    const ids = new Int32Array(this.#rows.size);
+    let count = 0;
+    for (const block of this.#blocks) count = copyIds(block, ids, count);
+    return ids;
+  }
+
+  /** False: the key lacks the common prefix, and the order must be built again. */
+  add(id: number, key: Uint8Array): boolean {
+    const hint = this.#hintOf(key);
+    if (!Number.isFinite(hint)) return false;
+    this.#seek(key, hint);
+    const block = this.#blocks[this.#block]!;
+    block.splice(2 * this.#index, 0, hint, id);
+    if (block.length > 2 * blockRowsMax) {
+      this.#blocks.splice(this.#block + 1, 0, block.splice(blockRowsMax));
+      this.#lasts.splice(2 * this.#block, 0, ...block.slice(-2));
+    }
+    return true;
   }
 
   /** The first row of a walk, or -1. */
   first(walk: Walk): number {
-    const id = this.#next(walk) ?? -1;
+    const id = (this.#next(walk) ?? -1) | 0;
     if (id < 0 || walk.end === undefined) return id;
     const order = this.#rows.compare(id, walk.end);
     return (walk.reverse ? order < 0 : order > 0) ? -1 : id;
@@ -77,41 +77,52 @@ export class KeyOrder {
 
   #next({ start, includesStart, reverse }: Walk): number | undefined {
     const blocks = this.#blocks;
-    if (start === undefined) return reverse ? blocks.at(-1)?.at(-1) : blocks[0]?.[0];
-    const isThere = this.#seek(start);
-    const ids = blocks[this.#block]!;
-    if (isThere && includesStart) return ids[this.#index];
-    if (reverse) {
-      if (this.#index > 0) return ids[--this.#index];
-      return this.#block > 0 ? blocks[this.#block - 1]?.at(-1) : undefined;
-    }
-    if (isThere) this.#index++;
-    return ids[this.#index] ?? this.#firsts[this.#block + 1];
+    if (start === undefined) return reverse ? blocks.at(-1)?.at(-1) : blocks[0]?.[1];
+    const isThere = this.#seek(start, this.#hintOf(start));
+    if (!isThere || !includesStart) this.#index += reverse ? -1 : Number(isThere);
+    if (this.#index >= 0) return blocks[this.#block]![2 * this.#index + 1] ?? blocks[this.#block + 1]?.[1];
+    this.#index = 0;
+    return this.#block > 0 ? blocks[this.#block - 1]?.at(-1) : undefined;
   }
 
   /** Moves to the place where the key is or belongs. Returns whether it is there. */
-  #seek(key: Uint8Array): boolean {
-    if (this.#isAt(key)) return true;
-    let low = 0;
-    let high = this.#firsts.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (this.#rows.compare(this.#firsts[middle]!, key) <= 0) low = middle;
-      else high = middle - 1;
-    }
-    this.#block = low;
-    const ids = this.#blocks[low]!;
-    for (low = 0, high = ids.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (this.#rows.compare(ids[middle]!, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    this.#index = low;
-    return this.#isAt(key);
+  #seek(key: Uint8Array, hint: number): boolean {
+    if (this.#isAt(key, hint)) return true;
+    this.#block = this.#countBefore(this.#lasts, key, hint);
+    this.#index = this.#countBefore(this.#blocks[this.#block]!, key, hint);
+    return this.#isAt(key, hint);
   }
 
-  #isAt(key: Uint8Array): boolean {
-    const ids = this.#blocks[this.#block]!;
-    return this.#index < ids.length && this.#rows.compare(ids[this.#index]!, key) === 0;
+  #countBefore(block: Block, key: Uint8Array, hint: number): number {
+    let low = 0;
+    for (let high = block.length >> 1; low < high; ) {
+      const middle = (low + high) >> 1;
+      const other = block[2 * middle]!;
+      if (other === hint ? this.#rows.compare(block[2 * middle + 1]! | 0, key) < 0 : other < hint) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
+
+  #isAt(key: Uint8Array, hint: number): boolean {
+    const block = this.#blocks[this.#block]!;
+    const at = 2 * this.#index;
+    return at < block.length && block[at] === hint && this.#rows.compare(block[at + 1]! | 0, key) === 0;
+  }
+
+  /** Infinite for a key without the common prefix: it comes before or after all rows. */
+  #hintOf(key: Uint8Array): number {
+    const { length } = this.#prefix;
+    const order = compareAt(key, 0, Math.min(length, key.length), this.#prefix);
+    if (order !== 0) return order * Number.POSITIVE_INFINITY;
+    let hint = 0;
+    for (let i = length; i < length + 6; i++) hint = hint * 256 + (i < key.length ? key[i]! : 0);
+    return hint;
+  }
+}
+
+/** Returns the offset after them. */
+function copyIds(block: Block, target: Int32Array, offset: number): number {
+  for (let i = 1; i < block.length; i += 2) target[offset + (i >> 1)] = block[i]!;
+  return offset + (block.length >> 1);
 }

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hashOf } from './bytes.ts';
-import { sortedIds } from './key-order.ts';
 import { RowMap } from './row-map.ts';
 
 test('keeps rows that grow and shrink, and sorts keys that begin alike', () => {
@@ -16,7 +15,7 @@ test('keeps rows that grow and shrink, and sorts keys that begin alike', () => {
         map.set(Buffer.from(hex, 'hex'), length === null ? null : Buffer.alloc(length, i), i);
         expected.set(hex, length === null ? `${hex} none` : `${hex} ${Buffer.alloc(length, i)}@${i}`);
       });
-      const found = Array.from(sortedIds(map), (id) => {
+      const found = Array.from(map.sorted(), (id) => {
         const row = map.row(map.find(map.key(id)));
         return `${map.key(id).toString('hex')} ${row === undefined ? 'none' : `${row.value}@${row.timestamp}`}`;
       });
@@ -36,4 +35,23 @@ test('a value that keeps growing counts once', () => {
   const map = new RowMap(0);
   for (let length = 0; length <= 1_000; length++) map.set(Buffer.of(1), Buffer.alloc(length), 0);
   expect(Math.floor(map.bytes / 100)).toBe(10);
+});
+
+test('walks find their first key while blocks split and the common prefix shrinks', () => {
+  const step = fc.tuple(fc.nat(999), fc.nat(999), fc.boolean(), fc.boolean());
+  const keyOf = (i: number, number: number): string =>
+    `${'5'.repeat(Math.max(0, 40 - (i >> 2)))}${number % 10}------${number}`;
+  const property = fc.property(fc.array(step, { minLength: 400, maxLength: 400 }), (steps) => {
+    const map = new RowMap(0);
+    const keys: string[] = [];
+    steps.forEach(([added, asked, includesStart, reverse], i) => {
+      if (map.set(Buffer.from(keyOf(i, added)), null, 0) === keys.length) keys.push(keyOf(i, added));
+      const start = keys.sort()[asked] ?? keyOf(i + 4, asked);
+      const ahead = keys.filter((key) => (key === start ? includesStart : key < start === reverse));
+      const id = map.first({ start: Buffer.from(start), includesStart, reverse, end: undefined });
+      expect(id < 0 ? undefined : String(map.key(id))).toBe(ahead.at(reverse ? -1 : 0));
+    });
+    expect(Array.from(map.sorted(), (id) => String(map.key(id)))).toEqual(keys);
+  });
+  fc.assert(property, { numRuns: 5 });
 });

@@ -1,8 +1,9 @@
 import { hashOf } from './bytes.ts';
-import { KeyOrder, rowsMax, type Walk } from './key-order.ts';
+import { KeyOrder, type Walk } from './key-order.ts';
 import { RowArena } from './row-arena.ts';
+import { rowsMax, sortedIds } from './sort-keys.ts';
 
-/** Rows by the hashes of their keys. They are kept in order only from the first walk on: most stores never need that. */
+/** Rows by the hashes of their keys. They are kept in order only from the first walk on, which may never come. */
 export class RowMap extends RowArena {
   readonly seed: number;
   /** Open addressing, at most half full. Pairs of a hash and a row's number plus 1; 0 is a free slot. */
@@ -30,7 +31,7 @@ export class RowMap extends RowArena {
     if (known >= 0) return id;
     this.#slots[slot] = hash;
     this.#slots[slot + 1] = id + 1;
-    this.#order?.add(id, key);
+    if (this.#order?.add(id, key) === false) this.#order = undefined;
     if (this.size * 4 > this.#slots.length) this.#grow();
     return id;
   }
@@ -40,6 +41,11 @@ export class RowMap extends RowArena {
     if (this.size === 0) return -1;
     this.#order ??= new KeyOrder(this);
     return this.#order.first(walk);
+  }
+
+  /** The numbers of all rows in the order of their keys. */
+  sorted(): Int32Array {
+    return this.#order?.ids() ?? sortedIds(this);
   }
 
   #slotOf(key: Uint8Array, hash: number): number {

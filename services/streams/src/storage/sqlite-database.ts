@@ -14,6 +14,7 @@ const settings = `
   PRAGMA wal_autocheckpoint = 16384;
   PRAGMA journal_size_limit = ${128 * 1024 * 1024};
   PRAGMA cache_size = -32768;
+  PRAGMA mmap_size = ${2 ** 31};
   PRAGMA temp_store = MEMORY`;
 
 /** Table 0 has one row: the checkpoint as JSON. */

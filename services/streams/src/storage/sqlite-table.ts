@@ -1,7 +1,7 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { Row } from '../state/rows.ts';
 import type { CommittedTable, Entry } from './database.ts';
-import { sortedIds, type Walk } from './key-order.ts';
+import type { Walk } from './key-order.ts';
 import { ReadCache, type ReadCacheBudget } from './read-cache.ts';
 import { blobOf, readRow } from './row-format.ts';
 import type { RowMap } from './row-map.ts';
@@ -38,7 +38,7 @@ export class SqliteTable implements CommittedTable {
     const name = `rows_${Number(id)}`;
     this.#file = file;
     this.#name = name;
-    this.#get = connection.prepare(`SELECT v FROM ${name} WHERE k = ?`);
+    this.#get = select(connection, `SELECT v AS "0" FROM ${name} WHERE k = ?`);
     this.#delete = connection.prepare(`DELETE FROM ${name} WHERE k = ?`);
     this.#putOne = connection.prepare(`REPLACE INTO ${name} VALUES (?, ?)`);
     this.#putMany = connection.prepare(`REPLACE INTO ${name} VALUES ${Array(rowsPerStatement).fill('(?, ?)')}`);
@@ -55,7 +55,7 @@ export class SqliteTable implements CommittedTable {
     if (walk.end !== undefined) bounds.push(bindable(walk.end));
     try {
       const found = this.#pageStatement(walk, limit).all(...bounds);
-      return found.map(({ k, v }) => {
+      return found.map(({ 0: k, 1: v }) => {
         const key = blobOf(k);
         return [key, readRow(key, v)];
       });
@@ -67,7 +67,7 @@ export class SqliteTable implements CommittedTable {
   /** Called in a transaction. Sorted rows touch each page once. */
   write(changes: RowMap): void {
     let columns: Uint8Array[] = [];
-    for (const id of sortedIds(changes)) {
+    for (const id of changes.sorted()) {
       if (changes.valueLength(id) < 0) this.#delete.run(bindable(changes.key(id)));
       else changes.pushColumns(id, columns);
       if (columns.length < 2 * rowsPerStatement) continue;
@@ -90,7 +90,7 @@ export class SqliteTable implements CommittedTable {
   readonly #load = (key: Buffer): Row<Buffer> | undefined => {
     try {
       const found = this.#get.get(bindable(key));
-      return found && readRow(key, found.v);
+      return found && readRow(key, found[0]);
     } catch (error) {
       return this.#file.fail(error);
     }
@@ -105,8 +105,8 @@ export class SqliteTable implements CommittedTable {
     const first = start === undefined ? 'TRUE' : `k ${after}${includesStart ? '=' : ''} ?`;
     const last = end === undefined ? 'TRUE' : `k ${before}= ?`;
     // The limit is no parameter: that would double the time of a short range.
-    const sql = `SELECT k, v FROM ${this.#name} WHERE ${first} AND ${last} ORDER BY k ${order} LIMIT ${limit}`;
-    const statement = this.#file.connection.prepare(sql);
+    const sql = `FROM ${this.#name} WHERE ${first} AND ${last} ORDER BY k ${order} LIMIT ${limit}`;
+    const statement = select(this.#file.connection, `SELECT k AS "0", v AS "1" ${sql}`);
     this.#pages.set(shape, statement);
     return statement;
   }
@@ -117,4 +117,11 @@ const emptyKey = Buffer.alloc(1).subarray(0, 0);
 
 function bindable(key: Buffer): Buffer {
   return key.length === 0 ? emptyKey : key;
+}
+
+/** Rows are cheaper as arrays. Early releases of Node 22 only return objects, so columns are named by their places. */
+function select(connection: DatabaseSync, sql: string): StatementSync {
+  const statement = connection.prepare(sql);
+  statement.setReturnArrays?.(true);
+  return statement;
 }
