@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { KafkaRelease } from './java-client.ts';
 import { type Output, run } from './processes.ts';
+import { continueInStreamsGroup } from './streams-group-checks.ts';
 import type { Suite, World } from './suite.ts';
 import { codecs } from './third-party-client.ts';
 
@@ -198,6 +199,7 @@ async function wordCount(suite: JavaSuite): Promise<void> {
   const application = `${topic}.app`;
   const child = spawn('java', [
     '-Xmx256m',
+    '-XX:TieredStopAtLevel=1',
     '-cp',
     `${classes}:${await release.classPath()}`,
     'WordCount',
@@ -225,7 +227,7 @@ async function wordCount(suite: JavaSuite): Promise<void> {
     ['river', '1'],
   ]);
   const found = new Map<string, string>();
-  await using consumer = world.sdk.consumer({ autoOffsetReset: 'earliest' });
+  await using consumer = world.sdk.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
   consumer.assign([0, 1].map((partition) => ({ topic: output, partition })));
   const isDone = (): boolean => [...expected].every(([word, count]) => found.get(word) === count);
   for (const until = Date.now() + 60_000; !isDone() && Date.now() < until; ) {
@@ -250,6 +252,9 @@ async function wordCount(suite: JavaSuite): Promise<void> {
     retention === String(2n ** 63n - 1n),
     `${retention}`,
   );
+  if (suite.isOld) return;
+  const { verdict } = suite;
+  await continueInStreamsGroup({ release, world, classes, application, input, output, consumer, verdict });
 }
 
 /** Apache Kafka reads our log files: every codec and both indexes, on the disks of all replicas. */

@@ -1,6 +1,7 @@
 // A Kafka Streams application that counts the words of an input topic and writes the counts to an output topic. It
-// creates a repartition topic and two changelogs. Arguments: servers, application id, input topic, output topic. Runs
-// until its standard input is closed.
+// creates a repartition topic and two changelogs. Arguments: servers, application id, input topic, output topic, then
+// settings as name=value. Runs until its standard input is closed. For each byte of it, prints the hosts with their
+// numbers of active and standby partitions.
 
 import java.util.Arrays;
 import java.util.Map;
@@ -28,6 +29,10 @@ public class WordCount {
             "auto.offset.reset", "earliest",
             "commit.interval.ms", "500",
             "num.stream.threads", "2"));
+        for (String setting : Arrays.copyOfRange(args, 4, args.length)) {
+            String[] parts = setting.split("=", 2);
+            config.put(parts[0], parts[1]);
+        }
         StreamsBuilder builder = new StreamsBuilder();
         KGroupedStream<String, String> words = builder.stream(args[2], Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(line -> Arrays.asList(line.toLowerCase().split("\\W+")))
@@ -48,7 +53,12 @@ public class WordCount {
         });
         streams.setStateListener((now, before) -> System.out.println(now));
         streams.start();
-        while (System.in.read() >= 0) { }
+        while (System.in.read() >= 0) {
+            System.out.println("hosts " + streams.metadataForAllStreamsClients().stream()
+                .map(one -> one.host() + " " + one.topicPartitions().size() + " " + one.standbyTopicPartitions().size())
+                .sorted()
+                .toList());
+        }
         streams.close(java.time.Duration.ofSeconds(20));
         System.exit(failed.getCount() == 0 ? 1 : 0);
     }
