@@ -196,19 +196,26 @@ export class Copiers {
     if (!this.#node(to).paused) this.#run(id, to);
   }
 
-  /** Brings the producer close to its last epoch, as thousands of transactions would. */
-  #age(id: number): void {
+  /**
+   * Brings the producer close to its last epoch, as thousands of transactions would. That needs a moment between two
+   * transactions, which is short.
+   */
+  #age(id: number, attempts = 500): void {
+    if (attempts === 0 || !this.#isDisturbed) return;
     const transactionalId = transactionalIdOf(id);
     for (const { transactions } of this.#options.world.brokers.values()) {
       for (const shard of transactions.shards) {
         const stored = shard.transactions.get(transactionalId);
         const state = stored && shard.stateOf(transactionalId, stored.updatedMs);
         if (state === undefined || shard.isChanging(transactionalId)) continue;
-        if (!/empty|complete/.test(state.status) || state.producer.epoch > epochMax / 2) continue;
+        if (state.producer.epoch > epochMax / 2) return;
+        if (!/empty|complete/.test(state.status)) continue;
         const producer = { ...state.producer, epoch: epochMax - this.#random.nextInt(5) };
         void shard.write(transactionalId, { ...state, producer, previous: undefined });
+        return;
       }
     }
+    this.#options.world.sim.at(5, () => this.#age(id, attempts - 1));
   }
 
   async #read(): Promise<void> {
