@@ -129,14 +129,14 @@ export class TestGroup {
     });
   }
 
-  static async start(options: Partial<MembershipOptions> = {}, settings: object = {}, seed = 1): Promise<TestGroup> {
+  static async start(options: Partial<MembershipOptions> = {}, settings: object = {}): Promise<TestGroup> {
     const brokerConfig = {
       'group.initial.rebalance.delay.ms': 0,
       'offsets.topic.num.partitions': 1,
       'transaction.state.log.num.partitions': 1,
       ...settings,
     };
-    const cluster = await SimulatedCluster.start({ seed, coordinators: 1, brokerConfig });
+    const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1, brokerConfig });
     await cluster.createTopic('in', 4, 3);
     return new TestGroup(cluster, options);
   }

@@ -89,6 +89,22 @@ describe.each(['classic'] as const)('with the %s protocol', (groupProtocol) => {
     expect(commits).toBeGreaterThan(3);
   });
 
+  test('the group settles after threads and brokers have failed in the middle of rebalances', async () => {
+    const group = await TestGroup.start({ groupProtocol });
+    const { cluster } = group;
+    const threads = [group.join('a'), group.join('b')];
+    for (const broker of cluster.brokerIds) {
+      threads.push(group.join(`new${broker}`));
+      await group.wait(150 * broker);
+      cluster.crashBroker(broker);
+      await group.wait(1_000);
+      threads.shift()?.kill();
+      await cluster.restartBroker(broker);
+      await group.wait(12_000);
+    }
+    await group.until(0, 0, 0, 2, 2);
+  });
+
   test('new partitions become tasks, and a deleted input is an error of every thread', async () => {
     const group = await TestGroup.start({ groupProtocol, topology: copying() });
     const threads = [group.join('a'), group.join('b')];
