@@ -132,6 +132,9 @@ export class TestGroup {
   static async start(options: Partial<MembershipOptions> = {}, settings: object = {}): Promise<TestGroup> {
     const brokerConfig = {
       'group.initial.rebalance.delay.ms': 0,
+      'group.streams.initial.rebalance.delay.ms': 0,
+      'group.streams.min.session.timeout.ms': session.sessionTimeoutMs,
+      'group.streams.session.timeout.ms': session.sessionTimeoutMs,
       'offsets.topic.num.partitions': 1,
       'transaction.state.log.num.partitions': 1,
       ...settings,

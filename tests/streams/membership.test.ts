@@ -21,7 +21,7 @@ function stranger(group: TestGroup, assignor: Assignor) {
 const eager = eagerAssignor({ topology: counting(), applicationId: 'app' });
 const generationOf = (thread: TestThread): number => thread.membership.consumer.groupMetadata().generation;
 
-describe.each(['classic'] as const)('with the %s protocol', (groupProtocol) => {
+describe.each(['classic', 'streams'] as const)('with the %s protocol', (groupProtocol) => {
   test('only the tasks that move are revoked, and all threads know where they are', async () => {
     const group = await TestGroup.start({ groupProtocol });
     const a = group.join('a');
@@ -60,7 +60,7 @@ describe.each(['classic'] as const)('with the %s protocol', (groupProtocol) => {
     expect(b.standby).toEqual([...a.open].sort());
     group.cluster.sim.network.isolate('a');
     await group.until(0, 4);
-    expect([a.losses, b.standby]).toEqual([1, []]);
+    expect([a.losses, a.membership.isRebalancing, b.standby]).toEqual([1, true, []]);
     group.cluster.sim.network.healAll();
     await group.until(2, 2);
   });

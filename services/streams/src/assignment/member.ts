@@ -76,7 +76,8 @@ export interface Membership {
   readonly consumer: Consumer;
   /**
    * The generation may change at any moment, so the group may refuse a commit. It turns true only inside `poll`, after
-   * `onRevoked` was called, with an empty list if no task moves: that commit is safe.
+   * `onRevoked` was called, with an empty list if no task moves: that commit is safe. In a streams group it is true
+   * only before the first assignment and after `onLost`.
    */
   readonly isRebalancing: boolean;
   /** A standby task has reached the end of its changelogs. If it is a warm-up, the active task moves here now. */

@@ -44,7 +44,10 @@ class ThreadMembership implements Membership {
         this.#isRebalancing = false;
         return this.#handover.revoke(partitions);
       },
-      onPartitionsLost: () => this.#handover.lose(),
+      onPartitionsLost: () => {
+        this.#isRebalancing = true;
+        return this.#handover.lose();
+      },
       onPartitionsAssigned: () => {
         this.#isRebalancing = false;
         return this.#protocol.deliver();
