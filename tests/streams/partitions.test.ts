@@ -26,6 +26,15 @@ describe('a foreign-key join', () => {
     { arbitrary: fc.constantFrom('flush', 'flush', 'flush', 'restart'), weight: 3 },
   );
 
+  type Action = typeof action extends fc.Arbitrary<infer T> ? T : never;
+  const put: Action = ['left', 'p', 'f1'];
+  const remove: Action = ['left', 'p', null];
+  /** The join meets a left or right row that is only in the cache, and is then deleted there. */
+  const examples: [Action[]][] = [
+    [[put, put, put, 0, 'flush', remove, 0, put, 0, 0, 'flush', remove, 0, 9, 1, 7, 3, 7, 0]],
+    [[put, 0, ['right', 'f', 'A'], 'flush', 0, ['right', 'f', null], 7, 0, 0]],
+  ];
+
   test.each([
     ['foreign-key-join', false],
     ['foreign-key-join', true],
@@ -51,7 +60,7 @@ describe('a foreign-key join', () => {
       });
       expect(resultOf(tasks)).toEqual(Object.fromEntries(expected));
     });
-    fc.assert(property, { seed: 15, numRuns: 150 });
+    fc.assert(property, { seed: 15, numRuns: 150, examples });
   });
 
   test.each([

@@ -13,6 +13,7 @@ import {
   subscriptionKey,
 } from '../serialization/subscription-serdes.ts';
 import type { KeyValueStore } from '../state/key-value-store.ts';
+import type { Row } from '../state/rows.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
@@ -88,7 +89,7 @@ export function answerSubscription<F, R>(
   right: TableReader<F, R>,
 ): ProcessorSupplier<F | null, Subscription, Buffer, Answer<R>> {
   return (context) => {
-    const read = right.open(context);
+    const read = openFlushed(right, context);
     return {
       process: ({ key, value: { instruction, hash, leftKey, partition }, timestamp, headers }) => {
         if (instruction === 'unsubscribe') return;
@@ -140,12 +141,12 @@ export function resolveAnswers<K, L, F, R, Result>(
 ): ProcessorSupplier<K, Answer<R>, K | F, Result | Subscription | null> {
   return (context) => {
     const rows = new RowCodec(join, context);
-    const read = join.left.reader.open(context);
-    const stores = join.left.reader.stores().map((store) => context.store(store) as { flush?(): void });
+    const read = openFlushed(join.left.reader, context);
     return {
       process: (record) => {
         const { key, value: answer } = record;
-        const left = read(key)?.value ?? null;
+        const row = read(key);
+        const left = row?.value ?? null;
         if (left === null ? answer.hash === null : answer.hash?.equals(rows.hash(left))) {
           const isMissing = left === null || (answer.right === null && !join.isLeft);
           const result = isMissing ? null : resultOf(join.joiner(left, answer.right, key));
@@ -153,10 +154,7 @@ export function resolveAnswers<K, L, F, R, Result>(
         }
         context.drop();
         if (join.isLeft || answer.right !== null) return;
-        // A value that is only in a cache must not subscribe: it could be replaced without unsubscribing.
-        for (const store of stores) store.flush?.();
-        const row = read(key);
-        const foreignKey = rows.foreignKey(key, row?.value ?? null);
+        const foreignKey = rows.foreignKey(key, left);
         if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);
         const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'answer' };
         // A value that differs each time it is serialized would ask for ever.
@@ -166,6 +164,19 @@ export function resolveAnswers<K, L, F, R, Result>(
         context.forward({ key: foreignKey, value, timestamp, headers: record.headers }, children.retry);
       },
     };
+  };
+}
+
+/**
+ * Reads only rows that the table has passed on. A row that comes and goes within a cache leaves no change, so a result
+ * that was made from it would stay for ever.
+ */
+function openFlushed<K, V>(table: TableReader<K, V>, context: ProcessorContext): (key: K) => Row<V> | undefined {
+  const read = table.open(context);
+  const stores = table.stores().map((store) => context.store(store) as { flush?(): void });
+  return (key) => {
+    for (const store of stores) store.flush?.();
+    return read(key);
   };
 }
 
