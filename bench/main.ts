@@ -21,6 +21,7 @@ import { benchQuotas } from './workloads/quotas.ts';
 import { benchScaling } from './workloads/scaling.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
 import { benchStart } from './workloads/start.ts';
+import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
 import { benchTransactions } from './workloads/transactions.ts';
@@ -49,6 +50,7 @@ const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure
   tls: benchTls,
   quotas: benchQuotas,
   transactions: benchTransactions,
+  streams: () => benchStreams(),
   scaling: benchScaling,
   sdk: benchSdk,
   memory: () => benchMemory(Number(values.minutes)),

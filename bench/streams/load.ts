@@ -1,0 +1,65 @@
+/**
+ * Naru's side of a workload; StreamsLoad.java is Java's, step by step. Takes a `Load` as JSON and prints a `Measured`.
+ * The clock runs from the first record until the application is closed, so writing caches and stores is included.
+ */
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Streams } from '@naru/streams';
+import { topologyOf } from './topologies.ts';
+import { restoringId, type StreamsWorkload } from './workloads.ts';
+
+export interface Load extends Pick<StreamsWorkload, 'topology' | 'count' | 'cacheMaxBytes'> {
+  readonly servers: string;
+  readonly directory: string;
+  /** For so long, other applications in the same process work on the same input first. */
+  readonly warmUpMs: number;
+}
+
+export interface Measured {
+  readonly count: number;
+  readonly wallMs: number;
+  /** Of all threads of the process. */
+  readonly cpuMs: number;
+}
+
+const load: Load = JSON.parse(process.argv[2] as string);
+
+function now(): Omit<Measured, 'count'> {
+  const { user, system } = process.cpuUsage();
+  return { wallMs: performance.now(), cpuMs: (user + system) / 1_000 };
+}
+
+async function run(id: string, output: string, limitMs: number): Promise<Measured> {
+  const isRestore = load.topology === 'restore';
+  let began = undefined as ReturnType<typeof now> | undefined;
+  let counted = 0;
+  const begin = (): void => {
+    began ??= now();
+  };
+  const count = (): void => {
+    if (counted++ === 0) begin();
+  };
+  const application = new Streams(topologyOf(load.topology, output, { begin, count }), {
+    applicationId: isRestore ? restoringId : id,
+    bootstrapServers: load.servers,
+    stateDir: join(load.directory, id),
+    cacheMaxBytes: load.cacheMaxBytes,
+    producer: { batchSize: 262_144, lingerMs: 100 },
+    consumer: { fetchMaxWaitMs: 50 },
+  });
+  if (isRestore) {
+    application.on('restore', ({ position }) => {
+      begin();
+      counted = Number(position);
+    });
+  }
+  await application.start();
+  while (began === undefined || (counted < load.count && performance.now() - began.wallMs < limitMs)) await delay(10);
+  await application.close();
+  const ended = now();
+  return { count: counted, wallMs: ended.wallMs - began.wallMs, cpuMs: ended.cpuMs - began.cpuMs };
+}
+
+for (let leftMs = load.warmUpMs, round = 0; leftMs > 0; round++)
+  leftMs -= (await run(`naru-${round}`, 'warm-up', leftMs)).wallMs;
+console.log(JSON.stringify(await run('naru', 'naru', Number.POSITIVE_INFINITY)));

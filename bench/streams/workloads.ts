@@ -1,0 +1,124 @@
+/** The workloads of `npm run bench -- --only streams`, and their input. */
+
+export interface StreamsWorkload {
+  readonly title: string;
+  /** Its name in topologies.ts and in StreamsLoad.java. */
+  readonly topology: 'filter-map' | 'word-count' | 'stream-join' | 'table-join' | 'restore';
+  /** What is counted. */
+  readonly unit: 'record' | 'word';
+  readonly count: number;
+  readonly cacheMaxBytes: number;
+  /** The share of Java's rate that Naru should reach. */
+  readonly aim: number;
+  input(count: number): Iterable<InputRecord>;
+  /** The least and the largest number of records that it may write. */
+  output(count: number): readonly [number, number];
+}
+
+export interface InputRecord {
+  readonly topic: string;
+  readonly key: string;
+  readonly value: string;
+  /** Milliseconds after the first record. */
+  readonly time: number;
+}
+
+/** Both sides restore from the same changelog, one after the other. */
+export const restoringId = 'restoring';
+export const restoredTopic = `${restoringId}-rows-changelog`;
+
+const defaults = { unit: 'record', cacheMaxBytes: 10 * 1_048_576 } as const;
+const wordsPerLine = 10;
+
+export const streamsWorkloads: Readonly<Record<string, StreamsWorkload>> = {
+  'filter-map': {
+    ...defaults,
+    title: 'filter and map',
+    topology: 'filter-map',
+    count: 1_500_000,
+    aim: 0.7,
+    input: (count) => records('left', count, (n) => n),
+    output: (count) => exactly(count - count / 10),
+  },
+  'word-count': {
+    ...defaults,
+    title: 'word count, 100,000 words, cache on',
+    topology: 'word-count',
+    unit: 'word',
+    count: 600_000,
+    aim: 0.7,
+    input: (count) => lines(count, 100_000),
+    output: (count) => [Math.min(count, 100_000) / 2, count],
+  },
+  'word-count-uncached': {
+    title: 'word count, drawn from 10 million words, cache off',
+    topology: 'word-count',
+    unit: 'word',
+    count: 400_000,
+    cacheMaxBytes: 0,
+    aim: 0.5,
+    input: (count) => lines(count, 10_000_000),
+    output: exactly,
+  },
+  'stream-join': {
+    ...defaults,
+    title: 'stream-stream join',
+    topology: 'stream-join',
+    count: 200_000,
+    aim: 0.5,
+    // A key returns after 10 s, so each record has one partner within a second.
+    *input(count) {
+      for (const topic of ['left', 'right']) yield* records(topic, count / 2, (n) => scattered(n % 10_000));
+    },
+    output: (count) => exactly(count / 2),
+  },
+  'table-join': {
+    ...defaults,
+    title: 'stream-table join',
+    topology: 'table-join',
+    count: 600_000,
+    aim: 0.5,
+    // The table's records are older, so every record of the stream finds its row.
+    *input(count) {
+      const rows = count / 10;
+      yield* records('right', rows, (n) => n);
+      yield* records('left', count, (n) => scattered(n) % rows, rows);
+    },
+    output: exactly,
+  },
+  restore: {
+    ...defaults,
+    title: 'restore of a key-value store',
+    topology: 'restore',
+    count: 1_000_000,
+    aim: 0.7,
+    input: (count) => records(restoredTopic, count, scattered),
+    output: () => exactly(0),
+  },
+};
+
+function exactly(count: number): readonly [number, number] {
+  return [count, count];
+}
+
+/** Values of 100 bytes. */
+function* records(topic: string, count: number, keyOf: (n: number) => number, firstTime = 0): Iterable<InputRecord> {
+  for (let n = 0; n < count; n++)
+    yield { topic, key: `k${keyOf(n)}`, value: String(n).padStart(100, 'value'), time: firstTime + n };
+}
+
+/** Lines of 99 bytes. */
+function* lines(words: number, vocabulary: number): Iterable<InputRecord> {
+  const word = (n: number): string => String(scattered(n) % vocabulary).padStart(9, 'w');
+  for (let n = 0; n < words / wordsPerLine; n++) {
+    const value = Array.from({ length: wordsPerLine }, (_, i) => word(n * wordsPerLine + i)).join(' ');
+    yield { topic: 'left', key: `k${n}`, value, time: n };
+  }
+}
+
+/** A permutation of the 32-bit numbers. Keys in ascending order would flatter a B-tree. */
+function scattered(n: number): number {
+  const first = Math.imul(n ^ (n >>> 16), 0x85ebca6b);
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
+  return (second ^ (second >>> 16)) >>> 0;
+}

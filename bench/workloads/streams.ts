@@ -1,0 +1,132 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Client } from '@naru/client';
+import { KafkaRelease } from '../../tests/conformance/java-client.ts';
+import { run } from '../../tests/conformance/processes.ts';
+import { Unavailable } from '../../tests/conformance/third-party-client.ts';
+import { startLocalCluster } from '../local-cluster.ts';
+import type { Figure } from '../report.ts';
+import type { Load, Measured } from '../streams/load.ts';
+import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads } from '../streams/workloads.ts';
+import { createTopic } from '../topics.ts';
+
+export interface StreamsBenchOptions {
+  readonly workloads?: readonly StreamsWorkload[];
+  /** Multiplies the number of records. Below 1 it shortens the warm-up, too. */
+  readonly scale?: number;
+  readonly withJava?: boolean;
+  /** For the process of Naru's application. */
+  readonly nodeOptions?: readonly string[];
+}
+
+/** The name of a side is also that of its output topic. */
+interface Side {
+  readonly name: 'naru' | 'java';
+  readonly program: string;
+  readonly argv: readonly string[];
+}
+
+const sources = join(import.meta.dirname, '..', 'streams');
+const release = new KafkaRelease('4.3.0');
+const warmUpMs = 6_000;
+const timeoutMs = 1_800_000;
+/** The applications are measured, so the broker does not wait for its disk. */
+const brokerSettings = { 'flush.before.ack': 'false', 'group.initial.rebalance.delay.ms': '0' };
+
+/** Naru's Streams and Java's, one after the other: the same broker, input and topology, one thread, state on disk. */
+export async function benchStreams(options: StreamsBenchOptions = {}): Promise<Figure[]> {
+  const { workloads = Object.values(streamsWorkloads), scale = 1, withJava = true, nodeOptions = [] } = options;
+  const sides: Side[] = [{ name: 'naru', program: process.execPath, argv: [...nodeOptions, join(sources, 'load.ts')] }];
+  const classes = withJava ? await compileJava() : undefined;
+  if (classes !== undefined) {
+    const argv = ['-Xms1g', '-Xmx1g', '-XX:+UseParallelGC', '-cp', `${classes}:${await release.classPath()}`];
+    sides.push({ name: 'java', program: 'java', argv: [...argv, 'StreamsLoad'] });
+  }
+  try {
+    const figures: Figure[] = [];
+    for (const workload of workloads) {
+      const [naru, java] = await measure(workload, sides, scale);
+      figures.push(...figuresOf(workload, naru as Measured, java));
+    }
+    return figures;
+  } finally {
+    if (classes !== undefined) rmSync(classes, { recursive: true, force: true });
+  }
+}
+
+async function compileJava(): Promise<string | undefined> {
+  try {
+    return await release.compile(join(sources, 'StreamsLoad.java'));
+  } catch (error) {
+    if (!(error instanceof Unavailable)) throw error;
+    console.error(`streams are measured without Java: ${error.message}`);
+    return undefined;
+  }
+}
+
+async function measure(workload: StreamsWorkload, sides: readonly Side[], scale: number): Promise<Measured[]> {
+  await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
+  await using client = new Client({ bootstrapServers: cluster.bootstrapServers });
+  for (const name of ['left', 'right', 'warm-up', 'naru', 'java']) await createTopic(client, { name, partitions: 1 });
+  await createTopic(client, { name: restoredTopic, partitions: 1, configs: { 'cleanup.policy': 'compact' } });
+  const count = 10 * Math.ceil((workload.count * scale) / 10);
+  await write(client, workload.input(count));
+  const load: Load = {
+    servers: cluster.bootstrapServers,
+    directory: join(cluster.dataDirectory, 'state'),
+    topology: workload.topology,
+    cacheMaxBytes: workload.cacheMaxBytes,
+    count,
+    warmUpMs: warmUpMs * Math.min(1, scale),
+  };
+  const results: Measured[] = [];
+  for (const { name, program, argv } of sides) {
+    const { status, stdout, stderr } = await run(program, [...argv, JSON.stringify(load)], { timeoutMs });
+    if (status !== 0) throw new Error(`${workload.title}: ${name} failed: ${stderr}`);
+    const measured: Measured = JSON.parse(stdout);
+    const [end] = await client.admin().listOffsets([{ topic: name, partition: 0, spec: 'latest' }]);
+    const written = Number(end?.offset ?? 0);
+    const [least, most] = workload.output(count);
+    if (measured.count !== count || written < least || written > most) {
+      const did = `processed ${measured.count} of ${count} and wrote ${written} records`;
+      throw new Error(`${workload.title}: ${name} ${did}; ${least} to ${most} are right`);
+    }
+    results.push(measured);
+  }
+  return results;
+}
+
+async function write(client: Client, records: Iterable<InputRecord>): Promise<void> {
+  await using producer = client.producer({ batchSize: 262_144, lingerMs: 100 });
+  const startMs = Date.now() - 12 * 3_600_000;
+  let failure: Error | null = null;
+  const onSent = (error: Error | null): void => {
+    failure ??= error;
+  };
+  for (const { topic, key, value, time } of records)
+    if (!producer.send({ topic, key, value, timestamp: startMs + time }, onSent)) await producer.ready(topic);
+  await producer.flush();
+  if (failure !== null) throw failure;
+}
+
+function figuresOf({ title, unit, aim }: StreamsWorkload, naru: Measured, java: Measured | undefined): Figure[] {
+  const rate = (name: string, { count, wallMs, cpuMs }: Measured): Figure => ({
+    name,
+    value: (1_000 * count) / wallMs,
+    unit: `${unit}s/s`,
+    note: `${((1_000 * cpuMs) / count).toFixed(1)} µs of CPU a ${unit}; ${count.toLocaleString('en-US')} ${unit}s`,
+  });
+  const ours = rate(`streams: ${title}`, naru);
+  if (java === undefined) return [ours];
+  return [
+    ours,
+    rate(`  Kafka Streams ${release.version}`, java),
+    {
+      name: "  Naru's rate",
+      value: java.wallMs / naru.wallMs,
+      unit: "of Java's",
+      aim: { value: aim, bound: 'at least' },
+      note: `${(java.cpuMs / naru.cpuMs).toFixed(2)} by CPU time`,
+    },
+  ];
+}
