@@ -10,6 +10,8 @@ const { values } = parseArgs({
     to: { type: 'string', default: 'squares' },
     /** Tells programs apart that run at the same time. */
     member: { type: 'string', default: 'one' },
+    /** Where queries are answered. */
+    port: { type: 'string', default: '7070' },
     /** The file to which processed records are written. It shows how often each one was processed. */
     out: { type: 'string', default: 'handled.txt' },
     /** Number of records that a producer sends. */
