@@ -24,6 +24,8 @@ const lastAttempts = 3;
 
 interface Life {
   readonly agent: Agent;
+  /** It has its epochs. If it were frozen before that, it would later fence its successor, and rightly so. */
+  isWorking: boolean;
   /** Why it has ended by itself: undefined if it was stopped. */
   readonly ended: Promise<string | undefined>;
 }
@@ -38,6 +40,7 @@ export class Succession {
   readonly #living = new Set<Agent>();
   readonly #frozen: Promise<void>[] = [];
   #lives = 0;
+  #isSpared = false;
   #done: Promise<void> | undefined;
   /** Why processes have ended although none had replaced them. */
   readonly surprises: string[] = [];
@@ -48,6 +51,11 @@ export class Succession {
 
   start(): void {
     this.#done = this.#run();
+  }
+
+  /** From now on a process is replaced only if it ends by itself. */
+  spare(): void {
+    this.#isSpared = true;
   }
 
   /** Resolves when the last process has finished its work. */
@@ -78,7 +86,7 @@ export class Succession {
         if (!mayTimeOut || !reason.startsWith('ProducerFencedError')) this.surprises.push(`${name}: ${reason}`);
       } else if (this.#stopping.signal.aborted) {
         if (await this.#finish(life)) return;
-      } else if (dice() < 0.5) {
+      } else if (dice() < 0.5 || !life.isWorking) {
         note(`${name} is killed and replaced`);
         await this.#bury(life.agent, 'SIGKILL');
       } else {
@@ -108,7 +116,7 @@ export class Succession {
       () => undefined,
       (error: Error) => error.message,
     );
-    return { agent, ended };
+    return { agent, ended, isWorking: false };
   }
 
   async #thaw({ agent, ended }: Life): Promise<void> {
@@ -126,10 +134,17 @@ export class Succession {
   }
 
   /** Resolves when the process has worked for this time, or when all are to stop. */
-  async #untilReplaced({ agent }: Life, timeoutMs: number): Promise<undefined> {
-    const working = agent.request({ command: 'working' }).catch(() => undefined);
+  async #untilReplaced(life: Life, timeoutMs: number): Promise<undefined> {
+    const working = life.agent.request({ command: 'working' }).then(
+      () => {
+        life.isWorking = true;
+      },
+      () => undefined,
+    );
     await Promise.race([working, this.#untilStopped(startTimeoutMs)]);
-    return this.#untilStopped(timeoutMs);
+    await this.#untilStopped(timeoutMs);
+    while (this.#isSpared && !this.#stopping.signal.aborted) await this.#untilStopped(timeoutMs);
+    return undefined;
   }
 
   /** Resolves after this time, or when all are to stop. */

@@ -100,6 +100,8 @@ export class TransactionalClients {
 
   /** Ends all transactions, waits until every record is read and copied, and reads everything again. */
   async finish(): Promise<void> {
+    // On a slow machine it would spend most of the time limit with starting.
+    this.#copier.spare();
     await Promise.all(this.#writers.map((writer) => writer.stop()));
     await this.#readers.request({ command: 'finish', timeoutMs: finishTimeoutMs });
     await this.#copier.stop();

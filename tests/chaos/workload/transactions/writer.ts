@@ -29,7 +29,8 @@ export class Writer {
   readonly #write: (event: WriterEvent) => void;
   #isStopping = false;
   #onWorking = (): void => {};
-  /** Resolves when a transaction has ended. */
+  readonly #workingIds = new Set<string>();
+  /** Resolves when each producer has ended a transaction. */
   readonly working = new Promise<void>((resolve) => {
     this.#onWorking = resolve;
   });
@@ -61,7 +62,7 @@ export class Writer {
       try {
         await this.#transact(producer, `${transactionalId}.${this.#options.life}/${number}`);
         hasEnded = true;
-        this.#onWorking();
+        if (this.#workingIds.add(transactionalId).size === this.#options.transactionalIds.length) this.#onWorking();
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         if (error.fatal) this.#isStopping = true;
