@@ -1,3 +1,4 @@
+import type { Serializer } from '@naru/client';
 import { compacted } from './changelog-configs.ts';
 import { LoggedStore } from './logged-store.ts';
 import type { Range, Row, Rows } from './rows.ts';
@@ -23,9 +24,11 @@ export interface TableStore<K, V> {
 }
 
 /** A store of keys with one value each. Keys are in the order of their bytes. */
-export interface KeyValueStore<K, V> extends TableStore<K, V> {
+export interface KeyValueStore<K, V, Written = V> extends TableStore<K, V> {
+  /** Also takes what only the serde can write, such as a number for `serdes.long()`. Null deletes the key. */
+  put(key: K, value: V | Written | null, timestamp?: number): void;
   /** Sets the value if the key has none. Returns the value that was there. */
-  putIfAbsent(key: K, value: V): V | undefined;
+  putIfAbsent(key: K, value: V | Written): V | undefined;
   /** Deletes the key and returns its last value. */
   delete(key: K): V | undefined;
   /** The rows between two keys. The store may be changed meanwhile. */
@@ -33,10 +36,10 @@ export interface KeyValueStore<K, V> extends TableStore<K, V> {
 }
 
 /** Describes a store of keys with one value each. */
-export function keyValue<const Name extends string, K, V>(
+export function keyValue<const Name extends string, K, V, Written = never>(
   name: Name,
-  serdes: StoreSerdes<K, V>,
-): StoreDefinition<Name, KeyValueStore<K, V>> {
+  serdes: StoreSerdes<K, V> & { readonly value: Serializer<Written> },
+): StoreDefinition<Name, KeyValueStore<K, V, Written>> {
   return {
     name,
     topicConfigs: compacted,

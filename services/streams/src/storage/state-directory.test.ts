@@ -1,11 +1,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { Worker } from 'node:worker_threads';
+import { gunzipSync } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { ActiveState, text } from '../state/contracts/active-state.ts';
+import { window } from '../state/stores.ts';
 import { StateDirectory } from './state-directory.ts';
 
 let path: string;
@@ -108,6 +111,23 @@ test('refuses a newer format and leaves it alone', () => {
   expect(() => lock()).toThrow(problem('newer-format'));
   expect(() => directory.openTask('0_0')).toThrow(problem('newer-format'));
   expect(readFileSync(file, 'latin1')).toContain('precious');
+});
+
+test('reads a directory of format 1', () => {
+  const archive = gunzipSync(readFileSync(new URL('contracts/format-1.json.gz', import.meta.url)));
+  for (const [name, hex] of Object.entries<string>(JSON.parse(archive.toString()))) {
+    mkdirSync(dirname(join(path, name)), { recursive: true });
+    writeFileSync(join(path, name), hex, 'hex');
+  }
+  const directory = lock();
+  expect([directory.processId, directory.offsetSums().get('0_0')]).toEqual(['old', 2]);
+  const { state, store } = new ActiveState(window('s', text, { size: 1, retention: 10 }), directory.openTask('0_0'));
+  expect(state.position('s')).toEqual({ offset: 2, topicId: 't' });
+  // The file also has a window at 0, which is forgotten.
+  expect([...store.fetchAll({ from: 0, to: 99 })]).toEqual([
+    { key: { key: 'a', window: { start: 20, end: 21 } }, value: 'v20', timestamp: 20 },
+  ]);
+  state.close();
 });
 
 test('says that a path cannot be written', () => {
