@@ -77,3 +77,22 @@ test('records that wait in an outer join are emitted although Java commits no ti
   task.process({ source: 1, key: 'b', value: 'y', time: 100 });
   expect(task.commit()).toContain('out a=x+null@0');
 });
+
+// At least once, the changelog is ahead of the offsets after a crash.
+test.each(['tumbling-count', 'sliding-aggregate', 'session-count'])(
+  '%s: repeated records do not replace the results of forgotten windows by smaller ones',
+  (name) => {
+    using task = new InterruptedTask(topologyNamed(name), false);
+    const at = (time: number): Input => ({ source: 0, key: 'a', value: '1', time });
+    for (const time of [21, 22, 1_000]) task.process(at(time));
+    task.commit();
+    task.metadata.clear();
+    task.recover('changelog');
+    const results = (time: number): string[] => {
+      task.process(at(time));
+      return task.commit().filter((line) => line.startsWith('out '));
+    };
+    expect(results(21)).toEqual([]);
+    expect(results(1_000)).not.toEqual([]);
+  },
+);

@@ -94,6 +94,10 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
     return this.#operators++;
   }
 
+  get hasSeveralOperators(): boolean {
+    return this.#operators > 1;
+  }
+
   get name(): string {
     return this.#store.name;
   }

@@ -30,7 +30,7 @@ export class WaitingRecords<K, L, R> {
     this.#earliestName = `${store.name}:earliest`;
   }
 
-  /** The store is searched again when the window of this time has closed. As in Java, it is where the last search ended. */
+  /** The store is searched again when the window of this time has closed. As in Java, the last search sets it. */
   get earliest(): number {
     return this.#context.metadata.get(this.#earliestName) ?? never;
   }

@@ -1,15 +1,14 @@
 import type { Change, StreamRecord, Windowed } from '../record.ts';
-import type { TableStore } from '../state/key-value-store.ts';
 import type { SessionStore } from '../state/session-store.ts';
 import type { WindowStore } from '../state/window-store.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';
-import { WindowResults, type WindowRules } from './window-results.ts';
+import { type WindowedStore, WindowResults, type WindowRules } from './window-results.ts';
 import type { SessionWindows, TimeWindows } from './windows.ts';
 
 /** A table of windows and how it is computed. */
-export interface WindowPlan<K, V, A, Store extends TableStore<Windowed<K>, A>, Windows> extends WindowRules<K, V, A> {
+export interface WindowPlan<K, V, A, Store extends WindowedStore<K, A>, Windows> extends WindowRules<K, V, A> {
   readonly table: StoredTable<Windowed<K>, A, Store>;
   readonly windows: Windows;
 }

@@ -1,5 +1,5 @@
 import type { Change, StreamRecord, Window, Windowed } from '../record.ts';
-import type { KeyedRow } from '../state/key-value-store.ts';
+import type { KeyedRow, TableStore } from '../state/key-value-store.ts';
 import type { Row } from '../state/rows.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Aggregation } from './aggregate.ts';
@@ -7,10 +7,12 @@ import { KeptTime } from './kept-time.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable, TableWriter } from './table.ts';
 
+export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
+
 /** How the results of windows are computed and passed on. */
 export interface WindowRules<K, V, A> {
   readonly aggregation: Aggregation<A, StreamRecord<K, V>>;
-  readonly table: StoredTable<Windowed<K>, A>;
+  readonly table: StoredTable<Windowed<K>, A, WindowedStore<K, A>>;
   /** Passes on only the last result of each window, when it has closed. */
   readonly emitsFinal: boolean;
 }
@@ -22,6 +24,11 @@ export class WindowResults<K, V, A> {
   /** The highest time of all records. Windows close by it. */
   readonly #streamTime: KeptTime;
   readonly #closedUntil: KeptTime;
+  /**
+   * At least once, a crash leaves the store ahead of the records that are repeated. The windows that it has forgotten
+   * stay closed: they would begin at nothing and replace their results by smaller ones.
+   */
+  readonly #forgottenUntil: number;
   /** Stores a change and passes it on, unless only the last results are wanted. */
   readonly write: TableWriter<Windowed<K>, A>;
 
@@ -31,6 +38,8 @@ export class WindowResults<K, V, A> {
     const store = table.openStore(context)!;
     this.#context = context;
     this.#rules = rules;
+    // The streams of a cogroup have their own times, so their store is often ahead of one.
+    this.#forgottenUntil = table.hasSeveralOperators ? -1 : store.forgottenUntil;
     this.#streamTime = new KeptTime(context, `${table.name}:time${operator || ''}`);
     // Java keeps it under the same name, so no window is emitted twice after a change of language.
     this.#closedUntil = new KeptTime(context, table.name);
@@ -49,7 +58,7 @@ export class WindowResults<K, V, A> {
     grace: number,
     closedIn: (after: number, until: number) => Iterable<KeyedRow<Windowed<K>, A>>,
   ): number {
-    const closeTime = this.#streamTime.advance(timestamp) - grace;
+    const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#forgottenUntil);
     if (!this.#rules.emitsFinal) return closeTime;
     if (closeTime > this.#closedUntil.value)
       for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime))

@@ -12,6 +12,8 @@ import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
 /** Aggregates of sessions. A session is forgotten by its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
+  /** @internal Windows that end at this time or before are forgotten; -1 if there are none. */
+  readonly forgottenUntil: number;
   /** The sessions of a key that are in a span, or overlap it, the earliest first. */
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>>;
   /** The sessions of all keys that end in a span, in this order. */
@@ -58,6 +60,10 @@ class LoggedSessionStore<K, V>
 
   all(): Iterable<KeyedRow<Windowed<K>, V>> {
     return this.read(this.rows.all());
+  }
+
+  get forgottenUntil(): number {
+    return this.rows.earliest - 1;
   }
 
   scan(scan: Scan): Scanned {

@@ -10,6 +10,8 @@ import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** Aggregates of windows. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
+  /** @internal Windows that end at this time or before are forgotten; -1 if there are none. */
+  readonly forgottenUntil: number;
   /** The windows of a key that start in a span, the latest first if `reverse` is set. */
   fetch(key: K, starts: Span, reverse?: boolean): Iterable<KeyedRow<Windowed<K>, V>>;
   /** The windows of all keys that start in a span, in the order of their start. */
@@ -60,6 +62,10 @@ class LoggedWindowStore<K, V>
 
   all(): Iterable<KeyedRow<Windowed<K>, V>> {
     return this.read(this.rows.all());
+  }
+
+  get forgottenUntil(): number {
+    return this.rows.earliest === 0 ? -1 : this.rows.earliest - 1 + this.#size;
   }
 
   scan(scan: Scan): Scanned {
