@@ -12,7 +12,7 @@ export interface Assignee {
 }
 
 /** A member and what it has been given so far. */
-interface Share extends Assignee {
+interface Share extends Pick<Assignee, 'id' | 'processId'> {
   readonly tasks: Set<string>;
   /** The tasks of its process in any role, by their active keys. */
   readonly ofProcess: Set<string>;
@@ -56,7 +56,7 @@ class Placement {
 
   #add(member: Assignee): Share {
     const ofProcess = this.#processes.get(member.processId)?.[0]?.ofProcess ?? new Set<string>();
-    const share = { ...member, tasks: new Set<string>(), ofProcess, standbys: 0 };
+    const share = { id: member.id, processId: member.processId, tasks: new Set<string>(), ofProcess, standbys: 0 };
     append(this.#processes, member.processId, share);
     for (const key of member.previous) append(this.#previous, key, share);
     for (const { subtopologyId, partition, offset } of member.taskOffsets) {
@@ -74,7 +74,7 @@ class Placement {
     let extras = (total % shares.length) - shares.filter((share) => share.tasks.size > quota).length;
     const hasRoom = (share: Share): boolean => share.tasks.size < quota + (extras > 0 ? 1 : 0);
     const place = (key: string, candidates: readonly Share[]): void => {
-      const share = this.#owners.has(key) ? undefined : leastLoaded(candidates.filter(hasRoom));
+      const share = this.#owners.has(key) ? undefined : leastLoaded(candidates, hasRoom);
       if (share === undefined) return;
       if (share.tasks.size === quota) extras--;
       this.#owners.set(key, share);
@@ -133,7 +133,7 @@ function standbyPlacer(copies: number, evenShare: number) {
   return (key: string, candidates: readonly Share[], limit = evenShare): void => {
     const isEligible = (share: Share): boolean => (ofMember.get(share) ?? 0) < limit && !share.ofProcess.has(key);
     for (let placed = ofTask.get(key) ?? 0; placed < copies; placed++) {
-      const share = leastLoaded(candidates.filter(isEligible));
+      const share = leastLoaded(candidates, isEligible);
       if (share === undefined) return;
       ofTask.set(key, placed + 1);
       ofMember.set(share, (ofMember.get(share) ?? 0) + 1);
@@ -150,9 +150,15 @@ function tasksOf(taskGroups: readonly TaskGroup[]): readonly { readonly key: str
   );
 }
 
-function leastLoaded(shares: readonly Share[]): Share | undefined {
-  const compare = (a: Share, b: Share): number => a.tasks.size - b.tasks.size || a.ofProcess.size - b.ofProcess.size;
-  return shares.length === 0 ? undefined : shares.reduce((best, share) => (compare(share, best) < 0 ? share : best));
+/** Runs for each task over all members, on the broker's thread. So the costly test comes last. */
+function leastLoaded(shares: readonly Share[], isEligible: (share: Share) => boolean): Share | undefined {
+  let best: Share | undefined;
+  for (const share of shares) {
+    const order =
+      best === undefined ? -1 : share.tasks.size - best.tasks.size || share.ofProcess.size - best.ofProcess.size;
+    if (order < 0 && isEligible(share)) best = share;
+  }
+  return best;
 }
 
 function append(lists: Map<string, Share[]>, key: string, share: Share): void {

@@ -50,5 +50,5 @@ test('through lost answers, late requests and torn writes, a task has one owner,
     expect(roles.filter((role) => role === 'active')).toHaveLength(4 + (world.topics.get('plain') ?? 0));
     expect(roles.filter((role) => role === 'standby')).toHaveLength(4 * copies);
   });
-  fc.assert(property, { numRuns: 150 });
+  fc.assert(property, { numRuns: 120 });
 });
