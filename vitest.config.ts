@@ -1,10 +1,12 @@
-import { defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig } from 'vitest/config';
 
 const report = process.env.NARU_TEST_REPORT;
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   test: {
     include: ['{packages,services,scripts,tests,bench}/**/*.test.ts'],
+    // It installs and runs Kafka Streams, so it is left to `npm run test:streams`.
+    exclude: [...defaultExclude, ...(mode === 'with-java' ? [] : ['tests/streams/takeover.test.ts'])],
     testTimeout: 60_000,
     hookTimeout: 60_000,
     pool: 'forks',
@@ -16,4 +18,4 @@ export default defineConfig({
     reporters: report === undefined ? ['default'] : ['default', 'json'],
     ...(report === undefined ? {} : { outputFile: { json: report } }),
   },
-});
+}));
