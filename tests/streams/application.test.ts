@@ -1,7 +1,7 @@
 import { Client, type Consumer } from '@naru/client';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Streams, StreamsBuilder, serdes, type Topology } from '../../services/streams/src/index.ts';
+import { ProcessingError, Streams, StreamsBuilder, serdes, type Topology } from '../../services/streams/src/index.ts';
 
 let cluster: TestCluster;
 let client: Client;
@@ -112,4 +112,29 @@ test('an application does not start without its topics', async () => {
   const settings = { applicationId: 'early', bootstrapServers: cluster.bootstrapServers };
   await using app = new Streams(wordCount('nothing', 'counts'), settings);
   await expect(app.start()).rejects.toThrow('create the topics that the application reads: nothing');
+});
+
+test('worker threads share the tasks, answer queries and report their errors', async () => {
+  await createTopics('visits');
+  const module = new URL('./threaded-topology.ts', import.meta.url);
+  const options = {
+    applicationId: 'threaded',
+    bootstrapServers: cluster.bootstrapServers,
+    threads: 2,
+    logger: false,
+  } as const;
+  expect(() => new Streams(module, { ...options, onProcessingError: () => 'skip' })).toThrow('export it');
+  expect(() => new Streams(wordCount('visits', 'counts'), options)).toThrow('needs the topology as a module');
+  await using app = new Streams(module, options);
+  await app.start();
+  const ended = app.ended().catch((error) => error);
+  const threadsSeen = async (): Promise<number> => {
+    await write('visits', ['harmless', ...'111111111111']);
+    return new Set(await Array.fromAsync(app.store('last').all(), ({ value }) => value)).size;
+  };
+  await expect.poll(threadsSeen, { timeout: 30_000, interval: 200 }).toBe(2);
+  expect((await app.metrics()).filter(({ name }) => name === 'commit-total')).toHaveLength(2);
+  await write('visits', ['fatal']);
+  expect(await ended).toBeInstanceOf(ProcessingError);
+  expect(await ended).toMatchObject({ operator: 'parse', cause: { name: 'SyntaxError' } });
 });

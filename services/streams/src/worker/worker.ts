@@ -5,6 +5,7 @@ import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
 import { Sensor } from '../metrics/sensor.ts';
 import { type Query, type QueryResult, runQuery } from '../queries/query.ts';
 import { ChangelogReader } from './changelog-reader.ts';
+import { watchClock } from './clock-watch.ts';
 import { Commits } from './commits.ts';
 import { GlobalStores } from './global-stores.ts';
 import { join } from './join.ts';
@@ -32,6 +33,7 @@ export class Worker implements MembershipListener {
   readonly #tasks: TaskManager;
   readonly #commits: Commits;
   readonly #processed: Sensor;
+  readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
   /** Undefined: the tasks have changed since. */
   #reportedState: ThreadStatus['state'] | undefined;
@@ -62,6 +64,7 @@ export class Worker implements MembershipListener {
     this.#globals = new GlobalStores(surroundings, reader, host);
     this.#tasks = new TaskManager(surroundings, reader, this.#membership.consumer, host);
     this.#commits = new Commits(surroundings, this.#client, this.#membership.consumer);
+    this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
 
@@ -159,6 +162,7 @@ export class Worker implements MembershipListener {
     if (!this.#commits.isReady || this.#failure !== undefined) return;
     this.#tasks.reconcile();
     this.#report();
+    this.#checkClock();
     this.#globals.punctuate();
     // A rebalance can take longer than a transaction may.
     if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
