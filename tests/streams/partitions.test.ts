@@ -135,3 +135,33 @@ test('all windows and sessions of a key are written to one partition', () => {
   const written = tasks.drain().map(({ partition }) => partition);
   expect(written).toEqual(Array(6).fill(written[0]));
 });
+
+describe('a join of tables, and a count of its rows, end the same whenever caches are flushed', () => {
+  const change = fc.tuple(fc.constantFrom('left', 'right'), fc.constantFrom('p', 'q'), fc.constantFrom('A', 'B', null));
+  const rounds = fc.array(fc.array(change, { maxLength: 6 }), { maxLength: 4 });
+
+  test.each(['join', 'leftJoin', 'outerJoin'] as const)('%s', (kind) => {
+    const property = fc.property(rounds, fc.boolean(), (changes, caching) => {
+      const builder = new StreamsBuilder();
+      const right = builder.table('right', { ...texts, caching }).filter(() => true);
+      const joined = table(builder, 'left')[kind as 'outerJoin'](right, both);
+      joined.toStream().to('out', texts);
+      const counts = joined.groupBy(({ value }) => ({ key: value, value }), texts).count();
+      counts
+        .mapValues((count) => (count === 0n ? null : `${count}`))
+        .toStream()
+        .to('out', texts);
+      const [plain, cached] = [false, true].map((isCaching) => {
+        const tasks = new PartitionedTasks(builder.build(), { left: 1, right: 1 }, isCaching);
+        for (const round of changes) {
+          for (const [topic, key, value] of round) tasks.pipe(topic, key, value);
+          for (const _ of round) tasks.step(0);
+          tasks.flush();
+        }
+        return resultOf(tasks);
+      });
+      expect(cached).toEqual(plain);
+    });
+    fc.assert(property, { numRuns: 60 });
+  });
+});

@@ -34,8 +34,8 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
     const parent = this.#parent.reader();
     return {
       stores: () => parent.stores(),
-      open: (context) => {
-        const read = parent.open(context);
+      open: (context, view) => {
+        const read = parent.open(context, view);
         return (key, asOf) => {
           const row = read(key, asOf);
           const value = this.#valueOf(key, row?.value ?? null);

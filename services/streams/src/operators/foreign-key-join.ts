@@ -13,7 +13,6 @@ import {
   subscriptionKey,
 } from '../serialization/subscription-serdes.ts';
 import type { KeyValueStore } from '../state/key-value-store.ts';
-import type { Row } from '../state/rows.ts';
 import type { StoreDefinition } from '../state/store-definition.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
@@ -89,7 +88,7 @@ export function answerSubscription<F, R>(
   right: TableReader<F, R>,
 ): ProcessorSupplier<F | null, Subscription, Buffer, Answer<R>> {
   return (context) => {
-    const read = openFlushed(right, context);
+    const read = right.open(context, 'forwarded');
     return {
       process: ({ key, value: { instruction, hash, leftKey, partition }, timestamp, headers }) => {
         if (instruction === 'unsubscribe') return;
@@ -141,7 +140,7 @@ export function resolveAnswers<K, L, F, R, Result>(
 ): ProcessorSupplier<K, Answer<R>, K | F, Result | Subscription | null> {
   return (context) => {
     const rows = new RowCodec(join, context);
-    const read = openFlushed(join.left.reader, context);
+    const read = join.left.reader.open(context, 'forwarded');
     return {
       process: (record) => {
         const { key, value: answer } = record;
@@ -164,19 +163,6 @@ export function resolveAnswers<K, L, F, R, Result>(
         context.forward({ key: foreignKey, value, timestamp, headers: record.headers }, children.retry);
       },
     };
-  };
-}
-
-/**
- * Reads only rows that the table has passed on. A row that comes and goes within a cache leaves no change, so a result
- * that was made from it would stay for ever.
- */
-function openFlushed<K, V>(table: TableReader<K, V>, context: ProcessorContext): (key: K) => Row<V> | undefined {
-  const read = table.open(context);
-  const stores = table.stores().map((store) => context.store(store) as { flush?(): void });
-  return (key) => {
-    for (const store of stores) store.flush?.();
-    return read(key);
   };
 }
 

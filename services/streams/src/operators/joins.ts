@@ -25,7 +25,7 @@ export function joinWithTable<K, L, F, R, Result>(
 ): ProcessorSupplier<K, L, K, Result> {
   const { keyOf, joiner, isLeft } = plan;
   return (context) => {
-    const read = plan.reader.open(context);
+    const read = plan.reader.open(context, 'newest');
     const buffer = plan.buffer && context.store(plan.buffer());
     const join = (record: StreamRecord<K, L>): void => {
       const key = resultOf(keyOf(record));
@@ -100,8 +100,8 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     if (this.#join.stored !== undefined) return this.#join.stored.reader();
     return {
       stores: () => [...new Set([...this.leftReader.stores(), ...this.rightReader.stores()])],
-      open: (context) => {
-        const [readLeft, readRight] = [this.leftReader.open(context), this.rightReader.open(context)];
+      open: (context, view) => {
+        const [readLeft, readRight] = [this.leftReader.open(context, view), this.rightReader.open(context, view)];
         return (key) => {
           const [left, right] = [readLeft(key), readRight(key)];
           const value = this.#combine(left?.value ?? null, right?.value ?? null, key);
@@ -127,7 +127,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     combine: (own: Own | null, other: Other | null, key: K) => Result | null,
   ): ProcessorSupplier<K | null, Change<Own>, K, Change<Result>> {
     return (context) => {
-      const read = reader.open(context);
+      const read = reader.open(context, 'forwarded');
       return {
         process: ({ key, value: change, timestamp, headers }) => {
           if (key === null || change.isLatest === false) return context.drop();

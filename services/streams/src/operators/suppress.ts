@@ -48,8 +48,8 @@ export class SuppressedTable<K, V> implements Table<K, V> {
     const parent = this.#parent.reader();
     return {
       stores: () => [this.buffer, ...parent.stores()],
-      open: (context) => {
-        const [buffer, read] = [context.store(this.buffer), parent.open(context)];
+      open: (context, view) => {
+        const [buffer, read] = [context.store(this.buffer), parent.open(context, view)];
         return (key) => {
           const held = buffer.before(key);
           if (held === undefined) return read(key);

@@ -14,12 +14,18 @@ export interface Table<K, V> {
   sendOldValues(force: boolean): boolean;
 }
 
+/**
+ * Operators that also get the changes of a table read its `forwarded` rows, without the updates in its cache. With the
+ * `newest` ones they would count a row twice, or keep a result whose rows were both deleted before a flush.
+ */
+export type TableView = 'newest' | 'forwarded';
+
 /** Reads rows of a table. */
 export interface TableReader<K, V> {
   /** The stores that the reading processor must be declared with. */
   stores(): readonly StoreDefinition[];
   /** Only a versioned table heeds `asOf`. */
-  open(context: ProcessorContext): (key: K, asOf?: number) => Row<V> | undefined;
+  open(context: ProcessorContext, view: TableView): (key: K, asOf?: number) => Row<V> | undefined;
 }
 
 export type TableWriter<K, V> = (record: StreamRecord<K, Change<V>>) => void;
@@ -49,8 +55,9 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
     return this.isStored ? [this.#store] : [];
   }
 
-  open(context: ProcessorContext): (key: K, asOf?: number) => Row<V> | undefined {
+  open(context: ProcessorContext, view: TableView): (key: K, asOf?: number) => Row<V> | undefined {
     const store = context.store(this.#store);
+    if (view === 'forwarded' && store instanceof LoggedStore) return (key) => store.forwardedRow(key);
     return store instanceof LoggedVersionedStore ? (key, asOf) => store.row(key, asOf) : (key) => store.row(key);
   }
 

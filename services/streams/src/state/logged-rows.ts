@@ -14,6 +14,8 @@ export interface FlushListener<K, V> {
 /** The way of a store's updates into its rows and its changelog. */
 export interface LoggedRows {
   get(key: Buffer): Row<Buffer> | undefined;
+  /** The row without the updates that are held back. */
+  forwarded(key: Buffer): Row<Buffer> | undefined;
   put(key: Buffer, value: Buffer | null, timestamp: number): void;
   /** Brings the rows up to date, before they are read in another way than by `get`. */
   settle(): void;
@@ -34,6 +36,10 @@ export class UncachedRows implements LoggedRows {
   }
 
   get(key: Buffer): Row<Buffer> | undefined {
+    return this.#rows.get(key);
+  }
+
+  forwarded(key: Buffer): Row<Buffer> | undefined {
     return this.#rows.get(key);
   }
 

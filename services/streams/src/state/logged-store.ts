@@ -32,7 +32,15 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
   }
 
   row(key: Key): Row<V> | undefined {
-    const row = this.logged.get(this.keyBytes(key));
+    return this.#decoded(key, this.logged.get(this.keyBytes(key)));
+  }
+
+  /** The row as the table's children know it: without the updates in the cache. */
+  forwardedRow(key: Key): Row<V> | undefined {
+    return this.#decoded(key, this.logged.forwarded(this.keyBytes(key)));
+  }
+
+  #decoded(key: Key, row: Row<Buffer> | undefined): Row<V> | undefined {
     return row && { value: this.codec.value(row.value) as V, timestamp: this.timeOf(key, row.timestamp) };
   }
 

@@ -34,6 +34,11 @@ export class RecordCache implements LoggedRows {
     return id < 0 ? this.#rows.get(key) : this.#updates.row(id);
   }
 
+  forwarded(key: Buffer): Row<Buffer> | undefined {
+    const kept = this.#before.find(key);
+    return kept < 0 ? this.#rows.get(key) : this.#before.row(kept);
+  }
+
   put(key: Buffer, value: Buffer | null, timestamp: number): void {
     const record = this.#host.current();
     const id = this.#updates.set(key, value, timestamp);
@@ -50,7 +55,7 @@ export class RecordCache implements LoggedRows {
     for (let id = this.#ahead.pop(); id !== undefined; id = this.#ahead.pop()) {
       if (!this.#isAhead[id]) continue;
       const key = this.#updates.key(id);
-      if (this.#before.find(key) < 0) this.#before.set(key, this.#rows.get(key)?.value ?? null, 0);
+      if (this.#before.find(key) < 0) this.#keep(key, this.#rows.get(key));
       this.#store(id, key, this.#updates.row(id));
     }
   }
@@ -76,11 +81,9 @@ export class RecordCache implements LoggedRows {
     const key = this.#updates.key(id);
     const row = this.#updates.row(id);
     const value = row?.value ?? null;
-    const kept = this.#before.find(key);
-    let before: Row<Buffer> | undefined;
-    if (wantsOld || row === undefined) before = kept < 0 ? this.#rows.get(key) : this.#before.row(kept);
-    // For the case that a child updates the key again during this flush.
-    if (kept >= 0) this.#before.set(key, value, 0);
+    const before = wantsOld || row === undefined ? this.forwarded(key) : undefined;
+    // A child may read or update the key during this flush.
+    if (this.#before.find(key) >= 0) this.#keep(key, row);
     if (this.#isAhead[id]) this.#store(id, key, row);
     const { bytes } = this.#records;
     const record = this.#records.take(id);
@@ -94,6 +97,10 @@ export class RecordCache implements LoggedRows {
       this.#host.logChange({ key, value, timestamp });
       this.#listener?.forward({ key, value: change, timestamp, headers: record.headers });
     });
+  }
+
+  #keep(key: Buffer, row: Row<Buffer> | undefined): void {
+    this.#before.set(key, row?.value ?? null, row?.timestamp ?? 0);
   }
 
   #store(id: number, key: Buffer, row: Row<Buffer> | undefined): void {
