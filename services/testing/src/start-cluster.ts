@@ -148,6 +148,7 @@ class Cluster implements TestCluster {
       'log.segment.delete.delay.ms': 0,
       // The first member of a group starts reading at once.
       'group.initial.rebalance.delay.ms': 0,
+      'group.streams.initial.rebalance.delay.ms': 0,
       ...this.#options.settings,
       'broker.id': id,
       'log.dirs': join(this.#directory, `broker-${id}`),

@@ -87,6 +87,7 @@ export class Worker implements MembershipListener {
     this.#deadline ??= this.#surroundings.runtime.timers.after(timeoutMs, () => {
       this.#surroundings.logger.warn({ timeoutMs }, 'closing without the last commit: its records will be repeated');
       this.#isOverdue = true;
+      this.#commits.abandon();
       void this.#client.close({ timeoutMs: 0 });
     });
     this.#wake();
@@ -215,7 +216,7 @@ export class Worker implements MembershipListener {
 
   async #commitNow(leaving: readonly string[], waitMs: number): Promise<void> {
     const { running } = this.#tasks;
-    if (running.length === 0) return;
+    if (running.length === 0 || this.#isOverdue) return;
     const awaited = running.filter(({ id }) => leaving.includes(id));
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
   }
