@@ -27,7 +27,7 @@ export function streamsBrokerSettings({ options }: Variant): Record<string, stri
   };
 }
 
-export const commonOptions: StreamsOverrides = {
+const commonOptions: StreamsOverrides = {
   processingGuarantee: 'exactly_once_v2',
   // Few commits and few batches keep a run cheap. A transaction still has records in the logs for most of its time.
   commitInterval: 500,
@@ -41,14 +41,23 @@ export const commonOptions: StreamsOverrides = {
 /** Each bit of the seed chooses one setting, so consecutive runs go through all combinations. */
 export function variantOf(seed: number, overrides: StreamsOverrides = {}): Variant {
   const has = (bit: number): boolean => (seed >> bit) % 2 !== 0;
+  const options: StreamsOverrides = {
+    numStandbyReplicas: has(1) ? 1 : 0,
+    cacheMaxBytes: has(2) ? 1_048_576 : 0,
+    groupProtocol: has(3) ? 'streams' : 'classic',
+    ...overrides,
+  };
+  // A streams group has no static members.
+  return { hasInstanceIds: has(0) && options.groupProtocol === 'classic', options };
+}
+
+/** The options of the instance with this name, without what the brokers set. */
+export function instanceOptions({ hasInstanceIds, options }: Variant, name: string): StreamsOverrides {
   return {
-    hasInstanceIds: has(0),
-    options: {
-      numStandbyReplicas: has(1) ? 1 : 0,
-      cacheMaxBytes: has(2) ? 1_048_576 : 0,
-      groupProtocol: has(3) ? 'streams' : 'classic',
-      ...overrides,
-    },
+    ...commonOptions,
+    ...options,
+    instanceId: hasInstanceIds ? name : undefined,
+    numStandbyReplicas: options.groupProtocol === 'classic' ? options.numStandbyReplicas : undefined,
   };
 }
 

@@ -6,7 +6,7 @@ import type { Dice } from '../../cluster/power-loss.ts';
 import { type ChaosNetwork, client } from '../../network/network.ts';
 import { Instance } from './instance.ts';
 import type { ReaderOptions } from './reader-process.ts';
-import { commonOptions, describeVariant, instanceSessionMs, type Variant } from './settings.ts';
+import { describeVariant, instanceOptions, instanceSessionMs, type Variant } from './settings.ts';
 import { applicationId, type InstanceFault, requiredFaults, type StreamsHistory } from './streams-history.ts';
 
 export interface StreamsApplicationOptions {
@@ -45,8 +45,8 @@ export class StreamsApplication {
     const { servers: bootstrapServers, directory, topic, variant } = options;
     this.#options = options;
     this.#instances = instanceNames.map((name) => {
-      const own = { stateDir: join(directory, name), instanceId: variant.hasInstanceIds ? name : undefined };
-      const streams = { applicationId, bootstrapServers, ...commonOptions, ...variant.options, ...own };
+      const stateDir = join(directory, name);
+      const streams = { applicationId, bootstrapServers, ...instanceOptions(variant, name), stateDir };
       const onFailure = (reason: string): void => void this.failures.push(reason);
       return new Instance({ name, topic, streams, onFailure, agent: this.#agentOptions(name) });
     });
