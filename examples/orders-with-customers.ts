@@ -1,4 +1,4 @@
-// Joins each order with the name of its customer, exactly once. `customers` is a table: the last record of a key counts.
+// Joins each order with the name of its customer, exactly once. `customers` is a table: a key has its last value.
 // Kill this program (kill -9), and run it again: it still knows all customers, and no order is joined twice.
 //
 // customers:  ada:Ada Lovelace

@@ -1,5 +1,5 @@
-// Java's side of a workload; load.ts and topologies.ts are Naru's, step by step. Takes a Load as JSON and prints what it
-// has measured. The stores are RocksDB with its default settings.
+// Java's side of a workload; load.ts and topologies.ts are Naru's, step by step. Takes a Load as JSON and prints what
+// it has measured. The stores are RocksDB with its default settings.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
