@@ -261,7 +261,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'const granted = free;',
     guard: 'Raft §5.4.1: Z3, Z4',
     weather: 'quorum',
-    known: { seed: 226, taken: 24 },
+    known: { seed: 295, taken: 22 },
   },
   {
     name: 'forget-the-vote',
