@@ -408,6 +408,8 @@ export class Cluster {
     deadlineMs: number,
     signal?: AbortSignal,
   ): Promise<Response> {
+    // The error of a closed link is retriable, so callers would go on until their deadline.
+    this.#closing.signal.throwIfAborted();
     const link = this.#linkTo(info);
     const channel = await link.connect();
     const timeoutMs = Math.max(1, Math.min(this.config['request.timeout.ms'], deadlineMs - this.nowMs()));
