@@ -35,7 +35,8 @@ function whole(name: string, size: 2 | 4): Serde<number> {
   };
 }
 
-const longLimit = 2n ** 63n;
+/** Buffer's own methods for longs compute with bigints, which takes several times as long. */
+const longView = new DataView(new ArrayBuffer(8));
 
 /** Java's Long: 8 bytes. Returns bigint; accepts a bigint or a whole number. */
 export function long(): Serde<bigint> & {
@@ -45,14 +46,20 @@ export function long(): Serde<bigint> & {
   return {
     serialize: (value: bigint | number) => {
       const number = typeof value === 'number' && Number.isSafeInteger(value) ? BigInt(value) : value;
-      if (typeof number !== 'bigint' || number < -longLimit || number >= longLimit) {
+      if (typeof number !== 'bigint' || BigInt.asIntN(64, number) !== number) {
         throw new RangeError(`${String(value)} is not a long: it must be a bigint of 64 bits or a whole number`);
       }
       const bytes = Buffer.allocUnsafe(8);
-      bytes.writeBigInt64BE(number);
+      longView.setBigInt64(0, number);
+      bytes.writeInt32BE(longView.getInt32(0), 0);
+      bytes.writeInt32BE(longView.getInt32(4), 4);
       return bytes;
     },
-    deserialize: (bytes) => sized('long', bytes, 8).readBigInt64BE(),
+    deserialize: (bytes) => {
+      longView.setInt32(0, sized('long', bytes, 8).readInt32BE(0));
+      longView.setInt32(4, bytes.readInt32BE(4));
+      return longView.getBigInt64(0);
+    },
   };
 }
 

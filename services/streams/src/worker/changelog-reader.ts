@@ -13,8 +13,9 @@ import type { Surroundings } from './surroundings.ts';
 
 /** A poll that finds only markers does not return early, and the end of a changelog is often a marker. */
 const pollMs = { restoring: 20, following: 200 };
-const saveIntervalMs = 1_000;
-const unsavedBytesMax = 32 * 1_024 * 1_024;
+/** A write rewrites each page that it touches, so few large ones are cheaper. But it holds up the thread. */
+const saveIntervalMs = 10_000;
+const unsavedBytesMax = 64 * 1_024 * 1_024;
 /** How often a standby task asks how far it may read an input topic. */
 const limitIntervalMs = 10_000;
 const retryMs = 500;
@@ -167,11 +168,15 @@ export class ChangelogReader {
 
   #maintain(): void {
     const nowMs = this.#nowMs();
-    const isDue = nowMs - this.#savedAtMs >= saveIntervalMs;
+    const unsavedBytes = [...this.#restorations.keys()].reduce(
+      (sum, { parts }) => sum + parts.state.uncommittedBytes,
+      0,
+    );
+    const isDue = unsavedBytes > unsavedBytesMax || nowMs - this.#savedAtMs >= saveIntervalMs;
     if (isDue) this.#savedAtMs = nowMs;
     for (const [restoration, beganAtMs] of [...this.#restorations]) {
-      const { state, kind, partitions } = restoration.parts;
-      if (isDue || state.uncommittedBytes > unsavedBytesMax) restoration.save();
+      const { kind, partitions } = restoration.parts;
+      if (isDue) restoration.save();
       const isAtLimit = kind === 'standby' && restoration.isCaughtUp && partitions.some(({ isInput }) => isInput);
       if (isAtLimit && nowMs - beganAtMs >= limitIntervalMs) this.#beginAgain(restoration);
     }
