@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import { type Clock, sleep, type Timers } from '@naru/runtime';
+import { type Clock, sleep, type Timer, type Timers } from '@naru/runtime';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
@@ -33,6 +33,7 @@ export type FoundShard<OwnShard> =
   | { readonly ok: false; readonly error: 'NOT_COORDINATOR' | 'COORDINATOR_LOAD_IN_PROGRESS' };
 
 const loadPollMs = 20;
+const reloadMs = 1_000;
 
 /** The shards of an internal topic on this broker: one for each partition that it leads. */
 export class Shards<OwnShard extends Shard> {
@@ -40,6 +41,7 @@ export class Shards<OwnShard extends Shard> {
   readonly #shards = new Map<number, OwnShard>();
   /** The last leader epoch of each partition that this broker has ended: the metadata may still name it. */
   readonly #closedEpochs = new Map<number, number>();
+  readonly #reloads = new Set<Timer>();
   #isClosed = false;
 
   constructor(options: ShardsOptions<OwnShard>) {
@@ -69,7 +71,18 @@ export class Shards<OwnShard extends Shard> {
     shard.load().catch((error: unknown) => {
       logger.error({ err: error, topic, partition: partition.index }, 'could not load the state of a coordinator');
       shard.close();
+      this.#reloadLater(shard);
     });
+  }
+
+  /** A failed read does not end the leadership, so no other broker would take over the groups or transactions. */
+  #reloadLater({ partition, leaderEpoch }: OwnShard): void {
+    if (this.#isClosed) return;
+    const timer = this.#options.timers.after(reloadMs, () => {
+      this.#reloads.delete(timer);
+      if (partition.isLeader && partition.leaderEpoch === leaderEpoch) this.#becameLeader(partition);
+    });
+    this.#reloads.add(timer);
   }
 
   closed(shard: OwnShard): void {
@@ -118,6 +131,7 @@ export class Shards<OwnShard extends Shard> {
 
   close(): void {
     this.#isClosed = true;
+    for (const timer of this.#reloads) timer.cancel();
     for (const shard of [...this.#shards.values()]) shard.close();
   }
 }
