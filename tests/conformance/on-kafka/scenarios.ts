@@ -174,3 +174,14 @@ export const scenarios = {
 };
 
 export const scenariosSinceKafka4 = { 'group.protocol=consumer': group({ groupProtocol: 'consumer' }) };
+
+/** Only with `transaction.version=2` does a commit raise the epoch. */
+export function usesTransactionVersion(level: 1 | 2): Scenario {
+  return async (stage, topic) => {
+    await createTopic(stage, topic, 1);
+    await using producer = stage.client.producer({ transactionalId: topic });
+    await producer.transaction((transaction) => transaction.send({ topic, value: 'a' }));
+    const [described] = await stage.client.admin().describeTransactions([topic]);
+    assert.equal(described?.producerEpoch, level - 1);
+  };
+}

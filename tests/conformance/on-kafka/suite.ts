@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import type { OwnSuite } from '../suite.ts';
 import { ApacheBroker } from './apache-broker.ts';
-import { scenarios, scenariosSinceKafka4 } from './scenarios.ts';
+import { scenarios, scenariosSinceKafka4, usesTransactionVersion } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { wordCount } from './word-count.ts';
@@ -18,6 +18,7 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
       const isRecent = !version.startsWith('3.');
       const all = {
         ...scenarios,
+        "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.servers.PLAINTEXT) }),
         ...securityScenarios(broker),

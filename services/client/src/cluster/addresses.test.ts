@@ -13,8 +13,8 @@ test.each([
   ['http://broker:9092', 'host:port'],
   ['broker', 'host:port'],
   ['broker:0', 'host:port'],
-  ['SSL://broker:9093', 'TLS and SASL are not supported yet'],
-  ['sasl_plaintext://broker:9092', 'TLS and SASL are not supported yet'],
+  ['SSL://broker:9093', 'give only host:port, and set security.protocol'],
+  ['sasl_plaintext://broker:9092', 'give only host:port, and set security.protocol'],
 ])('%s is refused', (text, reason) => {
   expect(() => parseBootstrapServers([text])).toThrow(reason);
 });

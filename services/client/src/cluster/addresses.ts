@@ -16,7 +16,7 @@ function parseEntry(entry: string): Address {
   const port = Number(match?.[3]);
   const refuse = (reason: string): ConfigError =>
     new ConfigError(`invalid entry ${JSON.stringify(entry.trim())} in configuration 'bootstrap.servers': ${reason}`);
-  if (/^(ssl|sasl_.*)$/i.test(listener)) throw refuse('TLS and SASL are not supported yet');
+  if (/^(ssl|sasl_.*)$/i.test(listener)) throw refuse('give only host:port, and set security.protocol');
   if (match === null || port < 1 || port > 65_535 || /^https?$/i.test(listener)) throw refuse('it must be host:port');
   return { host: (match[1] ?? match[2]) as string, port };
 }
