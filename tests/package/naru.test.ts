@@ -91,6 +91,41 @@ test('the SDK and the test cluster load with require and with import', async ({ 
   }
 });
 
+const topologyModule = `
+import { StreamsBuilder, serdes } from 'naru/streams';
+
+const builder = new StreamsBuilder();
+builder.stream('visits', { key: serdes.string() }).groupByKey().count({ store: 'visits' });
+export default builder.build();
+`;
+
+const streamsProgram = `
+import { setTimeout } from 'node:timers/promises';
+import { Client } from 'naru';
+import { Streams } from 'naru/streams';
+import { startCluster } from 'naru/testing';
+
+const cluster = await startCluster({ brokers: 1 });
+const { bootstrapServers } = cluster;
+const client = new Client({ bootstrapServers });
+await client.admin().createTopics([{ name: 'visits', partitions: 1 }]);
+await client.producer().send({ topic: 'visits', key: 'ada', value: '' });
+const options = { bootstrapServers, applicationId: 'visits', stateDir: 'state', logger: false };
+const app = new Streams(new URL('./topology.mjs', import.meta.url), options);
+await app.start();
+while ((await app.store('visits').get('ada')) === undefined) await setTimeout(20);
+console.log(String(await app.store('visits').get('ada')));
+await Promise.all([app.close(), client.close()]);
+await cluster.stop();
+`;
+
+test('an application of streams runs in a worker thread, and its process ends', async ({ skip }) => {
+  skip(missing !== undefined, missing);
+  await writeFile(join(project, 'topology.mjs'), topologyModule);
+  await writeFile(join(project, 'visits.mjs'), streamsProgram);
+  for (const node of await nodes()) expect(await runOrThrow(node, ['visits.mjs'], project)).toBe('1\n');
+});
+
 test('the command names what it needs: a newer Node, or a built package', async () => {
   const folder = join(project, 'unbuilt');
   const old = join(project, 'old');

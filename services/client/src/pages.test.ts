@@ -27,6 +27,11 @@ const texts = [...pages, 'README.md', 'services/client/README.md', 'services/tes
   text: read(path),
 }));
 
+/** Only their samples are checked here: the names on them are not the SDK's. */
+const streamsTexts = ['operators', 'async', 'errors', 'threads', 'monitoring']
+  .map((name) => `docs/streams-${name}.md`)
+  .map((path) => ({ path, text: read(path) }));
+
 const blocks = /^```(\w*)\n([\s\S]*?)^```$/gm;
 /** The code spans of a text. */
 const spans = (text: string): string[] =>
@@ -107,7 +112,7 @@ test('samples compile', async () => {
   try {
     await symlink(join(root, 'node_modules'), join(directory, 'node_modules'));
     const files = new Map([['context.ts', context]]);
-    for (const { path, text } of texts) {
+    for (const { path, text } of [...texts, ...streamsTexts]) {
       for (const { 1: language, 2: code, index } of text.matchAll(blocks)) {
         const line = text.slice(0, index).split('\n').length;
         if (language === 'ts') files.set(`${path.replaceAll('/', '_')}_${line}.ts`, `${code}export {};\n`);

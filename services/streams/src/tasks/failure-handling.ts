@@ -11,6 +11,8 @@ export class RetriedError extends ProcessingError {}
 /** A message can contain the whole record, and a dead letter must not become too large by it. */
 const headerCharsMax = 8_192;
 
+const verbs = { onDeserializationError: 'read', onProcessingError: 'processed', onProductionError: 'written' };
+
 /** Applies the handlers of an application to the records of a task that fail. */
 export class FailureHandling {
   skippedRecords = 0;
@@ -30,7 +32,7 @@ export class FailureHandling {
     if (action === 'retry') throw new RetriedError(place.operator, thrown);
     if (action !== 'skip') throw failure.error;
     if (handlers.deadLetter !== undefined) this.#host.send(deadLetter(handlers.deadLetter, failure, this.#host.now()));
-    this.#count(failure);
+    this.#count(handler, failure);
   }
 
   #decide(handler: Handler, failure: Failure): string {
@@ -43,11 +45,11 @@ export class FailureHandling {
   }
 
   /** Logs the 1st, 2nd, 4th, … record, so that a topic full of them does not fill the log. */
-  #count({ operator, taskId, source, error }: Failure): void {
+  #count(handler: Handler, { operator, taskId, source, error }: Failure): void {
     const skipped = ++this.skippedRecords;
     if (!Number.isInteger(Math.log2(skipped))) return;
     const fields = { operator, taskId, topic: source?.topic, offset: source && String(source.offset), skipped };
-    this.#host.warn({ ...fields, err: error }, 'skipped a record that has failed');
+    this.#host.warn({ ...fields, err: error.cause }, `skipped a record that cannot be ${verbs[handler]}`);
   }
 }
 
