@@ -100,7 +100,7 @@ export function runWorkload<const W extends Workload>(bootstrapServers: string, 
     child.once('message', (message) => {
       result = message;
     });
-    child.once('exit', (code) => {
+    child.once('close', (code) => {
       if (result === undefined) reject(new Error(`the workload ${workload.kind} ended with status ${code}`));
       else resolve(result as ResultOf<W>);
     });
@@ -242,6 +242,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const run = runs[workload.kind] as (client: Client, workload: Workload) => Promise<unknown>;
   const result = await run(client, workload);
   await client.close();
-  process.send?.(result);
-  process.disconnect?.();
+  // A long result is written in parts, and disconnecting would cut it off.
+  process.send?.(result, () => process.disconnect?.());
 }
