@@ -40,8 +40,8 @@ export class SqliteTable implements CommittedTable {
     this.#name = name;
     this.#get = select(connection, `SELECT v AS "0" FROM ${name} WHERE k = ?`);
     this.#delete = connection.prepare(`DELETE FROM ${name} WHERE k = ?`);
-    this.#putOne = connection.prepare(`REPLACE INTO ${name} VALUES (?, ?)`);
-    this.#putMany = connection.prepare(`REPLACE INTO ${name} VALUES ${Array(rowsPerStatement).fill('(?, ?)')}`);
+    this.#putOne = connection.prepare(upsert(name, 1));
+    this.#putMany = connection.prepare(upsert(name, rowsPerStatement));
     this.#cache = new ReadCache(file.budget);
   }
 
@@ -110,6 +110,11 @@ export class SqliteTable implements CommittedTable {
     this.#pages.set(shape, statement);
     return statement;
   }
+}
+
+/** With OR FAIL, SQLite keeps no journal to undo the statement alone. A failure ends the transaction anyway. */
+function upsert(table: string, rows: number): string {
+  return `INSERT OR FAIL INTO ${table} VALUES ${Array(rows).fill('(?, ?)')} ON CONFLICT DO UPDATE SET v = excluded.v`;
 }
 
 /** An empty Buffer may have no address, which SQLite takes for NULL. This one has. */

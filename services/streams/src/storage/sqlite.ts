@@ -20,6 +20,8 @@ export function hasSqlite(): boolean {
 export function openLocked<T>(path: string, prepare: (connection: DatabaseSync) => T): T {
   const connection = new (sqlite()!.DatabaseSync)(path);
   try {
+    // Larger pages make a restore faster, and a commit of a few scattered keys slower.
+    connection.exec('PRAGMA page_size = 8192');
     connection.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = NORMAL; BEGIN EXCLUSIVE; COMMIT');
     const format = Number(connection.prepare('SELECT user_version AS n FROM pragma_user_version').get()?.n);
     if (format > stateFormat)
