@@ -51,13 +51,15 @@ function listed(admin: Admin, values: Values): ReturnType<Admin['listGroups']> {
 }
 
 async function list(admin: Admin, values: Values): Promise<number> {
-  const groups = await listed(admin, values);
-  if (values.state === undefined) process.stdout.write(groups.map(({ groupId }) => `${groupId}\n`).join(''));
-  else
-    print(
-      ['GROUP', 'STATE'],
-      groups.map(({ groupId, state }) => [groupId, state]),
-    );
+  const ids = (await listed(admin, values)).map(({ groupId }) => groupId);
+  if (values.state === undefined) {
+    process.stdout.write(ids.map((id) => `${id}\n`).join(''));
+    return 0;
+  }
+  // Only a description has the state NotReady.
+  const groups = await admin.describeStreamsGroups(ids, { timeoutMs: timeoutOf(values) });
+  const rows = groups.map(({ groupId, state, error }) => [groupId, error === undefined ? state : error.message]);
+  print(['GROUP', 'STATE'], rows);
   return 0;
 }
 

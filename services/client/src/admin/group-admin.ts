@@ -14,13 +14,12 @@ import type {
   GroupOffsetChange,
   GroupOffsetOutcome,
   GroupOutcome,
-  GroupState,
   MemberOutcome,
   MemberToRemove,
   StreamsGroupDescription,
 } from './group-results.ts';
 import { retried } from './retried.ts';
-import { describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
+import { commonState, describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
 
 interface Answer {
   readonly errorCode: number;
@@ -62,7 +61,7 @@ export class GroupAdmin {
     );
     const listed = answers.flatMap((answer) => answer.groups);
     return listed
-      .map((group) => ({ ...group, state: group.state as GroupState }))
+      .map((group) => ({ ...group, state: commonState(group.state) }))
       .sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
   }
 

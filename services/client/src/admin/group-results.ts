@@ -1,7 +1,7 @@
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 
-/** Group states, with Kafka's names. */
+/** Group states, with Kafka's names. A streams group that waits for its topics is `Assigning`. */
 export type GroupState =
   | 'Empty'
   | 'PreparingRebalance'
@@ -9,8 +9,7 @@ export type GroupState =
   | 'Stable'
   | 'Dead'
   | 'Assigning'
-  | 'Reconciling'
-  | 'NotReady';
+  | 'Reconciling';
 
 /** A group in the result of `listGroups`. */
 export interface GroupListing {
@@ -105,7 +104,7 @@ export interface StreamsGroupDescription {
   /** Set when the group could not be described; the other fields then have no meaning. */
   readonly error: KafkaError | undefined;
   /** `NotReady` while topics are missing or have the wrong number of partitions. */
-  readonly state: GroupState;
+  readonly state: GroupState | 'NotReady';
   readonly groupEpoch: number;
   readonly targetAssignmentEpoch: number;
   readonly topologyEpoch: number;

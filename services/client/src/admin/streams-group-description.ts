@@ -19,7 +19,7 @@ export function describedStreamsGroup(
   return {
     groupId: group.groupId,
     error: group.errorCode === 0 ? undefined : errorFromCode(group.errorCode, group.errorMessage),
-    state: group.errorCode === 0 ? (group.state as GroupState) : 'Dead',
+    state: group.errorCode === 0 ? (group.state as StreamsGroupDescription['state']) : 'Dead',
     groupEpoch: group.groupEpoch,
     targetAssignmentEpoch: group.assignmentEpoch,
     topologyEpoch: group.topology?.epoch ?? -1,
@@ -54,12 +54,18 @@ export function inputsOf({ sourceTopics, repartitionSourceTopics }: StreamsSubto
   return [...sourceTopics, ...repartitionSourceTopics];
 }
 
+/** Programs that handle each `GroupState` must not meet another one. */
+export function commonState(state: string): GroupState {
+  return state === 'NotReady' ? 'Assigning' : (state as GroupState);
+}
+
 /** A streams group in the form of all groups: its members have the partitions that their active tasks read. */
 export function withPartitions(
   group: StreamsGroupDescription,
   partitionCounts: ReadonlyMap<string, number>,
 ): GroupDescription {
-  const { groupId, error, state, groupEpoch, targetAssignmentEpoch, coordinator } = group;
+  const { groupId, error, groupEpoch, targetAssignmentEpoch, coordinator } = group;
+  const state = commonState(group.state);
   const inputs = new Map(group.subtopologies.map((one) => [one.subtopologyId, inputsOf(one)]));
   const read = ({ subtopologyId, partition }: StreamsGroupTask): TopicPartition[] =>
     (inputs.get(subtopologyId) ?? [])
