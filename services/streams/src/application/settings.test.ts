@@ -9,16 +9,19 @@ test("Java's names and text mean the same as ours", () => {
     'commit.interval.ms': '2000',
     'num.stream.threads': '4',
     'consumer.session.timeout.ms': 9_000,
+    'linger.ms': 5,
   };
   const ours = { applicationId: 'app', processingGuarantee: 'exactly_once_v2', commitInterval: '2s', threads: 4 };
-  expect(settingsOf(java)).toEqual(settingsOf({ ...ours, consumer: { sessionTimeoutMs: 9_000 } }));
+  expect(settingsOf(java)).toEqual(
+    settingsOf({ ...ours, consumer: { sessionTimeoutMs: 9_000 }, producer: { lingerMs: 5 } }),
+  );
   expect(settingsOf(java)).toMatchObject({ isExactlyOnce: true, commitInterval: 2_000, client: {} });
 });
 
 test('all problems are told at once', () => {
-  const wrong = { processingGuarantee: 'exactly_once', thread: 2, producer: { acks: 1 } };
+  const wrong = { processingGuarantee: 'exactly_once', thread: 2, consumer: { groupId: 'g' }, 'default.key.serde': '' };
   expect(() => settingsOf({ applicationId: 'app', ...wrong })).toThrow(
-    /at_least_once or exactly_once_v2; .* did you mean 'threads'\?; .* Streams sets acks itself/,
+    /at_least_once or exactly_once_v2; .* did you mean 'threads'\?; .* Streams sets groupId itself.* option of the operators/,
   );
 });
 

@@ -1,4 +1,4 @@
-import { type ClientOptions, ConfigError } from '@naru/client';
+import { type ClientOptions, ConfigError, clientSettings } from '@naru/client';
 import { camelCase, closest } from '@naru/config';
 import { type Duration, milliseconds } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
@@ -34,7 +34,7 @@ function atLeast(min: number): Reader<number> {
 }
 
 /** Settings of a client, without those on which the guarantees depend. */
-function clientSettings(...reserved: readonly string[]): Reader<Input> {
+function settingsWithout(...reserved: readonly string[]): Reader<Input> {
   return (given) => {
     if (typeof given !== 'object' || given === null) throw new RangeError('it must be an object with settings');
     const entries = Object.entries(given).map(([key, value]) => [camelCase(key), value] as const);
@@ -65,14 +65,14 @@ const readers = {
   probingRebalanceInterval: duration,
   replicationFactor: atLeast(-1),
   applicationServer: text('host:port', /^([\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i),
-  consumer: clientSettings(
+  consumer: settingsWithout(
     'groupId',
     'groupInstanceId',
     'groupProtocol',
     'enableAutoCommit',
     'partitionAssignmentStrategy',
   ),
-  producer: clientSettings('transactionalId', 'acks', 'enableIdempotence'),
+  producer: settingsWithout('transactionalId'),
   onDeserializationError: policy('skip', 'fail'),
   onProcessingError: policy('skip', 'fail'),
   onProductionError: policy('skip', 'fail', 'retry'),
@@ -95,6 +95,9 @@ const javaNames: ReadonlyMap<string, Name> = new Map([
   ['probingRebalanceIntervalMs', 'probingRebalanceInterval'],
   ['errorsDeadLetterQueueTopicName', 'deadLetter'],
 ]);
+
+/** Settings of Java that are a part of the topology here. */
+const ofTopology = /^default\.(key\.serde|value\.serde|timestamp\.extractor)$|^topology\.optimization$/;
 
 const defaults = {
   stateCleanupDelay: 600_000,
@@ -120,8 +123,12 @@ export function settingsOf(options: object): Settings {
   const client: Record<string, unknown> = {};
   const problems: string[] = [];
   for (const [key, given] of Object.entries(nested(options as Input))) {
-    const known = javaNames.get(camelCase(key)) ?? camelCase(key);
+    const known = ownName(key);
     if (given === undefined) continue;
+    if (ofTopology.test(key)) {
+      problems.push(`'${key}' is no setting here: give it as an option of the operators, or of build()`);
+      continue;
+    }
     if (!Object.hasOwn(readers, known)) {
       const meant = closest(known, Object.keys(readers));
       if (meant === undefined || known === 'protocol') client[key] = given;
@@ -142,14 +149,26 @@ export function settingsOf(options: object): Settings {
   return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, applicationId, isExactlyOnce, client };
 }
 
-/** Moves Java's `consumer.…` and `producer.…` into objects. */
+function ownName(key: string): string {
+  return javaNames.get(camelCase(key)) ?? camelCase(key);
+}
+
+/** Moves the settings of consumers and producers into their objects. As in Java, they may have a prefix or none. */
 function nested(options: Input | undefined): Input {
   const result: Record<string, unknown> = { ...options };
   for (const [key, value] of Object.entries(result)) {
-    const [, client, setting] = /^(?:main\.)?(consumer|producer)\.(.+)$/.exec(key) ?? [];
-    if (client === undefined || setting === undefined) continue;
+    const [, client = clientOf(key), setting = key] = /^(?:main\.)?(consumer|producer)\.(.+)$/.exec(key) ?? [];
+    if (client === undefined) continue;
     result[client] = { ...(result[client] as Input), [setting]: value };
     result[key] = undefined;
   }
   return result;
+}
+
+/** The client that has this setting, unless all have it, or the application itself. */
+function clientOf(key: string): 'consumer' | 'producer' | undefined {
+  const has = (client: keyof typeof clientSettings): boolean =>
+    Object.keys(clientSettings[client]).some((setting) => camelCase(setting) === camelCase(key));
+  if (Object.hasOwn(readers, ownName(key)) || has('common')) return undefined;
+  return (['consumer', 'producer'] as const).find(has);
 }

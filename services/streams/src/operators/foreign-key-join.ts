@@ -156,7 +156,7 @@ export function resolveAnswers<K, L, F, R, Result>(
         const foreignKey = rows.foreignKey(key, left);
         if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);
         const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'answer' };
-        // A value that differs each time it is serialized would ask for ever.
+        // A value that differs each time it is serialized would ask without end.
         if (!value.hash?.equals(rows.hash((read(key) ?? row).value)))
           throw new TypeError('the left value of a foreign-key join must have the same bytes each time it is read');
         const timestamp = Math.max(record.timestamp, row.timestamp);

@@ -48,3 +48,9 @@ test("dead letters are the records as they were read, with Java's headers", () =
     '__streams.errors.offset': '1',
   });
 });
+
+test('a processor that cannot be created is named', () => {
+  const builder = new StreamsBuilder();
+  builder.stream('in').process(() => JSON.parse('{'), { name: 'mine' });
+  expect(() => new TopologyTestDriver(builder.build(), { deadLetter: 'dead' })).toThrow('mine: ');
+});

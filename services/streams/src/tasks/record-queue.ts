@@ -61,6 +61,8 @@ export class RecordQueue {
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       const failure = new Error(`cannot read ${topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
+      // Logs and dead letters tell failures apart by this name.
+      if (cause instanceof Error) failure.name = cause.name;
       return { origin, record: unreadable, failure };
     }
   }

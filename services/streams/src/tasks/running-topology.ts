@@ -1,6 +1,8 @@
+import { ProcessingError } from '../errors.ts';
 import type { StreamRecord } from '../record.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../state/store-definition.ts';
 import type { TaskState } from '../state/task-state.ts';
+import { StateDirectoryError } from '../storage/errors.ts';
 import type { ProcessorNode, SinkNode, TopologyNode } from '../topology/node.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
@@ -46,7 +48,14 @@ export class RunningTopology {
     this.failures = new FailureHandling(host);
     this.#attachStores();
     const rules = runAheadRules(nodes);
-    for (const node of nodes) this.#start(node, rules.get(node.name));
+    for (const node of nodes) {
+      try {
+        this.#start(node, rules.get(node.name));
+      } catch (error) {
+        this.close();
+        throw error instanceof StateDirectoryError ? error : new ProcessingError(node.name, error);
+      }
+    }
   }
 
   /** The name of a topic in the cluster. Those of the application's own begin with its id. */

@@ -44,8 +44,9 @@ export class Output {
       transactionalId: `${applicationId}-${instanceId}-${thread}`,
       transactionTimeoutMs: Math.max(transactionTimeoutMs, 2 * commitInterval),
     };
-    const batches = { lingerMs: 10, batchSize: 131_072 };
-    this.#producer = client.producer({ ...batches, ...(isExactlyOnce ? transactional : {}), ...producer });
+    // Asked for by name, idempotence makes the SDK refuse weaker acks, with which a changelog could lose records.
+    const defaults = { lingerMs: 10, batchSize: 131_072, enableIdempotence: true };
+    this.#producer = client.producer({ ...defaults, ...(isExactlyOnce ? transactional : {}), ...producer });
     this.#isExactlyOnce = isExactlyOnce;
     this.#recordBytesMax = Number(producer.maxRequestSize ?? 1_048_576) - overheadBytes;
   }
