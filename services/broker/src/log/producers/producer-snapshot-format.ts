@@ -8,6 +8,8 @@ import {
   writeInt32,
   writeInt64,
 } from '@naru/record';
+import { groupBy } from '@naru/runtime';
+import type { Decided } from '../transactions/undecided-transactions.ts';
 import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './producer-state.ts';
 
 /**
@@ -21,6 +23,10 @@ import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './prod
  * restart loses no state. A reader that uses only the last entry of a producer, as Kafka does, gets what Kafka would
  * have written. A producer whose state expired has one entry, with last offset -1. The last two fields are those of the
  * producer, in each of its entries; -1 without a transaction.
+ *
+ * A transaction whose marker may not be replicated still holds back the last stable offset (T4). It has an entry before
+ * the others of its producer, with last sequence -1 and the marker as last offset. Readers that do not know such
+ * entries find no run in them, and take everything else from the last one.
  */
 const version = 1;
 const crcAt = 2;
@@ -28,10 +34,17 @@ const countAt = 6;
 const entriesAt = 10;
 const entryBytes = 46;
 const noOffset = -1;
+const noSequence = -1;
 
-export function encodeProducerSnapshot(producers: Iterable<ProducerEntry>): Uint8Array {
-  const rows: (readonly [ProducerEntry, SequenceRun | undefined])[] = [];
+export function encodeProducerSnapshot(
+  producers: Iterable<ProducerEntry>,
+  unreplicated: Iterable<Decided> = [],
+): Uint8Array {
+  const decided = groupBy([...unreplicated], ({ producerId }) => producerId);
+  const rows: (readonly [producer: ProducerEntry, run: SequenceRun | undefined, markerOffset?: number])[] = [];
   for (const producer of producers) {
+    for (const { firstOffset, markerOffset } of decided.get(producer.producerId) ?? [])
+      rows.push([{ ...producer, lastSequence: noSequence, transactionStart: firstOffset }, undefined, markerOffset]);
     if (producer.runs.length === 0) rows.push([producer, undefined]);
     for (const run of producer.runs) rows.push([producer, run]);
   }
@@ -39,12 +52,12 @@ export function encodeProducerSnapshot(producers: Iterable<ProducerEntry>): Uint
   writeInt16(bytes, 0, version);
   writeInt32(bytes, countAt, rows.length);
   let at = entriesAt;
-  for (const [producer, run] of rows) {
+  for (const [producer, run, markerOffset = noOffset] of rows) {
     const delta = (run?.recordsCount ?? 1) - 1;
     writeInt64(bytes, at, producer.producerId);
     writeInt16(bytes, at + 8, producer.epoch);
     writeInt32(bytes, at + 10, run === undefined ? producer.lastSequence : sequenceAfter(run.firstSequence, delta));
-    writeInt64(bytes, at + 14, run === undefined ? noOffset : run.baseOffset + delta);
+    writeInt64(bytes, at + 14, run === undefined ? markerOffset : run.baseOffset + delta);
     writeInt32(bytes, at + 22, delta);
     writeInt64(bytes, at + 26, Math.floor(producer.lastActiveMs));
     writeInt32(bytes, at + 34, producer.coordinatorEpoch);
@@ -74,6 +87,17 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
     producers.set(row.producerId, { ...producer, runs });
   }
   return [...producers.values()];
+}
+
+/** The transactions whose markers may not have been replicated, of a snapshot that can be decoded. */
+export function unreplicatedIn(bytes: Uint8Array): Decided[] {
+  const found: Decided[] = [];
+  for (let at = entriesAt; at < bytes.length; at += entryBytes) {
+    const [markerOffset, firstOffset] = [readInt64(bytes, at + 14), readInt64(bytes, at + 38)];
+    if (readInt32(bytes, at + 10) === noSequence && firstOffset >= 0 && markerOffset > firstOffset)
+      found.push({ producerId: readInt64(bytes, at), firstOffset, markerOffset });
+  }
+  return found;
 }
 
 function readRow(

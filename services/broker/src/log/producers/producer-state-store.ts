@@ -5,7 +5,7 @@ import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
 import type { AbortedTransaction, EndOffset, LogDamage } from '../log-types.ts';
 import { type BadBatch, scanBatches } from '../segment/batch-scan.ts';
 import { logSuffix, type Segment, segmentName } from '../segment/segment.ts';
-import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot-format.ts';
+import { decodeProducerSnapshot, encodeProducerSnapshot, unreplicatedIn } from './producer-snapshot-format.ts';
 import { ProducerState } from './producer-state.ts';
 
 export const producerSnapshotSuffix = '.snapshot';
@@ -74,7 +74,8 @@ export class ProducerStateStore {
   take(offset: number): void {
     const newest = this.#pending.at(-1)?.offset ?? this.#offsets.at(-1) ?? -1;
     if (offset <= newest) return;
-    this.#pending.push({ offset, content: encodeProducerSnapshot(this.state.entries()) });
+    const content = encodeProducerSnapshot(this.state.entries(), this.state.transactions.unreplicated);
+    this.#pending.push({ offset, content });
   }
 
   /** Writes the snapshots that were taken. Throws `DiskError`. */
@@ -181,8 +182,8 @@ export class ProducerStateStore {
       const path = this.#path(offset);
       const bytes = await readIfExists(this.#options.disk, path);
       const entries = bytes === undefined ? undefined : decodeProducerSnapshot(bytes);
-      if (entries !== undefined) {
-        state.load(entries);
+      if (bytes !== undefined && entries !== undefined) {
+        state.load(entries, unreplicatedIn(bytes));
         return offset;
       }
       this.#options.logger.warn({ path }, 'ignored an unreadable producer snapshot');

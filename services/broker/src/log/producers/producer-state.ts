@@ -13,7 +13,7 @@ import {
   type TransactionMarker,
 } from '@naru/record';
 import type { AbortedTransaction } from '../log-types.ts';
-import { UndecidedTransactions } from '../transactions/undecided-transactions.ts';
+import { type Decided, UndecidedTransactions } from '../transactions/undecided-transactions.ts';
 import { type VerificationGuard, Verifications } from '../transactions/verifications.ts';
 
 /** Runs that are remembered per producer. Kafka remembers five batches; every run has at least one. */
@@ -320,7 +320,7 @@ export class ProducerState {
     const firstOffset = producer.transactionStart;
     if (firstOffset === none) return undefined;
     producer.transactionStart = none;
-    this.transactions.ended(firstOffset, markerOffset);
+    this.transactions.ended({ producerId, firstOffset, markerOffset });
     const lastStableOffset = this.transactions.firstOpen ?? markerOffset + 1;
     return outcome === 'abort' ? { producerId, firstOffset, markerOffset, lastStableOffset } : undefined;
   }
@@ -353,7 +353,7 @@ export class ProducerState {
   }
 
   /** Replaces the state by that of a snapshot. */
-  load(entries: Iterable<ProducerEntry>): void {
+  load(entries: Iterable<ProducerEntry>, unreplicated: readonly Decided[] = []): void {
     this.clear();
     const starts: number[] = [];
     for (const { producerId, runs, ...entry } of entries) {
@@ -362,7 +362,7 @@ export class ProducerState {
       this.#producers.set(producerId, { ...entry, runs: runs.map((run) => ({ ...run })), hasAllRuns });
       if (entry.transactionStart !== none) starts.push(entry.transactionStart);
     }
-    this.transactions.load(starts);
+    this.transactions.load(starts, unreplicated);
     if (this.#producers.size > producersMax) this.#removeInactive();
   }
 

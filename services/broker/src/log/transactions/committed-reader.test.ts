@@ -186,3 +186,14 @@ async function checkFollower(scenario: Scenario, checked: Parameters<Scenario['c
     expect(read.committed).toEqual(scenario.naive.committed(read.all));
   }
 }
+
+test('a marker that is not replicated holds back the last stable offset after a restart, too', async () => {
+  const scenario = new Scenario('unreplicated', false);
+  await scenario.open();
+  for (const producerId of [1, 2]) await scenario.run({ kind: 'write', producerId, keys: ['a'] });
+  for (const producerId of [2, 1])
+    await scenario.run({ kind: 'end', producerId, outcome: 'commit', raisesEpoch: true });
+  await scenario.run({ kind: 'write', producerId: 1, keys: ['a'] });
+  await scenario.run({ kind: 'stop', how: 'clean', indexes: 'kept' });
+  expect([2, 3, 4, 5].map((highWatermark) => scenario.log.committed.endOffset(highWatermark))).toEqual([0, 0, 4, 4]);
+});

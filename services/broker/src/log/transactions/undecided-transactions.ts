@@ -1,7 +1,9 @@
 import { Fifo } from '@naru/runtime';
 import type { EndOffset } from '../log-types.ts';
 
-interface Decided {
+/** A transaction whose marker is in the log. */
+export interface Decided {
+  readonly producerId: number;
   readonly firstOffset: number;
   readonly markerOffset: number;
 }
@@ -27,14 +29,19 @@ export class UndecidedTransactions {
     return firstOf(this.#open);
   }
 
+  /** Those whose marker may not be replicated yet. */
+  get unreplicated(): Iterable<Decided> {
+    return this.#decided;
+  }
+
   began(firstOffset: number): void {
     this.#open.add(firstOffset);
     this.#undecided.add(firstOffset);
   }
 
-  ended(firstOffset: number, markerOffset: number): void {
-    this.#open.delete(firstOffset);
-    this.#decided.push({ firstOffset, markerOffset });
+  ended(decided: Decided): void {
+    this.#open.delete(decided.firstOffset);
+    this.#decided.push(decided);
   }
 
   /**
@@ -51,12 +58,14 @@ export class UndecidedTransactions {
     return Math.min(highWatermark, firstOf(this.#undecided) ?? highWatermark);
   }
 
-  /** Replaces everything by the open transactions of a snapshot, in any order. */
-  load(firstOffsets: readonly number[]): void {
+  /** Replaces everything by the transactions of a snapshot, in any order. `open`: their first offsets. */
+  load(open: readonly number[], unreplicated: readonly Decided[] = []): void {
     this.#open.clear();
     this.#undecided.clear();
     this.#decided.clear();
-    for (const offset of [...firstOffsets].sort((a, b) => a - b)) this.began(offset);
+    const firstOffsets = [...open, ...unreplicated.map(({ firstOffset }) => firstOffset)];
+    for (const offset of firstOffsets.sort((a, b) => a - b)) this.began(offset);
+    for (const decided of unreplicated.toSorted((a, b) => a.markerOffset - b.markerOffset)) this.ended(decided);
   }
 }
 
