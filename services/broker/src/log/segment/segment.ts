@@ -223,6 +223,11 @@ export class Segment {
   /** Called when a read finds that the indexes do not match the batches. */
   async rebuildIndexes(): Promise<void> {
     const { content } = await this.#scan(this.#sizeBytes, acceptAll);
+    // The scan stops at a corrupt batch. The segment still ends where it did, and the next append goes on there.
+    if (content.sizeBytes < this.#sizeBytes) {
+      const bytesSinceEntry = this.#sizeBytes - content.sizeBytes;
+      content.resumeAt({ sizeBytes: this.#sizeBytes, nextOffset: this.#nextOffset, bytesSinceEntry });
+    }
     this.#content = content;
   }
 
