@@ -32,7 +32,7 @@ import { coordinateGroups } from './start/groups.ts';
 import { bindPorts } from './start/listeners.ts';
 import { registerBrokerState, registerMetrics } from './start/metrics/index.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
-import { replicate } from './start/replication.ts';
+import { replicate, reportDamaged } from './start/replication.ts';
 import { createHandlers, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
 import { deleteRemovedLogs, openStorage } from './start/storage.ts';
@@ -156,7 +156,7 @@ async function start(
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
-  deleteRemovedLogs(context, logs, cluster.publisher);
+  deleteRemovedLogs(context, logs, cluster.publisher, () => reportDamaged(context, cluster, logs));
   const front = serve(context, serving, handlers, listeners);
   registerMetrics(context, { ...serving, logs, disk, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);

@@ -65,7 +65,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   return { replicas, deadlines, turnEnd };
 }
 
-function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {
+export function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {
   membership.reportDamaged(damaged).catch((error: unknown) => {
     logger.warn({ err: error, damaged: [...damaged.keys()] }, 'could not report the damaged replicas');
   });

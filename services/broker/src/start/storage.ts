@@ -72,14 +72,17 @@ export function deleteRemovedLogs(
   { config, logger }: BrokerContext,
   logs: LogManager,
   { image }: MetadataPublisher,
+  onDamagedDeleted: () => void,
 ): void {
   const isRemoved = (topicId: string, partition: number): boolean => {
     const replicas = topicById(image, topicId)?.partitions[partition]?.replicas;
     return image.deletedTopicIds.has(topicId) || (replicas !== undefined && !replicas.includes(config['broker.id']));
   };
-  for (const { topicId, partition, topic } of [...logs.logs]) {
+  for (const { topicId, partition, topic, damage } of [...logs.logs]) {
     if (!isRemoved(topicId, partition)) continue;
-    logs.delete(topicId, partition).catch((error: unknown) => {
+    // The registration names a damaged log. If that stayed, a later replica here could never join the ISR.
+    const onDeleted = damage === undefined ? undefined : onDamagedDeleted;
+    logs.delete(topicId, partition).then(onDeleted, (error: unknown) => {
       logger.warn({ err: error, topic, partition }, 'could not delete the log of a removed replica');
     });
   }
