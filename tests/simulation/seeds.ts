@@ -102,3 +102,11 @@ export const seedsThatFailed: readonly { readonly seed: number; readonly showed:
   },
   { seed: 1051, showed: 'code of a process that was killed during a write failed the run' },
 ];
+
+/** The same, of sweeps with transactions in all runs. */
+export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
+  { seed: 39, showed: 'after a failed read, a leader never coordinated the transactions of its partition (liveness)' },
+  { seed: 195, showed: 'a producer snapshot forgot a transaction whose marker was not replicated (T4)' },
+  { seed: 323, showed: 'a damaged log that was deleted at the start stayed in the registration (liveness)' },
+  { seed: 498, showed: 'indexes that were rebuilt up to a corrupt batch moved the end of the active segment (crash)' },
+];

@@ -3,8 +3,8 @@ import { queryObjects } from 'node:v8';
 import { describe, expect, test } from 'vitest';
 import { mutants } from './mutants/mutants.ts';
 import { withWrongLine } from './mutants/wrong-line.ts';
-import { seedsThatFailed } from './seeds.ts';
-import { drawParameters } from './swarm/parameters.ts';
+import { seedsThatFailed, seedsWithTransactionsThatFailed } from './seeds.ts';
+import { drawParameters, type RunsWithTransactions } from './swarm/parameters.ts';
 import { type RunReport, runSeed } from './swarm/run.ts';
 import { RunLog } from './swarm/run-log.ts';
 import { World } from './swarm/world.ts';
@@ -17,12 +17,17 @@ const firstFresh = Number(process.env.NARU_SEEDS_FROM ?? 2_000);
 /** No new seed starts after this time, in case the machine is busy. */
 const beginMsMax = 30_000;
 
-async function play(seeds: readonly number[], beginMs: number): Promise<RunReport[]> {
+async function play(
+  seeds: readonly number[],
+  beginMs: number,
+  transactions: RunsWithTransactions = 'some',
+): Promise<RunReport[]> {
   const reports: RunReport[] = [];
   const waiting = [...seeds];
   const startedMs = performance.now();
   await playInWorkers({
     workers: 2,
+    transactions,
     nextSeed: () => (performance.now() - startedMs < beginMs ? waiting.shift() : undefined),
     onReport: (report) => {
       reports.push(report);
@@ -32,24 +37,25 @@ async function play(seeds: readonly number[], beginMs: number): Promise<RunRepor
   return reports;
 }
 
-function failures(reports: readonly RunReport[]): string[] {
-  const replay = 'npm run sim -- --transactions some --trace';
+function failures(reports: readonly RunReport[], transactions: RunsWithTransactions = 'some'): string[] {
+  const replay = `npm run sim -- --transactions ${transactions} --trace`;
   return reports
     .filter(({ violation }) => violation !== undefined)
     .map(({ seed, violation }) => `seed ${seed}: ${violation?.message}\n  ${replay} --seed ${seed}`);
 }
 
 describe('whole simulated clusters', () => {
-  test('seeds that once failed violate no invariant', { timeout: 600_000 }, async () => {
-    expect(
-      failures(
-        await play(
-          seedsThatFailed.map(({ seed }) => seed),
-          Number.POSITIVE_INFINITY,
-        ),
-      ),
-    ).toEqual([]);
-  });
+  test.each([
+    ['some', seedsThatFailed],
+    ['all', seedsWithTransactionsThatFailed],
+  ] as const)(
+    'seeds that once failed violate no invariant: --transactions %s',
+    { timeout: 600_000 },
+    async (runs, kept) => {
+      const seeds = kept.map(({ seed }) => seed);
+      expect(failures(await play(seeds, Number.POSITIVE_INFINITY, runs), runs)).toEqual([]);
+    },
+  );
 
   test('fresh seeds violate no invariant, and enough happens in them', { timeout: 600_000 }, async () => {
     const reports = await play(
