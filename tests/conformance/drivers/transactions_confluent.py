@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 servers, group, source, target, transactional_id = sys.argv[1:6]
 RECORDS_EACH = 20
 ABORT_EVERY = 10
-# librdkafka keeps waiting for a coordinator that it remembers, also when that broker has left.
+# librdkafka keeps waiting for the coordinator that it remembers for the group, also when that broker has left.
 TIMEOUT = 6
 # Without these, a client waits for a minute for the answer of a broker that is cut off.
 COMMON = {
@@ -47,10 +47,10 @@ def committed(producer, consumer, records, is_aborted):
     offsets = [TopicPartition(source, partition, offset) for partition, offset in ends.items()]
     producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), TIMEOUT)
     if is_aborted:
-        producer.flush(TIMEOUT)
-        producer.abort_transaction(TIMEOUT)
+        producer.flush()
+        producer.abort_transaction()
     else:
-        producer.commit_transaction(TIMEOUT)
+        producer.commit_transaction()
     return not is_aborted
 
 
