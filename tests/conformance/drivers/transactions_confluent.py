@@ -10,7 +10,6 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 servers, group, source, target, transactional_id = sys.argv[1:6]
 RECORDS_EACH = 20
 ABORT_EVERY = 10
-# librdkafka keeps waiting for the coordinator that it remembers for the group, also when that broker has left.
 TIMEOUT = 6
 # Without these, a client waits for a minute for the answer of a broker that is cut off.
 COMMON = {
@@ -19,14 +18,21 @@ COMMON = {
     "socket.connection.setup.timeout.ms": 1000,
     "reconnect.backoff.max.ms": 200,
 }
+PRODUCER = {
+    "transactional.id": transactional_id,
+    "transaction.timeout.ms": 8000,
+    "message.timeout.ms": 8000,
+    # When the group's coordinator has left the cluster, send_offsets_to_transaction ignores its timeout and waits until
+    # any connection opens or closes (librdkafka issues 5511 and 5456). This closes one.
+    "connections.max.idle.ms": 2000,
+}
 is_ending = threading.Event()
 # Destroying a producer with an open call can take forever.
 abandoned = []
 
 
 def new_producer():
-    settings = {"transactional.id": transactional_id, "transaction.timeout.ms": 8000, "message.timeout.ms": 8000}
-    producer = Producer({**COMMON, **settings})
+    producer = Producer({**COMMON, **PRODUCER})
     while True:
         try:
             producer.init_transactions()
