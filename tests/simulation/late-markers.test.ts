@@ -19,7 +19,7 @@ function append(partition: Partition, sequence: number): void {
   expect(partition.append(records, true, guard)).toMatchObject({ kind: 'appended' });
 }
 
-test('a marker that arrives again does not end the next transaction of its producer', async () => {
+async function start() {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1 });
   await cluster.createTopic('orders', 1, 1);
   const { replicas } = cluster.broker(await cluster.untilLed('orders', 0));
@@ -27,8 +27,8 @@ test('a marker that arrives again does not end the next transaction of its produ
   if (found.kind !== 'partition') throw new Error(found.kind);
   const { partition } = found;
   const writer = new MarkerWriter(replicas, { accepts: () => true, appended: () => {} });
-  const end = async (changes: Partial<replication.TransactionMarker>): Promise<number | undefined> => {
-    const marker: replication.TransactionMarker = {
+  const endTogether = async (...all: Partial<replication.TransactionMarker>[]) => {
+    const markers = all.map((changes) => ({
       topic: 'orders',
       topicId: '',
       partition: 0,
@@ -40,12 +40,17 @@ test('a marker that arrives again does not end the next transaction of its produ
       number: 1,
       raisesEpoch: false,
       ...changes,
-    };
-    const { errorCodes: codes } = await cluster.sim.complete(writer.write({ markers: [marker] }));
+    }));
+    const { errorCodes: codes } = await cluster.sim.complete(writer.write({ markers }));
     await cluster.sim.runFor(100);
-    return codes[0];
+    return codes;
   };
+  const end = async (changes: Partial<replication.TransactionMarker>) => (await endTogether(changes))[0];
+  return { partition, end, endTogether };
+}
 
+test('a marker that arrives again does not end the next transaction of its producer', async () => {
+  const { partition, end } = await start();
   append(partition, 0);
   expect(await end({})).toBe(errorCodes.NONE);
   expect(partition.lastStableOffset, 'a record and its marker').toBe(2);
@@ -56,4 +61,22 @@ test('a marker that arrives again does not end the next transaction of its produ
   expect(partition.lastStableOffset, 'the transaction is open').toBe(2);
   expect(await end({ number: 2 })).toBe(errorCodes.NONE);
   expect(partition.lastStableOffset).toBe(4);
+});
+
+// A broker that is elected again sends its markers again, while those of its last epoch still wait for their request.
+test('a marker is written although an outdated one of its producer is in the same request', async () => {
+  const { partition, endTogether } = await start();
+  append(partition, 0);
+  const codes = await endTogether({ leaderEpoch: partition.leaderEpoch - 1 }, { coordinatorEpoch: 6, number: 2 });
+  expect(codes).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER, errorCodes.NONE]);
+  expect(partition.lastStableOffset).toBe(2);
+});
+
+test('of two new markers of a producer in one request, the second has to be sent again', async () => {
+  const { partition, end, endTogether } = await start();
+  append(partition, 0);
+  const fence = { coordinatorEpoch: 6, number: 2, producerEpoch: producer.epoch + 1, committed: false };
+  expect(await endTogether({}, fence)).toEqual([errorCodes.NONE, errorCodes.CONCURRENT_TRANSACTIONS]);
+  expect(await end(fence)).toBe(errorCodes.NONE);
+  expect(partition.lastStableOffset, 'a record and two markers').toBe(3);
 });

@@ -70,18 +70,13 @@ export class MarkerWriter {
     const isCurrent = ({ leaderEpoch }: SentMarker): boolean =>
       partition.isLeader && partition.leaderEpoch === leaderEpoch;
     const ends = this.#endsIn(partition);
-    const seen = new Set<number>();
-    const added = markers.filter((marker) => {
-      const isFirst = !seen.has(marker.producerId);
-      seen.add(marker.producerId);
-      return isFirst && isCurrent(marker) && isNext(marker, ends.get(marker.producerId));
-    });
+    const missing = markers.filter((marker) => isCurrent(marker) && isNext(marker, ends.get(marker.producerId)));
+    const { added, refused } = oneOfEachProducer(missing);
     const requests = added.map(({ committed, ...marker }) => {
       return { ...marker, outcome: committed ? ('commit' as const) : ('abort' as const) };
     });
     const outcome = partition.appendMarkers(requests);
     if (outcome.kind !== 'appended') return markers.map(() => codeOf[outcome.kind]);
-    const refused = new Map<SentMarker, number>();
     for (const [i, marker] of added.entries()) {
       const verdict = outcome.verdicts[i] ?? 'written';
       if (verdict !== 'written') refused.set(marker, codeOf[verdict]);
@@ -107,6 +102,17 @@ export class MarkerWriter {
     this.#lastEnds.set(partition, { leaderEpoch, ends });
     return ends;
   }
+}
+
+/** The markers of one append are checked against the same state, so a producer's second one must be sent again. */
+function oneOfEachProducer(markers: readonly SentMarker[]): { added: SentMarker[]; refused: Map<SentMarker, number> } {
+  const first = new Map<number, SentMarker>();
+  const refused = new Map<SentMarker, number>();
+  for (const marker of markers) {
+    if (first.has(marker.producerId)) refused.set(marker, errorCodes.CONCURRENT_TRANSACTIONS);
+    else first.set(marker.producerId, marker);
+  }
+  return { added: [...first.values()], refused };
 }
 
 /** The log forgets producers after some time. Without records of the producer, a late marker ends nothing. */
