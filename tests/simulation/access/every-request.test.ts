@@ -130,11 +130,14 @@ describe('our own protocol', () => {
     }
   });
 
-  test('Produce', async () => {
+  test.each([
+    ['', []],
+    [names.transaction, ['with a transactional id']],
+  ])("Produce with the transactional id '%s'", async (transactionalId, when) => {
     const records = { topic: names.topic, topicId: '', partition: 0, records: batch };
-    const request = { correlationId: 1, acks: 1, timeoutMs: 1_000, transactionalId: '', partitions: [records] };
+    const request = { correlationId: 1, acks: 1, timeoutMs: 1_000, transactionalId, partitions: [records] };
     const ask = () => world.askStream(brokerMethods.produce, request);
-    expect(await mistakes(produceNeeds, { request }, ask)).toEqual([]);
+    expect(await mistakes(produceNeeds, { request, when }, ask)).toEqual([]);
   });
 
   test('Fetch', async () => {

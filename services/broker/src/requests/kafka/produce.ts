@@ -3,9 +3,8 @@ import { attributeBits, batchHeaderBytes, batchLayout, batchSizeAt, compressions
 import type { broker } from '@naru/rpc';
 import type { LaterWork } from '../../traffic/request-metrics.ts';
 import { Access } from '../authorization/access.ts';
-import { type Need, type Needs, need } from '../authorization/needs.ts';
 import { endOnRefusal } from '../produce/end-on-refusal.ts';
-import { produceNeeds } from '../produce/produce.ts';
+import { produceNeeds, writeTransaction } from '../produce/produce.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { type LeaderHint, nodeEndpointsOf, orNull, wireTopicId } from './wire-values.ts';
@@ -26,15 +25,13 @@ const registeringVersion = 12;
 const zstdVersion = 7;
 const zstd = compressions.indexOf('zstd');
 const noBytes = new Uint8Array(0);
-const transactional: Need = { ...need('write', 'transactional-id'), when: 'with a transactional id' };
-const needs: Needs = [...produceNeeds, transactional];
 
 /** Produce 0–13. Versions below 3 are refused for each partition. */
 export function produceApi(deps: KafkaDependencies): KafkaApi {
   const options = {
     versions: [0, 13],
     overlappingMax: Number.POSITIVE_INFINITY,
-    needs,
+    needs: produceNeeds,
   } as const;
   return kafkaApi(apis.produce, options, (call) => {
     new KafkaProduce(deps, call).run();
@@ -96,7 +93,7 @@ class KafkaProduce {
     const { request, caller } = this.#call;
     if (request.transactionalId === null) return errorCodes.NONE;
     const access = new Access(this.#deps.authorizer, caller);
-    const refusal = access.refusal([transactional], { 'transactional-id': request.transactionalId });
+    const refusal = access.refusal([writeTransaction], { 'transactional-id': request.transactionalId });
     return errorCodes[refusal?.error ?? 'NONE'];
   }
 

@@ -13,7 +13,7 @@ import type { Caller } from '../../security/caller.ts';
 import type { LaterWork } from '../../traffic/request-metrics.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
 import { Access } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
+import { type Need, need } from '../authorization/needs.ts';
 import { GatheredAppends } from './gathered-appends.ts';
 import { HeldRecords } from './held-records.ts';
 import { answerOf, PendingProduce, type Produced } from './pending-produce.ts';
@@ -26,8 +26,11 @@ const acksAll = -1;
 const acksLeader = 1;
 const acksNone = 0;
 
-/** Checked when the records are appended: until then, the right can be removed. */
-export const produceNeeds = [need('write', 'topic')];
+const writeTopic = need('write', 'topic');
+export const writeTransaction: Need = { ...need('write', 'transactional-id'), when: 'with a transactional id' };
+
+/** Checked when the records are appended: until then, the rights can be removed. */
+export const produceNeeds = [writeTopic, writeTransaction];
 
 export interface ProduceHandlerOptions {
   readonly authorizer: Authorizer;
@@ -174,14 +177,18 @@ class PendingAppend implements TransactionalAppend, HoldableAppend {
 
   get isAllowed(): boolean {
     const { authorizer, caller } = this.#parts;
+    const { transactionalId } = this.transaction;
+    if (transactionalId !== '' && !authorizer.allows(caller, 'write', 'transactional-id', transactionalId))
+      return false;
     return authorizer.allows(caller, 'write', 'topic', this.asked.topic);
   }
 
   isForbidden(): boolean {
     if (this.isAllowed) return false;
     const { authorizer, caller } = this.#parts;
-    const refusal = new Access(authorizer, caller).refusal(produceNeeds, { topic: this.asked.topic });
-    this.answer(answerOf(this.asked, errorCodes.TOPIC_AUTHORIZATION_FAILED, refusal?.message));
+    const resources = { topic: this.asked.topic, 'transactional-id': this.transaction.transactionalId };
+    const refusal = new Access(authorizer, caller).refusal(produceNeeds, resources);
+    this.answer(answerOf(this.asked, errorCodes[refusal?.error ?? 'TOPIC_AUTHORIZATION_FAILED'], refusal?.message));
     return true;
   }
 
