@@ -304,6 +304,8 @@ export class LogManager {
     const { runtime, logger, onFailure, onDamage } = this.#options;
     const { topic, partition } = wanted;
     const name = partitionDirectoryName(topic, partition);
+    // Until the log is open, the caller finds its damage in `log.damage`.
+    let isOpen = false;
     const log: PartitionLog = await PartitionLog.open({
       ...wanted,
       disk: runtime.disk,
@@ -319,8 +321,9 @@ export class LogManager {
       tailBudget: this.#tailBudget,
       checkpoints: dataDirectory,
       onFailure: (error) => onFailure(log, error),
-      onDamage: (damage) => onDamage?.(log, damage),
+      onDamage: (damage) => isOpen && onDamage?.(log, damage),
     });
+    isOpen = true;
     this.#logs.set(keyOf(wanted.topicId, partition), log);
     this.#dataDirectoryOf.set(log, dataDirectory);
     dataDirectory.logs.add(log);

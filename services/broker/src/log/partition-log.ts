@@ -97,9 +97,10 @@ export class PartitionLog {
     this.#compactionMark = recovered.compactionMark;
     this.#logStartMark = recovered.logStartMark;
     this.#segments = new SegmentList({ ...options, mark: recovered.compactionMark }, recovered.segments);
-    this.#health = new LogHealth(options, recovered.damage);
+    const health = new LogHealth(options, recovered.damage);
+    this.#health = health;
     this.#producers = recovered.producers;
-    this.#aborted = new AbortedTransactions({ ...options, ...recovered, segments: this.#segments });
+    this.#aborted = new AbortedTransactions({ ...options, ...recovered, segments: this.#segments, health });
     const { logStartOffset, logEndOffset } = recovered;
     this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, truncations: 0 };
     this.#tail = new LogTail(options.tailBudget);
@@ -108,7 +109,7 @@ export class PartitionLog {
       bounds: this.#bounds,
       segments: this.#segments,
       tail: this.#tail,
-      health: this.#health,
+      health,
       leaderEpochs: this.leaderEpochs,
       aborted: this.#aborted,
     };

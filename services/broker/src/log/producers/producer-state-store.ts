@@ -159,20 +159,24 @@ export class ProducerStateStore {
 
   /**
    * The transactions whose ABORT marker is in `segment`, from the batches. They may begin in earlier segments, so this
-   * starts with the newest snapshot before the segment.
+   * starts with the newest snapshot before the segment. With `damage`, some may be missing.
    */
-  async abortedIn(segment: Segment, segments: readonly Segment[]): Promise<AbortedTransaction[]> {
+  async abortedIn(
+    segment: Segment,
+    segments: readonly Segment[],
+  ): Promise<{ readonly aborted: AbortedTransaction[]; readonly damage?: LogDamage }> {
     const state = new ProducerState();
     const range = { from: await this.#loadNewest(state, segment.baseOffset), end: segment.nextOffset };
     const before = segments.filter(({ baseOffset }) => baseOffset < segment.baseOffset);
     const aborted: AbortedTransaction[] = [];
     for (const each of [...before, segment]) {
-      await visitBatches(each, range, (batch) => {
+      const bad = await visitBatches(each, range, (batch) => {
         const found = state.appended(batch, 0);
         if (each === segment) aborted.push(...found);
       });
+      if (bad !== undefined) return { aborted, damage: { ...bad, file: each.path(logSuffix) } };
     }
-    return aborted;
+    return { aborted };
   }
 
   /** Returns the offset up to which the loaded state covers the log. */

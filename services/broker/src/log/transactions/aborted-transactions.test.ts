@@ -1,6 +1,7 @@
 import { batchesOf } from '@naru/record';
 import { describe, expect, test } from 'vitest';
 import type { LogConfig } from '../log-config.ts';
+import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { compactConfig } from '../testing/compacted-log.ts';
 import { LogWorld, smallConfig } from '../testing/log-world.ts';
@@ -115,6 +116,33 @@ describe('a transaction index is made again from the batches', () => {
   });
 });
 
+describe('row 47: an index is not made from the batches before a corrupt one alone', () => {
+  const firstSegmentOf = ({ log }: Writer): string => `${log.directory}/${'0'.repeat(20)}`;
+
+  test('in the active segment, the start reports the damage', async () => {
+    const writer = await Writer.start('corrupt-active', { ...smallConfig, 'segment.bytes': 1_000_000 });
+    writer.transactions(100);
+    await writer.world.complete(writer.world.manager.close(1));
+    const { node } = writer.world;
+    node.disk.flipBit(`${firstSegmentOf(writer)}.log`, 8 * 70);
+    node.disk.truncateFile(`${firstSegmentOf(writer)}.txnindex`, 0);
+    node.crash();
+    expect((await writer.world.open()).damage).toMatchObject({ offset: 0 });
+  });
+
+  test('in a closed segment, the read fails', async () => {
+    const writer = await Writer.start('corrupt-closed');
+    writer.transactions(100);
+    await writer.restart('clean');
+    const { log, world } = writer;
+    // In the second batch, before the marker that aborts the first one.
+    world.node.disk.flipBit(`${firstSegmentOf(writer)}.log`, 8 * (transactionalBatch({ producerId: 1 }).length + 70));
+    world.node.disk.truncateFile(`${firstSegmentOf(writer)}.txnindex`, 0);
+    await expect(world.complete(log.committed.read(0, 1, log.logEndOffset))).rejects.toThrow(StorageError);
+    expect(log.damage).toMatchObject({ offset: 1 });
+  });
+});
+
 test('X23: an index from before a truncation is not used, even if the log has the same end again', async () => {
   const writer = await Writer.start('regrown');
   writer.transactions(40);
@@ -204,6 +232,17 @@ test('retention may take the beginning of an open transaction', async () => {
   expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(50);
   writer.append(marker(9, 'abort'));
   expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(writer.log.logEndOffset);
+});
+
+test('row 47: a slow read does not return aborted records whose index was deleted meanwhile', async () => {
+  const writer = await Writer.start('slow read');
+  writer.transactions(40);
+  await writer.restart('clean');
+  const { log, world } = writer;
+  const abortedBetween = log.committed.abortedBetween.bind(log.committed);
+  log.committed.abortedBetween = (from, end) => log.deleteRecordsBefore(100).then(() => abortedBetween(from, end));
+  const read = await world.complete(log.committed.read(0, 250, log.logEndOffset));
+  expect(read).toEqual({ kind: 'out-of-range', logStartOffset: 100, logEndOffset: 120 });
 });
 
 describe('row 48: compaction', () => {

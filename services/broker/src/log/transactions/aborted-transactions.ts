@@ -1,6 +1,8 @@
 import type { Logger } from '@naru/observability';
 import type { Disk } from '@naru/runtime';
 import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
+import { StorageError } from '../log-errors.ts';
+import type { LogHealth } from '../log-health.ts';
 import type { AbortedTransaction, EndOffset } from '../log-types.ts';
 import type { ProducerStateStore } from '../producers/producer-state-store.ts';
 import { type Segment, segmentName } from '../segment/segment.ts';
@@ -15,6 +17,7 @@ export interface AbortedTransactionsOptions {
   readonly abortMark: AbortMark;
   readonly segments: SegmentList;
   readonly producers: ProducerStateStore;
+  readonly health: LogHealth;
 }
 
 /** The transactions whose ABORT marker is in one segment. */
@@ -144,7 +147,7 @@ export class AbortedTransactions {
   }
 
   async #load(segment: Segment): Promise<void> {
-    const { disk, logger, segments, producers } = this.#options;
+    const { disk, logger, segments, producers, health } = this.#options;
     const path = segment.path(transactionIndexSuffix);
     const bytes = await readIfExists(disk, path);
     const stored = bytes && decodeTransactionIndex(bytes, segment.nextOffset);
@@ -152,7 +155,13 @@ export class AbortedTransactions {
       this.#set(segment, stored);
       return;
     }
-    this.#set(segment, await producers.abortedIn(segment, segments.snapshot()));
+    const { aborted, damage } = await producers.abortedIn(segment, segments.snapshot());
+    if (damage !== undefined) {
+      // With an incomplete index, aborted records would pass for committed ones. The log still opens, for its repair.
+      health.noteDamage(damage);
+      if (segment !== segments.active) throw new StorageError('damaged', damage.reason);
+    }
+    this.#set(segment, aborted);
     if (segment === segments.active) return;
     logger.warn({ path }, 'made a missing or wrong transaction index again from the batches');
     this.#unwritten.add(segment);

@@ -44,7 +44,8 @@ export class CommittedReader {
       const read = await reader.read(offset, maxBytes, upTo);
       if (read.kind !== 'batches' || read.records.length === 0) return read;
       const aborted = await this.abortedBetween(offset, read.nextOffset);
-      if (truncations === bounds.truncations) return withAborted(read, aborted);
+      // Retention deletes the aborted transactions with their segment: their records would pass for committed ones.
+      if (truncations === bounds.truncations && offset >= bounds.logStartOffset) return withAborted(read, aborted);
     }
   }
 
