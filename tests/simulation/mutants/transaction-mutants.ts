@@ -35,8 +35,8 @@ export const transactionMutants: readonly Mutant[] = [
   {
     name: 'append-without-asking-the-coordinator',
     file: 'services/broker/src/transactions/partitions/transaction-links.ts',
-    line: 'const error = await this.#ask(request);',
-    wrong: 'const error = await Promise.race([this.#ask(request), undefined]);',
+    line: 'const error = await this.#ask(request, epochMin);',
+    wrong: 'const error = await Promise.race([this.#ask(request, epochMin), undefined]);',
     guard: 'row 43 (KIP-890): T13',
     needsTransactions: true,
     known: { seed: 10, taken: 1 },

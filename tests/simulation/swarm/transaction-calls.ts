@@ -13,7 +13,7 @@ import { type broker, brokerMethods, createRpc, groupMethods, type RpcChannel, t
 import type { Runtime } from '@naru/runtime';
 import { partitionOf } from '../../../services/broker/src/coordination/key-partition.ts';
 import type { TransactionProtocol } from './parameters.ts';
-import { clientPort, type World } from './world.ts';
+import { clientPort } from './world.ts';
 
 type Producer = broker.Producer;
 
@@ -28,6 +28,12 @@ export interface GroupOffset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
+}
+
+/** Where requests go. */
+interface Leaders {
+  readonly brokerIds: readonly number[];
+  readonly control: { stateOf(topic: string, partition: number): { readonly leader: number } | undefined };
 }
 
 interface WithProducer {
@@ -49,12 +55,12 @@ const [groupKey, transactionKey] = [0, 1];
 /** The requests of one transactional producer, each on a connection of its own. They reject with `NoAnswer`. */
 export class TransactionCalls {
   readonly protocol: TransactionProtocol;
-  readonly #world: World;
+  readonly #world: Leaders;
   readonly #runtime: Runtime;
   readonly #transactionalId: string;
 
   constructor(
-    world: World,
+    world: Leaders,
     runtime: Runtime,
     { transactionalId, protocol }: { readonly transactionalId: string; readonly protocol: TransactionProtocol },
   ) {

@@ -7,7 +7,7 @@ export interface TransactionOfWrite {
    * Asks the coordinator of the transaction whether this partition belongs to it. Called before the first records of
    * the transaction. Undefined: it does.
    */
-  readonly join: () => Promise<KafkaErrorName | undefined>;
+  readonly join: (coordinatorEpochMin: number) => Promise<KafkaErrorName | undefined>;
 }
 
 /** Where a record of an internal topic comes from. */

@@ -96,7 +96,7 @@ export class WriteQueue<StateRecord> {
       const guard = partition.prepareVerification(batch.bytes);
       if (guard === undefined || guard === joined) return this.#appendInTransaction(batch, producer.id, guard);
       // The coordinator waits for the end of the transaction before, whose marker makes the guard worthless.
-      const refusal = await join();
+      const refusal = await join(partition.log.producers.coordinatorEpochOf(producer.id));
       if (refusal !== undefined) return refusal;
       joined = guard;
     }

@@ -172,6 +172,11 @@ export class ProducerState {
     return this.#producers.has(producerId);
   }
 
+  /** The highest coordinator epoch in the markers of the producer; -1 without one. */
+  coordinatorEpochOf(producerId: number): number {
+    return this.#producers.get(producerId)?.coordinatorEpoch ?? none;
+  }
+
   /** The sequence number that continues what the producer has written in this epoch. */
   nextSequence(producerId: number, epoch: number): number {
     const known = this.#producers.get(producerId);

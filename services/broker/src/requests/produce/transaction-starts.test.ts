@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { ProducerState } from '../../log/producers/producer-state.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type TransactionalAppend, TransactionStarts } from './transaction-starts.ts';
 
@@ -10,7 +11,8 @@ test.each([
   async (isRemoved, expected) => {
     const events: string[] = [];
     const guard = Symbol('verification');
-    const partition = { topic: 't', topicId: '', index: 0, prepareVerification: () => guard };
+    const log = { producers: new ProducerState() };
+    const partition = { topic: 't', topicId: '', index: 0, log, prepareVerification: () => guard };
     const starts = new TransactionStarts({ join: async () => undefined });
     const waiting = {
       records: new Uint8Array(61),

@@ -61,14 +61,12 @@ export class TransactionStarts {
   }
 
   #ask(
-    { topic, topicId, index }: Partition,
+    { topic, topicId, index, log }: Partition,
     { records, transaction }: TransactionalAppend,
   ): Promise<KafkaErrorName | undefined> {
-    return this.#links.join({
-      ...transaction,
-      producerId: readInt64(records, batchLayout.producerId),
-      producerEpoch: readInt16(records, batchLayout.producerEpoch),
-      topics: [{ topic, topicId, partitions: [index] }],
-    });
+    const producerId = readInt64(records, batchLayout.producerId);
+    const producerEpoch = readInt16(records, batchLayout.producerEpoch);
+    const request = { ...transaction, producerId, producerEpoch, topics: [{ topic, topicId, partitions: [index] }] };
+    return this.#links.join(request, log.producers.coordinatorEpochOf(producerId));
   }
 }

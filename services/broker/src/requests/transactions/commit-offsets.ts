@@ -39,16 +39,12 @@ export async function commitTransactionOffsets(
 ): Promise<groups.OffsetCommitResponse> {
   if (producer === undefined || commit === undefined) return { ...wireError('INVALID_REQUEST'), offsets: [] };
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, offsets } = commit;
-  const join = () => {
+  const join = (coordinatorEpochMin: number) => {
     const topic = coordinator.publisher.image.topics.get(offsetsTopic);
     const partitions = [partitionOf(groupId, topic?.partitions.length ?? 1)];
-    return links.join({
-      transactionalId,
-      producerId: producer.id,
-      producerEpoch: producer.epoch,
-      topics: [{ topic: offsetsTopic, topicId: topic?.id ?? '', partitions }],
-      isRegistered,
-    });
+    const topics = [{ topic: offsetsTopic, topicId: topic?.id ?? '', partitions }];
+    const request = { transactionalId, producerId: producer.id, producerEpoch: producer.epoch, topics, isRegistered };
+    return links.join(request, coordinatorEpochMin);
   };
   const member = { groupId, claim: { memberId, instanceId, generation } };
   const errors = await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join });

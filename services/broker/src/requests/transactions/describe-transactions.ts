@@ -1,4 +1,5 @@
 import type { transactions } from '@naru/rpc';
+import { withTopics } from '../../transactions/core/transaction.ts';
 import { need } from '../authorization/needs.ts';
 import { eachItem, errorFields, type Rule } from '../authorization/rule.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
@@ -14,7 +15,10 @@ export const describeTransactionsRule: Rule<
   refused: (transactionalId, refusal) => ({ ...errorFields(refusal), ...nothingOf(transactionalId) }),
 });
 
-/** DescribeTransactions: `topics` are the partitions without a marker, or those of the open transaction. */
+/**
+ * DescribeTransactions: `topics` are all partitions that wait for a marker, also for one of the transaction before.
+ * Tools take any other open transaction for hanging, and operators abort it.
+ */
 export function describeTransactions(
   deps: TransactionDependencies,
   { transactionalIds }: transactions.DescribeTransactionsRequest,
@@ -28,7 +32,8 @@ function describe(
 ): transactions.DescribedTransaction {
   const found = coordinator.describe(transactionalId);
   if ('error' in found) return { ...wireError(found.error), ...nothingOf(transactionalId) };
-  const { status, timeoutMs, startedMs, producer, topics } = found;
+  const { status, timeoutMs, startedMs, producer, ending } = found;
+  const topics = withTopics(found.topics, ending?.topics ?? []) ?? found.topics;
   return {
     ...noError,
     transactionalId,

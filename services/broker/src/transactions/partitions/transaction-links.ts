@@ -42,13 +42,13 @@ export class TransactionLinks {
 
   /**
    * Returns undefined when the first records of a transaction may be appended: its coordinator will write a marker into
-   * each of the partitions.
+   * each of the partitions. `epochMin` is the coordinator epoch of the producer's last marker in the partition.
    */
-  async join(request: replication.JoinTransactionRequest): Promise<KafkaErrorName | undefined> {
+  async join(request: replication.JoinTransactionRequest, epochMin: number): Promise<KafkaErrorName | undefined> {
     const { clock, timers } = this.#options;
     const untilMs = clock.monotonicMs() + waitMsMax;
     for (;;) {
-      const error = await this.#ask(request);
+      const error = await this.#ask(request, epochMin);
       // A fenced producer aborts its transaction after this error, and stops at the next request to the coordinator.
       if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH';
       if (error === undefined || !passing.has(error)) return error;
@@ -58,11 +58,13 @@ export class TransactionLinks {
     }
   }
 
-  async #ask(request: replication.JoinTransactionRequest): Promise<KafkaErrorName | undefined> {
+  async #ask(request: replication.JoinTransactionRequest, epochMin: number): Promise<KafkaErrorName | undefined> {
     const { publisher, brokerId, peers, joinHere } = this.#options;
     const partitions = publisher.image.topics.get(transactionsTopic)?.partitions ?? [];
     const state = partitions[partitionOf(request.transactionalId, Math.max(1, partitions.length))]?.state;
     if (state === undefined || state.leader === noLeader) return 'COORDINATOR_NOT_AVAILABLE';
+    // The metadata are late. The coordinator that they name may confirm a transaction that its successor has ended.
+    if (state.leaderEpoch < epochMin) return 'NOT_COORDINATOR';
     try {
       const { errorCode } =
         state.leader === brokerId

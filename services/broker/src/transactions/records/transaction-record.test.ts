@@ -30,7 +30,9 @@ test('a record is read as it was written', () => {
     topics: [{ name: 'payments', id: zeroUuid, partitions: [1] }],
     ending,
   } as const;
-  for (const value of [transaction, empty, next, null]) {
+  // A client can register further partitions itself, as in the first protocol.
+  const mixed = { ...next, protocol: 1 } as const;
+  for (const value of [transaction, empty, next, mixed, null]) {
     const record = { transactionalId: 'shop-1', value };
     const { key, value: bytes } = transactionRecords.encode(record);
     expect(transactionRecords.decode(key, bytes)).toEqual(record);

@@ -113,5 +113,5 @@ function decodeValue(bytes: Uint8Array): Transaction {
   // The epoch of its markers is that of the next transaction.
   return ending === undefined
     ? decoded
-    : { ...decoded, ending: { ...decoded, status: ending, topics: fields.endingTopics } };
+    : { ...decoded, ending: { ...decoded, status: ending, topics: fields.endingTopics, protocol: 2 } };
 }
