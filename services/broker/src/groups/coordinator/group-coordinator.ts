@@ -3,6 +3,7 @@ import {
   Alarm,
   type Clock,
   type Deadlines,
+  groupBy,
   type Random,
   randomUuid,
   type Timer,
@@ -361,11 +362,12 @@ export class GroupCoordinator {
     const nowWallMs = this.clock.wallMs();
     const groupIds = new Set([...shard.committed.groupIds, ...shard.committed.groupsWithOffsets]);
     const records: GroupRecord[] = [];
+    const coming = groupBy(shard.comingOffsets(), ({ group }) => group);
     for (const groupId of groupIds) {
       const group = shard.find(groupId);
       const { committed } = shard;
       const retentionMs = this.settings.offsetsRetentionMs;
-      const tombstones = expired({ committed, groupId, group, nowWallMs, retentionMs });
+      const tombstones = expired({ committed, groupId, group, coming: coming.get(groupId), nowWallMs, retentionMs });
       records.push(...tombstones);
       if (tombstones.some(({ kind }) => kind !== 'offset')) shard.endGroup(groupId);
     }
@@ -380,6 +382,8 @@ export class GroupCoordinator {
           if (topics.has(topic)) records.push({ kind: 'offset', group, topic, partition, value: null });
         }
       }
+      for (const coming of shard.comingOffsets())
+        if (topics.has(coming.topic)) records.push({ ...coming, value: null });
       this.#writeTombstones(shard, records, 'removed offsets of deleted topics');
     }
   }

@@ -62,15 +62,29 @@ export async function commitOffsetsInTransaction(
   const found = await coordinator.loadedShardFor(groupId);
   if (!found.ok) return all(found.error);
   const { shard } = found;
-  const isMember = claim.generation >= 0 || claim.memberId !== '' || claim.instanceId !== '';
-  const group = shard.find(groupId);
-  const error = isMember ? (group === undefined ? 'ILLEGAL_GENERATION' : group.checkClaim(claim, offsets)) : undefined;
+  const refusal = (): KafkaErrorName | undefined => checkCommitInTransaction(shard, groupId, claim, offsets);
+  const error = refusal();
   if (error !== undefined) return all(error);
   const { errors, records } = recordsOf(coordinator, groupId, offsets);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
-  const outcome = await shard.writeInTransaction(records, transaction);
+  // The coordinator of the transaction can take seconds. By then the next owner may have fetched the offsets.
+  const join: TransactionOfWrite['join'] = async (epochMin) => (await transaction.join(epochMin)) ?? refusal();
+  const outcome = await shard.writeInTransaction(records, { ...transaction, join });
   const code = outcome in commitCodeOf ? commitCodeOf[outcome as WriteOutcome] : (outcome as KafkaErrorName);
   return errors.map((error) => error ?? code);
+}
+
+function checkCommitInTransaction(
+  shard: GroupShard,
+  groupId: string,
+  claim: Claim,
+  offsets: readonly TopicPartition[],
+): KafkaErrorName | undefined {
+  if (!shard.isActive) return 'NOT_COORDINATOR';
+  const isMember = claim.generation >= 0 || claim.memberId !== '' || claim.instanceId !== '';
+  if (!isMember) return undefined;
+  const group = shard.find(groupId);
+  return group === undefined ? 'ILLEGAL_GENERATION' : group.checkClaim(claim, offsets);
 }
 
 function recordsOf(

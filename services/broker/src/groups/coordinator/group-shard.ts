@@ -16,6 +16,7 @@ import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import type { StreamsGroupSettings } from '../streams/group-types.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
+import type { OffsetRecord } from './undecided-offsets.ts';
 
 export interface GroupShardOptions {
   readonly partition: Partition;
@@ -204,6 +205,12 @@ export class GroupShard {
 
   pendingRecords(): Iterable<GroupRecord> {
     return this.#log.pendingRecords();
+  }
+
+  /** Offsets in the log that may still take effect: their transaction is open, or they are not replicated yet. */
+  comingOffsets(): readonly OffsetRecord[] {
+    const unreplicated = [...this.pendingRecords()].filter((record) => record.kind === 'offset');
+    return [...this.committed.undecided.all, ...unreplicated.filter(({ value }) => value !== null)];
   }
 
   close(): void {

@@ -1,12 +1,15 @@
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { CommittedState } from './committed-state.ts';
+import type { OffsetRecord } from './undecided-offsets.ts';
 
 export interface ExpiryInput {
   readonly committed: CommittedState;
   readonly groupId: string;
   /** Undefined for a group that has offsets only. */
   readonly group: Pick<ClassicGroup, 'subscribedTopics' | 'membersCount'> | undefined;
+  /** Its offsets that have no effect yet. A tombstone behind them would undo their commit. */
+  readonly coming?: readonly OffsetRecord[] | undefined;
   readonly nowWallMs: number;
   /** `offsets.retention.minutes`. */
   readonly retentionMs: number;
@@ -22,7 +25,7 @@ export interface ExpiryInput {
  * Nothing expires while the subscriptions of a group are unknown.
  */
 export function expired(input: ExpiryInput): readonly GroupRecord[] {
-  const { committed, groupId: group, group: machine, nowWallMs, retentionMs } = input;
+  const { committed, groupId: group, group: machine, coming = [], nowWallMs, retentionMs } = input;
   const subscribed = machine === undefined ? new Set<string>() : machine.subscribedTopics;
   if (subscribed === undefined) return [];
   const isEmpty = machine === undefined || machine.membersCount === 0;
@@ -31,7 +34,8 @@ export function expired(input: ExpiryInput): readonly GroupRecord[] {
   let isSomethingLeft = false;
   for (const { topic, partition, value } of committed.allOffsetsOf(group)) {
     const expiresAtMs = value.expireTimestampMs ?? Math.max(value.commitTimestampMs, emptySinceMs) + retentionMs;
-    if (!subscribed.has(topic) && expiresAtMs <= nowWallMs) {
+    const isOver = !subscribed.has(topic) && expiresAtMs <= nowWallMs;
+    if (isOver && !coming.some((next) => next.topic === topic && next.partition === partition)) {
       records.push({ kind: 'offset', group, topic, partition, value: null });
     } else {
       isSomethingLeft = true;

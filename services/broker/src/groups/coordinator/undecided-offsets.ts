@@ -1,6 +1,6 @@
 import type { GroupRecord } from '../records/group-record.ts';
 
-type OffsetRecord = Extract<GroupRecord, { readonly kind: 'offset' }>;
+export type OffsetRecord = Extract<GroupRecord, { readonly kind: 'offset' }>;
 
 interface Undecided {
   readonly record: OffsetRecord;
@@ -47,9 +47,11 @@ export class UndecidedOffsets {
   }
 
   of(group: string): readonly OffsetRecord[] {
-    if (this.#byProducer.size === 0) return [];
-    const all = [...this.#byProducer.values()].flatMap((records) => [...records.values()]);
-    return all.flatMap(({ record }) => (record.group === group ? [record] : []));
+    return this.all.filter((record) => record.group === group);
+  }
+
+  get all(): readonly OffsetRecord[] {
+    return [...this.#byProducer.values()].flatMap((records) => [...records.values()].map(({ record }) => record));
   }
 }
 
