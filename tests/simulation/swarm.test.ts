@@ -97,6 +97,6 @@ describe('mutants', () => {
     expect(mutants.length).toBeGreaterThanOrEqual(20);
     expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
     for (const { guard } of mutants) expect(guard).toMatch(/[LRCZGST]\d/);
-    expect(mutants.filter(({ known }) => known === undefined)).toEqual([]);
+    expect(mutants.filter(({ known, test }) => known === undefined && test === undefined)).toEqual([]);
   });
 });

@@ -64,3 +64,38 @@ test('a new coordinator writes the markers of the transaction before the open on
   await stage.move(states, [stage.controller, stage.other]);
   expect(stage.replica(topic, stage.one).lastStableOffset).toBe(2);
 });
+
+test('a new coordinator writes no marker for a decision that is not replicated', async () => {
+  const stage = await TransactionStage.start();
+  const { controller, one, other, producer } = stage;
+  const { sim } = stage.cluster;
+  const calls = stage.calls('ours');
+  await stage.move(topic, [other]);
+  await stage.move(states, [one, other, controller]);
+  expect(await sim.complete(calls.produce(firstBatch(producer)))).toBe(errorCodes.NONE);
+
+  stage.stallReplication();
+  const ended = calls.end(producer, true);
+  await sim.runFor(100);
+  await stage.move(states, [other, one, controller]);
+  expect(await sim.complete(ended), 'the end is unknown').toMatchObject({ errorCode: errorCodes.NOT_COORDINATOR });
+  expect(stage.replica(topic, other).log.logEndOffset, 'only the record').toBe(1);
+  sim.network.healAll();
+  await sim.runFor(1_000);
+  expect(stage.replica(topic, other).lastStableOffset).toBe(2);
+});
+
+test('a topic that was created again gets no marker of its predecessor, and holds up no transaction', async () => {
+  const stage = await TransactionStage.start();
+  const { cluster, admin, producer } = stage;
+  const { sim } = cluster;
+  const calls = stage.calls('ours');
+  expect(await sim.complete(calls.produce(firstBatch(producer)))).toBe(errorCodes.NONE);
+  await sim.complete(admin.deleteTopics([topic]).orThrow());
+  await sim.runFor(1_000);
+  await cluster.createTopic(topic, 1, 1);
+  const leader = await cluster.untilLed(topic, 0);
+  const { producer: next = producer } = await sim.complete(calls.end(producer, true));
+  expect(await sim.complete(calls.produce(firstBatch(next)))).toBe(errorCodes.NONE);
+  expect(stage.replica(topic, leader).log.logEndOffset).toBe(1);
+});

@@ -63,6 +63,11 @@ export class TransactionStage {
     await sim.runFor(100);
   }
 
+  /** Cuts the controller off from the other brokers. It stays in the ISRs for a while, and high watermarks stand. */
+  stallReplication(): void {
+    for (const id of [this.one, this.other]) this.cluster.sim.network.cut(`b${id}`, `b${this.controller}`);
+  }
+
   replica(name: string, brokerId: number): Partition {
     const found = this.cluster.broker(brokerId).replicas.find(name, '', 0);
     if (found.kind !== 'partition') throw new Error(found.kind);

@@ -7,6 +7,7 @@ import { committedOffset } from './transactional-client.ts';
 
 const group = 'copiers';
 const at = { topic, partition: 0 };
+const shortRetention = { 'offsets.retention.minutes': 1, 'offsets.retention.check.interval.ms': 1_000 };
 
 /** The coordinator of the group cannot reach that of the transaction. */
 async function withCoordinatorsApart(): Promise<TransactionStage> {
@@ -63,8 +64,7 @@ test('offsets that have waited are not written behind the back of the next leade
 });
 
 test('an offset does not expire while a transaction replaces it', async () => {
-  const settings = { 'offsets.retention.minutes': 1, 'offsets.retention.check.interval.ms': 5_000 };
-  const stage = await TransactionStage.start(settings);
+  const stage = await TransactionStage.start(shortRetention);
   const { sim } = stage.cluster;
   const calls = stage.calls('ours');
   await sim.complete(calls.commitOffset(stage.producer, { group, ...at, offset: 3 }));
@@ -84,4 +84,39 @@ test('an offset of a deleted topic does not reach the next topic of that name', 
   await cluster.sim.runFor(1_000);
   await cluster.createTopic(topic, 1, 1);
   expect(await offsetAfterCommit(stage)).toBe(-1);
+});
+
+test('a marker waits until the new coordinator of the group has loaded the offsets', async () => {
+  const stage = await TransactionStage.start();
+  const { cluster, controller, one, other, producer } = stage;
+  const { sim } = cluster;
+  const calls = stage.calls('ours');
+  await stage.move(states, [other, one]);
+  await stage.move(offsets, [one, other, controller]);
+  stage.stallReplication();
+  const commit = calls.commitOffset(producer, { group, ...at, offset: 7 });
+  await sim.runFor(100);
+  await stage.move(offsets, [other, one, controller]);
+  await sim.complete(commit);
+  expect(await sim.complete(calls.end(producer, true))).toMatchObject({ errorCode: errorCodes.NONE });
+  await sim.runFor(100);
+  sim.network.healAll();
+  await sim.runFor(2_000);
+  expect(await sim.complete(committedOffset(cluster, group, at))).toBe(7);
+});
+
+test('an offset does not expire while the next one is being replicated', async () => {
+  const stage = await TransactionStage.start(shortRetention);
+  const { cluster, admin, controller, one, other } = stage;
+  const { sim } = cluster;
+  await stage.move(offsets, [one, other, controller]);
+  await sim.complete(admin.alterGroupOffsets(group, [{ ...at, offset: 3n }]).orThrow());
+  await sim.runFor(59_000);
+  stage.stallReplication();
+  const commit = admin.alterGroupOffsets(group, [{ ...at, offset: 7n }]).orThrow();
+  await sim.runFor(3_000);
+  sim.network.healAll();
+  await sim.complete(commit);
+  await sim.runFor(500);
+  expect(await sim.complete(committedOffset(cluster, group, at))).toBe(7);
 });

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   interruptedStatus,
@@ -11,13 +12,15 @@ import {
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import { playInWorkers } from '../sweep/workers.ts';
+import { failedTest } from './failed-test.ts';
 import type { Mutant } from './mutant.ts';
 import { mutantNamed, mutants } from './mutants.ts';
 import { withWrongLine } from './wrong-line.ts';
 
 const usage = `npm run sim:mutants -- [--only NAME,NAME] [--seeds 1000] [--from 1] [--fresh] [--workers 2] [--minutes 60] [--list]
 Finds a seed that fails with each mutant, a wrong rule in the production code. It tries the known seed first, then seeds
-with the mutant's weather and protocol, then the others. The mutants take turns of a few seeds.
+with the mutant's weather and protocol, then the others. The mutants take turns of a few seeds. A mutant that names a
+test file must make that file fail instead.
    --only NAME,NAME   only these mutants
    --seeds 1000       number of seeds to try for each mutant
    --from 1           first seed
@@ -123,14 +126,24 @@ async function failsAnyway(seed: number): Promise<boolean> {
 }
 
 function printResult({ mutant, played }: Hunt, found: RunReport | undefined, isFresh: boolean): void {
-  const { known, name, guard } = mutant;
+  const { known } = mutant;
   const fresh = known === undefined ? '' : `, ${known.taken} from a fresh start`;
   const outcome =
     found === undefined
       ? `NOT FOUND in ${played}`
       : `found, seed ${found.seed}, ${played} played${isFresh ? '' : fresh}`;
-  const text = found?.violation?.message.split('\n')[0]?.slice(0, 100) ?? '';
-  console.log(`${name.padEnd(46)} ${outcome.padEnd(52)} [${guard}]  ${text}`);
+  printLine(mutant, outcome, found?.violation?.message);
+}
+
+function printLine({ name, guard }: Mutant, outcome: string, reason = ''): void {
+  console.log(`${name.padEnd(46)} ${outcome.padEnd(52)} [${guard}]  ${reason.split('\n')[0]?.slice(0, 100)}`);
+}
+
+async function isFoundByTest(mutant: Mutant, file: string, signal: AbortSignal): Promise<boolean> {
+  const title = await failedTest(file, mutant.name, signal);
+  if (signal.aborted) return false;
+  printLine(mutant, `${title === undefined ? 'NOT FOUND' : 'found'} by ${basename(file)}`, title);
+  return title !== undefined;
 }
 
 /** Returns how many mutants were found. */
@@ -139,6 +152,10 @@ async function huntAll(wanted: readonly Mutant[], options: Options, signal: Abor
   let foundCount = 0;
   const takeTurns = async (): Promise<void> => {
     for (let hunt = waiting.shift(); hunt !== undefined; hunt = waiting.shift()) {
+      if (hunt.mutant.test !== undefined && !signal.aborted) {
+        if (await isFoundByTest(hunt.mutant, hunt.mutant.test, signal)) foundCount++;
+        continue;
+      }
       const outcome = await takeTurn(hunt, options.deadlineMs, signal);
       // An interrupted search has no result.
       if (signal.aborted) return;

@@ -19,4 +19,6 @@ export interface Mutant extends WrongLine {
    * or the course of a run changes; then other seeds are tried.
    */
   readonly known?: { readonly seed: number; readonly taken: number };
+  /** Instead of a seed: the test file that finds it, because random faults almost never produce its order of events. */
+  readonly test?: string;
 }

@@ -1,5 +1,6 @@
 import { UsageError } from '../../command-line.ts';
 import type { Mutant } from './mutant.ts';
+import { stagedMutants } from './staged-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
 const leaderState = 'services/broker/src/replication/core/leader-state.ts';
@@ -381,6 +382,7 @@ export const mutants: readonly Mutant[] = [
     known: { seed: 15, taken: 1 },
   },
   ...transactionMutants,
+  ...stagedMutants,
 ];
 
 /** Throws a UsageError if there is no such mutant. */
