@@ -16,6 +16,7 @@ export const transactionalId = 'shop';
 export class TransactionStage {
   readonly cluster: SimulatedCluster;
   readonly producer: broker.Producer;
+  readonly client: Client;
   readonly admin: Admin;
   readonly controller: number;
   /** The two brokers that can be cut off without an election of the controller. */
@@ -40,7 +41,8 @@ export class TransactionStage {
     this.controller = cluster.broker(1).publisher.image.controllerId;
     [this.one, this.other] = cluster.brokerIds.filter((id) => id !== this.controller) as [number, number];
     const { runtime } = cluster.client;
-    this.admin = new Client({ bootstrapServers: `b${this.controller}:9092`, runtime, logger: false }).admin();
+    this.client = new Client({ bootstrapServers: `b${this.controller}:9092`, runtime, logger: false });
+    this.admin = this.client.admin();
   }
 
   calls(protocol: TransactionProtocol): TransactionCalls {

@@ -288,6 +288,14 @@ export const stagedMutants: readonly Mutant[] = [
     guard: 'row 48: T15',
     test: tests.indexes,
   },
+  {
+    name: 'remove-a-marker-that-a-replica-lacks',
+    file: `${log}compaction/marker-filter.ts`,
+    line: 'const kept = isNeeded || !this.#isFullyReplicated ? batch : withDeleteHorizon(batch, header, rules);',
+    wrong: 'const kept = isNeeded ? batch : withDeleteHorizon(batch, header, rules);',
+    guard: 'row 48: T15',
+    test: 'tests/simulation/compacted-markers.test.ts',
+  },
   // Offsets.
   {
     name: 'commit-offsets-of-any-generation',

@@ -38,6 +38,8 @@ export interface LogManagerOptions {
   readonly cleaner?: CleanerSettings;
   /** The high watermark of a log: retention deletes nothing above it. Undefined when it is unknown. */
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
+  /** Whether all replicas of a log are in the ISR. Default: there are no others. */
+  readonly isFullyReplicated?: (log: PartitionLog) => boolean;
   /** A log failed, or with `undefined` a data directory. The broker must stop using the directory (row 56). */
   readonly onFailure: (log: PartitionLog | undefined, error: StorageError) => void;
   readonly onDamage?: (log: PartitionLog, damage: LogDamage) => void;
@@ -73,7 +75,7 @@ export class LogManager {
     this.#options = options;
     this.#directories = directories;
     this.#tailBudget = new TailBudget(options.tailBytesMax);
-    const { runtime, logger, highWatermarkOf, cleaner: settings } = options;
+    const { runtime, logger, highWatermarkOf, isFullyReplicated = () => true, cleaner: settings } = options;
     this.#cleaner =
       settings &&
       new LogCleaner({
@@ -81,6 +83,7 @@ export class LogManager {
         logger,
         settings,
         highWatermarkOf,
+        isFullyReplicated,
         logs: () => this.#logs.values(),
         checkpointOf: (log) => this.#dataDirectoryOf.get(log),
       });

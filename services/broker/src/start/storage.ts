@@ -26,6 +26,10 @@ export async function openStorage(context: BrokerContext, clusterId: string): Pr
     },
     ...(config['log.cleaner.enable'] && { cleaner: cleanerSettings(dynamic) }),
     highWatermarkOf: ({ topicId, partition }) => late.replicas?.highWatermarkOf(topicId, partition),
+    isFullyReplicated: ({ topicId, partition }) => {
+      const known = late.publisher && topicById(late.publisher.image, topicId)?.partitions[partition];
+      return known?.replicas.every((id) => known.state?.isr.some(({ brokerId }) => brokerId === id)) ?? false;
+    },
     onFailure: (_, error) => failStorage(context, error),
     onDamage: ({ topicId, partition }) => late.replicas?.logDamaged(topicId, partition),
   });

@@ -33,6 +33,7 @@ export interface LogCleanerOptions {
   readonly logs: () => Iterable<PartitionLog>;
   readonly checkpointOf: (log: PartitionLog) => CleanerCheckpoint | undefined;
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
+  readonly isFullyReplicated: (log: PartitionLog) => boolean;
   readonly settings: CleanerSettings;
 }
 
@@ -145,6 +146,7 @@ export class LogCleaner {
     const pass = new CleaningPass(target, {
       mapBytesMax: settings.dedupeBufferBytes,
       nowMs: runtime.clock.wallMs(),
+      isFullyReplicated: this.#options.isFullyReplicated(log),
       turn: () => this.#turn(),
       throttle: (readBytes) => this.#throttle(readBytes),
     });

@@ -20,6 +20,8 @@ export interface PassOptions {
   /** `log.cleaner.dedupe.buffer.size`. */
   readonly mapBytesMax: number;
   readonly nowMs: number;
+  /** All replicas are in the ISR. */
+  readonly isFullyReplicated: boolean;
   /** Called after every short piece of work. Lets other tasks run; throws to end the pass. */
   readonly turn: () => Promise<void>;
   /** Called after every read. Enforces the I/O limit; throws to end the pass. */
@@ -81,7 +83,8 @@ export class CleaningPass {
     try {
       const { map, endOffset } = await this.#buildMap();
       const [first] = this.#target.segments as [Segment];
-      const markers = new MarkerFilter(await this.#log.committed.abortedBetween(first.baseOffset, this.#endOffset));
+      const aborted = await this.#log.committed.abortedBetween(first.baseOffset, this.#endOffset);
+      const markers = new MarkerFilter(aborted, this.#options.isFullyReplicated);
       const rules: CleaningRules = {
         lastOffsetOf: (key) => map.get(key),
         latestOffset: endOffset - 1,

@@ -8,6 +8,9 @@ import { type CleaningRules, withDeleteHorizon } from './batch-filter.ts';
  * A marker is needed as long as a batch of its transaction is in the log. The first pass that finds none gives the
  * marker a delete horizon, and the first one after the horizon removes it (row 48, KAFKA-8351). Until then a consumer
  * that has already read the batches can still learn how they ended.
+ *
+ * A replica outside of the ISR may have the batches without the marker. Its producer's next marker would decide them
+ * there, so no marker is removed until all replicas are back.
  */
 export class MarkerFilter {
   /** Offsets of the markers that were removed. */
@@ -15,8 +18,10 @@ export class MarkerFilter {
   readonly #committed: CommittedBatches;
   /** Producers with a batch in the log since their last marker. */
   readonly #withBatches = new Set<number>();
+  readonly #isFullyReplicated: boolean;
 
-  constructor(aborted: readonly AbortedTransaction[]) {
+  constructor(aborted: readonly AbortedTransaction[], isFullyReplicated: boolean) {
+    this.#isFullyReplicated = isFullyReplicated;
     this.#committed = new CommittedBatches(aborted);
   }
 
@@ -29,7 +34,7 @@ export class MarkerFilter {
   /** Returns what is left of a control batch. */
   filter(batch: Uint8Array, header: BatchHeader, rules: CleaningRules, mustStay: boolean): Uint8Array | undefined {
     const isNeeded = this.#withBatches.delete(header.producerId) || mustStay || header.recordsCount === 0;
-    const kept = isNeeded ? batch : withDeleteHorizon(batch, header, rules);
+    const kept = isNeeded || !this.#isFullyReplicated ? batch : withDeleteHorizon(batch, header, rules);
     if (kept === undefined) this.removed.add(header.baseOffset);
     return kept;
   }
