@@ -7,6 +7,11 @@ import { runWorkload } from '../worker.ts';
 
 const everyMs = 100;
 
+interface Latency {
+  readonly p50: number;
+  readonly p99: number;
+}
+
 /** Transactions on three brokers: replication factor 3, all on the disks. */
 export async function benchTransactions(): Promise<Figure[]> {
   await using cluster = await startLocalCluster();
@@ -51,7 +56,10 @@ async function untilVisible(servers: string): Promise<Figure> {
   };
 }
 
-/** The load leaves the cores room: on a full machine every load delays the others. */
+/**
+ * The load leaves the cores room: on a full machine every load delays the others. One slow sync moves the p99 of a run,
+ * so the two loads take turns, and the medians count.
+ */
 async function latencyOfOthers(servers: string): Promise<Figure> {
   const producers = 5;
   const load = { kind: 'commits', topic: 'paced', producers, everyMs, ignoredSeconds: 0, seconds: 6.5 } as const;
@@ -67,8 +75,13 @@ async function latencyOfOthers(servers: string): Promise<Figure> {
       runWorkload(servers, { ...others, settings: { 'linger.ms': 0 } }),
       runWorkload(servers, { ...load, isPlain }),
     ]);
-  const [without] = await beside(true);
-  const [{ p50, p99 }] = await beside(false);
+  const plain: Latency[] = [];
+  const transactional: Latency[] = [];
+  for (let round = 0; round < 5; round++) {
+    plain.push((await beside(true))[0]);
+    transactional.push((await beside(false))[0]);
+  }
+  const [without, { p50, p99 }] = [medianOf(plain), medianOf(transactional)];
   return {
     name: `produce beside ${producers} producers that commit every ${everyMs} ms, p99`,
     value: p99,
@@ -87,6 +100,11 @@ async function shareOfThroughput(servers: string): Promise<Figure> {
     unit: '%',
     aim: { value: 95, bound: 'at least' },
   };
+}
+
+function medianOf(runs: readonly Latency[]): Latency {
+  const all = (key: keyof Latency): number[] => runs.map((run) => run[key]);
+  return { p50: at(all('p50'), 0.5), p99: at(all('p99'), 0.5) };
 }
 
 function at(values: readonly number[], q: number): number {
