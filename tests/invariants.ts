@@ -76,6 +76,7 @@ export const invariants: Readonly<Record<string, string>> = {
   T13: 'a transaction knows a partition before it has records there, and does not forget it',
   T14: 'a transaction is complete when each of its partitions has the marker',
   T15: 'a fetch names the aborted transactions that a scan of the log finds',
+  T16: 'the last stable offset of a leader never falls',
   T17: 'offsets that were committed with a transaction are valid when the commit is answered',
   T18: 'after the faults have healed no transaction stays open',
   T19: 'the state of a transaction coordinator is what its log says',

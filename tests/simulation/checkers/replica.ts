@@ -17,6 +17,7 @@ interface Seen {
   role: string;
   leaderEpoch: number;
   highWatermark: number;
+  lastStableOffset: number;
   logEndOffset: number;
   flushedOffset: number;
 }
@@ -78,6 +79,7 @@ export class ReplicaChecker {
       role: '',
       leaderEpoch: -1,
       highWatermark: -1,
+      lastStableOffset: -1,
       logEndOffset: -1,
       flushedOffset: -1,
     };
@@ -101,6 +103,8 @@ export class ReplicaChecker {
     if (wasSameLeader) {
       require(highWatermark >= seen.highWatermark, 'R4', () =>
         `${at(broker, replica)}: the leader's high watermark falls from ${seen.highWatermark} to ${highWatermark}`);
+      require(replica.lastStableOffset >= seen.lastStableOffset, 'T16', () =>
+        `${at(broker, replica)}: the last stable offset falls from ${seen.lastStableOffset} to ${replica.lastStableOffset}`);
       if (highWatermark > seen.highWatermark) this.#stepped(broker, seen, seen.highWatermark, role === 'leader');
     }
     // When a leader learns of an ISR change and of its successor in one event, it may advance the high watermark once
@@ -116,6 +120,7 @@ export class ReplicaChecker {
     seen.role = role;
     seen.leaderEpoch = leaderEpoch;
     seen.highWatermark = highWatermark;
+    seen.lastStableOffset = replica.lastStableOffset;
     seen.logEndOffset = logEndOffset;
     seen.flushedOffset = flushedOffset;
     seen.durable.set(broker.id, replica.log.config['flush.before.ack'] ? flushedOffset : logEndOffset);

@@ -51,6 +51,15 @@ export const transactionMutants: readonly Mutant[] = [
     known: { seed: 10, taken: 1 },
   },
   {
+    name: 'end-the-stable-part-one-record-early',
+    file: 'services/broker/src/log/transactions/undecided-transactions.ts',
+    line: 'return Math.min(highWatermark, firstOf(this.#undecided) ?? highWatermark);',
+    wrong: 'return Math.min(highWatermark, (firstOf(this.#undecided) ?? Infinity) - 1);',
+    guard: 'T16',
+    needsTransactions: true,
+    known: { seed: 10, taken: 1 },
+  },
+  {
     name: 'commit-the-offsets-of-an-aborted-transaction',
     file: 'services/broker/src/groups/coordinator/committed-state.ts',
     line: "if (outcome === 'commit') this.apply(record, { offset, producerId: undefined });",
