@@ -184,7 +184,9 @@ export class ClassicMembership implements GroupMembership {
     if (code === errorCodes.REBALANCE_IN_PROGRESS) this.#requestRejoin('the group is rebalancing');
     else if (code === errorCodes.FENCED_INSTANCE_ID) this.#fence();
     else if (code === errorCodes.UNKNOWN_MEMBER_ID || code === errorCodes.ILLEGAL_GENERATION) {
-      if (code === errorCodes.UNKNOWN_MEMBER_ID) this.#memberId = '';
+      // OffsetFetch names no instance id, so a static member that was replaced gets this code, too. It keeps its id for
+      // the join, which tells the two apart: without one it would replace its successor.
+      if (code === errorCodes.UNKNOWN_MEMBER_ID && identity.groupInstanceId === '') this.#memberId = '';
       this.lose('the group has removed this member');
     }
   }
