@@ -101,12 +101,16 @@ function tagsEncoder(fields: Fields, layout: Layout): Encode {
     encode: isTaggedPlain(field, layout) ? valueEncoder(field, layout) : fieldEncoder(field, layout),
   }));
   if (tagged.length === 0) return (writer) => writer.unsignedVarint(0);
+  // A size precedes each value. One writer serves all of them, because a new one allocates a slab.
+  let content: Writer | undefined;
   return (writer, struct) => {
     const values = struct as Readonly<Record<string, unknown>>;
     const present = tagged.filter((field) => !isDefault(values[field.name], field.default));
     writer.unsignedVarint(present.length);
     for (const { name, tag, encode } of present) {
-      const content = new Writer();
+      content ??= new Writer();
+      // Left over if the encoder before has thrown.
+      content.discard();
       encode(content, values[name]);
       writer.unsignedVarint(tag);
       writer.unsignedVarint(content.size);
