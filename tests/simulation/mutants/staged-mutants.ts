@@ -12,6 +12,7 @@ const tests = {
   table: `${transactions}core/transaction.test.ts`,
   records: `${transactions}records/transaction-record.test.ts`,
   lateMarkers: 'tests/simulation/late-markers.test.ts',
+  lateDecisions: 'tests/simulation/late-decisions.test.ts',
   races: 'tests/simulation/transaction-races.test.ts',
   offsets: 'tests/simulation/transactional-offsets.test.ts',
   wire: 'tests/conformance/wire-transactions.test.ts',
@@ -93,6 +94,14 @@ export const stagedMutants: readonly Mutant[] = [
     wrong: '',
     guard: 'row 44: T2, T20',
     test: tests.lateRequests,
+  },
+  {
+    name: 'serve-a-connection-from-before-the-return',
+    file: `${transactions}coordinator/newest-connections.ts`,
+    line: 'if (sender.connectedMs < this.#returnedMs) throw new OutdatedConnectionError(transactionalId);',
+    wrong: '',
+    guard: 'row 44: T2, T20',
+    test: tests.lateDecisions,
   },
   {
     name: 'commit-without-a-transaction',

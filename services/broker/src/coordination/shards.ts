@@ -91,6 +91,11 @@ export class Shards<OwnShard extends Shard> {
     if (this.#shards.get(index) === shard) this.#shards.delete(index);
   }
 
+  /** Whether this process has had a shard of the partition that has ended. */
+  hasLedBefore({ index }: Partition): boolean {
+    return this.#closedEpochs.has(index);
+  }
+
   /** The active shard of a partition in its current leader epoch. */
   of({ index, leaderEpoch }: Partition): OwnShard | undefined {
     const shard = this.#shards.get(index);

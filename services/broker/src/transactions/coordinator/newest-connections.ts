@@ -12,7 +12,7 @@ export class OutdatedConnectionError extends Error {
   override readonly name = 'OutdatedConnectionError';
 
   constructor(transactionalId: string) {
-    super(`the producer of transactional id '${transactionalId}' has a newer connection`);
+    super(`the producer of transactional id '${transactionalId}' may have a newer connection`);
   }
 }
 
@@ -21,12 +21,22 @@ export class OutdatedConnectionError extends Error {
  * over many transactions. A producer that got no answer opens another connection and repeats its request there. If the
  * first copy arrives late, it would end or extend the next transaction (X3, X4). So only the newest connection counts.
  * A client that uses two connections loses the older one, and continues on a new one.
+ *
+ * While another broker was the coordinator, the producer may have repeated its request there. So a broker that becomes
+ * the coordinator again accepts no connection from before its return.
  */
 export class NewestConnections {
   readonly #newest = new Map<string, Sender>();
+  readonly #returnedMs: number;
+
+  /** `returnedMs`: when this broker became the coordinator again; undefined the first time. */
+  constructor(returnedMs: number | undefined) {
+    this.#returnedMs = returnedMs ?? Number.NEGATIVE_INFINITY;
+  }
 
   /** Throws `OutdatedConnectionError`. `sender` is the current producer of the transactional id. */
   check(transactionalId: string, sender: Sender): void {
+    if (sender.connectedMs < this.#returnedMs) throw new OutdatedConnectionError(transactionalId);
     const newest = this.#newest.get(transactionalId);
     const isKnown = newest !== undefined && isSame(newest.producer, sender.producer);
     if (isKnown && sender.connectedMs < newest.connectedMs) throw new OutdatedConnectionError(transactionalId);

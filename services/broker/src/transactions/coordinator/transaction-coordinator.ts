@@ -108,6 +108,7 @@ export class TransactionCoordinator {
     return new TransactionShard({
       ...this.#options,
       partition,
+      hasReturned: this.#shards.hasLedBefore(partition),
       writeTimeoutMs,
       onActive: (shard) => {
         this.#closing.set(shard, new AbortController());

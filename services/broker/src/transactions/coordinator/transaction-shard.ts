@@ -12,6 +12,8 @@ import { NewestConnections } from './newest-connections.ts';
 
 export interface TransactionShardOptions {
   readonly partition: Partition;
+  /** This process has coordinated the partition in an earlier leader epoch. */
+  readonly hasReturned: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly deadlines: Deadlines;
@@ -38,7 +40,7 @@ export class TransactionShard implements Shard {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   readonly transactions = new Map<string, Transaction>();
-  readonly connections = new NewestConnections();
+  readonly connections: NewestConnections;
   /** Decided transactions that have all their markers. */
   readonly #ended = new WeakSet<Transaction>();
   /** When this coordinator learned of each open transaction, by the monotonic clock: wall clocks may jump. */
@@ -52,10 +54,11 @@ export class TransactionShard implements Shard {
   readonly #gathering: Gathering<GatheredWrite>;
 
   constructor(options: TransactionShardOptions) {
-    const { partition, logger } = options;
+    const { partition, hasReturned, clock, logger } = options;
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
+    this.connections = new NewestConnections(hasReturned ? clock.monotonicMs() : undefined);
     this.#gathering = new Gathering(options, (writes, done) => this.#append(writes, done));
     this.#log = new StateLog({
       ...options,
