@@ -25,6 +25,7 @@ import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
 import { benchTransactions } from './workloads/transactions.ts';
+import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
 
 const { values } = parseArgs({
   options: {
@@ -49,7 +50,7 @@ const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure
   logins: benchLogins,
   tls: benchTls,
   quotas: benchQuotas,
-  transactions: benchTransactions,
+  transactions: async () => [...(await benchTransactions()), ...(await benchTransactionsBesideKafka())],
   streams: () => benchStreams(),
   scaling: benchScaling,
   sdk: benchSdk,

@@ -11,8 +11,6 @@ export interface Commits {
   readonly producers: number;
   /** The same records without transactions: one replicated write each. */
   readonly isPlain: boolean;
-  /** Each producer writes once in this time. Default: without a pause. */
-  readonly everyMs?: number;
   readonly ignoredSeconds: number;
   readonly seconds: number;
 }
@@ -24,7 +22,7 @@ export interface CommitRate {
 }
 
 export async function commits(client: Client, workload: Commits): Promise<CommitRate> {
-  const { topic, producers, isPlain, everyMs, ignoredSeconds, seconds } = workload;
+  const { topic, producers, isPlain, ignoredSeconds, seconds } = workload;
   const latencies: number[] = [];
   const fromMs = performance.now() + ignoredSeconds * 1_000;
   const untilMs = fromMs + seconds * 1_000;
@@ -32,8 +30,6 @@ export async function commits(client: Client, workload: Commits): Promise<Commit
     const producer = client.producer({ ...(isPlain ? {} : { transactionalId: `${topic}-${i}` }), 'linger.ms': 0 });
     const record = { topic, value: 'x' };
     for (let nowMs = performance.now(); nowMs < untilMs; ) {
-      // Each producer has its own moment in the interval.
-      if (everyMs !== undefined) await sleep(everyMs - ((nowMs + (i * everyMs) / producers) % everyMs));
       const startedMs = performance.now();
       await (isPlain ? producer.send(record) : producer.transaction((transaction) => void transaction.send(record)));
       nowMs = performance.now();
@@ -43,6 +39,78 @@ export async function commits(client: Client, workload: Commits): Promise<Commit
   };
   await Promise.all(Array.from({ length: producers }, run));
   return { perSecond: latencies.length / seconds, latencies };
+}
+
+/** Turns with plain writes and turns with transactions follow each other. Processes agree on them by the wall clock. */
+export interface Turns {
+  readonly topic: string;
+  readonly startMs: number;
+  readonly turnMs: number;
+  readonly turns: number;
+}
+
+export interface PacedTurns extends Turns {
+  readonly kind: 'paced-turns';
+  readonly producers: number;
+  /** Each producer writes one record in this time. */
+  readonly everyMs: number;
+}
+
+/** Returns how many transactions were committed. */
+export async function pacedTurns(client: Client, workload: PacedTurns): Promise<number> {
+  const { topic, producers, everyMs, startMs, turnMs, turns } = workload;
+  const record = { topic, value: 'x' };
+  let committed = 0;
+  const run = async (_: unknown, i: number): Promise<void> => {
+    await using plain = client.producer({ 'linger.ms': 0 });
+    await using transactional = client.producer({ transactionalId: `${topic}-${i}`, 'linger.ms': 0 });
+    // Each producer has its own moment in the interval.
+    for (let atMs = (i * everyMs) / producers; atMs < turns * turnMs; atMs += everyMs) {
+      const leftMs = startMs + atMs - Date.now();
+      if (leftMs < 0) continue;
+      await sleep(leftMs);
+      if (!hasTransactions(atMs, workload)) await plain.send(record);
+      else await transactional.transaction((transaction) => void transaction.send(record)).then(() => committed++);
+    }
+  };
+  await Promise.all(Array.from({ length: producers }, run));
+  return committed;
+}
+
+export interface LatencyInTurns extends Turns {
+  readonly kind: 'latency-in-turns';
+  readonly perSecond: number;
+  readonly ignoredTurns: number;
+}
+
+export type LatenciesInTurns = Readonly<Record<'plain' | 'transactional', readonly number[]>>;
+
+/** The last transactions of a turn are completed at the start of the next one. */
+const ignoredMsOfTurn = 300;
+
+/** Milliseconds from the moment at which a plain record is due to its acknowledgement, by the kind of its turn. */
+export async function latencyInTurns(client: Client, workload: LatencyInTurns): Promise<LatenciesInTurns> {
+  const { topic, perSecond, ignoredTurns, turnMs, turns } = workload;
+  await using producer = client.producer({ 'linger.ms': 0 });
+  const record = { topic, value: Buffer.alloc(100, 'x') };
+  const latencies = { plain: [] as number[], transactional: [] as number[] };
+  const startMs = workload.startMs - performance.timeOrigin;
+  for (let atMs = 0; atMs < turns * turnMs; atMs += 1_000 / perSecond) {
+    const dueMs = startMs + atMs;
+    while (performance.now() < dueMs) await sleep(dueMs - performance.now());
+    const counts = atMs >= ignoredTurns * turnMs && atMs % turnMs >= ignoredMsOfTurn;
+    const ofTurn = hasTransactions(atMs, workload) ? latencies.transactional : latencies.plain;
+    producer.send(record, (error) => {
+      if (error !== null) throw error;
+      if (counts) ofTurn.push(performance.now() - dueMs);
+    });
+  }
+  await producer.flush();
+  return latencies;
+}
+
+function hasTransactions(atMs: number, { turnMs }: Turns): boolean {
+  return Math.floor(atMs / turnMs) % 2 === 1;
 }
 
 export interface CommitEvery {

@@ -30,6 +30,11 @@ import {
   commitEvery,
   commits,
   commitToReader,
+  type LatenciesInTurns,
+  type LatencyInTurns,
+  latencyInTurns,
+  type PacedTurns,
+  pacedTurns,
 } from './transactional-workloads.ts';
 
 export type Workload =
@@ -40,6 +45,8 @@ export type Workload =
   | Commits
   | CommitEvery
   | CommitToReader
+  | PacedTurns
+  | LatencyInTurns
   | {
       readonly kind: 'produce';
       readonly topic: string;
@@ -83,11 +90,13 @@ type ResultOf<W extends Workload> = W['kind'] extends 'produce' | 'consume' | 'o
       ? MemoryUse
       : W['kind'] extends 'commits'
         ? CommitRate
-        : W['kind'] extends 'commit-every'
+        : W['kind'] extends 'commit-every' | 'paced-turns'
           ? number
           : W['kind'] extends 'commit-to-reader'
             ? readonly number[]
-            : Latency;
+            : W['kind'] extends 'latency-in-turns'
+              ? LatenciesInTurns
+              : Latency;
 
 /** Runs a workload in a child process. */
 export function runWorkload<const W extends Workload>(bootstrapServers: string, workload: W): Promise<ResultOf<W>> {
@@ -238,6 +247,8 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     commits,
     'commit-every': commitEvery,
     'commit-to-reader': commitToReader,
+    'paced-turns': pacedTurns,
+    'latency-in-turns': latencyInTurns,
   };
   const run = runs[workload.kind] as (client: Client, workload: Workload) => Promise<unknown>;
   const result = await run(client, workload);

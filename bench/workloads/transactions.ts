@@ -7,11 +7,6 @@ import { runWorkload } from '../worker.ts';
 
 const everyMs = 100;
 
-interface Latency {
-  readonly p50: number;
-  readonly p99: number;
-}
-
 /** Transactions on three brokers: replication factor 3, all on the disks. */
 export async function benchTransactions(): Promise<Figure[]> {
   await using cluster = await startLocalCluster();
@@ -57,37 +52,23 @@ async function untilVisible(servers: string): Promise<Figure> {
 }
 
 /**
- * The load leaves the cores room: on a full machine every load delays the others. One slow sync moves the p99 of a run,
- * so the two loads take turns, and the medians count.
+ * The load leaves the cores room: on a full machine every load delays the others. Plain writes and transactions take
+ * turns in the same two processes, so that slow syncs and the compiler's work delay both alike.
  */
 async function latencyOfOthers(servers: string): Promise<Figure> {
   const producers = 5;
-  const load = { kind: 'commits', topic: 'paced', producers, everyMs, ignoredSeconds: 0, seconds: 6.5 } as const;
-  const others = {
-    kind: 'produce-latency',
-    topic: 'others',
-    records: 1_200,
-    recordBytes: 100,
-    perSecond: 200,
-  } as const;
-  const beside = (isPlain: boolean) =>
-    Promise.all([
-      runWorkload(servers, { ...others, settings: { 'linger.ms': 0 } }),
-      runWorkload(servers, { ...load, isPlain }),
-    ]);
-  const plain: Latency[] = [];
-  const transactional: Latency[] = [];
-  for (let round = 0; round < 5; round++) {
-    plain.push((await beside(true))[0]);
-    transactional.push((await beside(false))[0]);
-  }
-  const [without, { p50, p99 }] = [medianOf(plain), medianOf(transactional)];
+  const turns = { startMs: Date.now() + 2_000, turnMs: 2_000, turns: 20 };
+  const [{ plain, transactional }, committed] = await Promise.all([
+    runWorkload(servers, { kind: 'latency-in-turns', topic: 'others', ...turns, perSecond: 200, ignoredTurns: 6 }),
+    runWorkload(servers, { kind: 'paced-turns', topic: 'paced', ...turns, producers, everyMs }),
+  ]);
+  const p50 = (latencies: readonly number[]): string => `${at(latencies, 0.5).toFixed(1)} ms`;
   return {
     name: `produce beside ${producers} producers that commit every ${everyMs} ms, p99`,
-    value: p99,
+    value: at(transactional, 0.99),
     unit: 'ms',
-    limit: { name: 'the p99 beside their plain writes', value: without.p99 },
-    note: `p50 ${p50.toFixed(1)} ms, beside plain writes ${without.p50.toFixed(1)} ms`,
+    limit: { name: 'the p99 beside their plain writes', value: at(plain, 0.99) },
+    note: `p50 ${p50(transactional)}, beside plain writes ${p50(plain)}; ${committed} transactions`,
   };
 }
 
@@ -100,11 +81,6 @@ async function shareOfThroughput(servers: string): Promise<Figure> {
     unit: '%',
     aim: { value: 95, bound: 'at least' },
   };
-}
-
-function medianOf(runs: readonly Latency[]): Latency {
-  const all = (key: keyof Latency): number[] => runs.map((run) => run[key]);
-  return { p50: at(all('p50'), 0.5), p99: at(all('p99'), 0.5) };
 }
 
 function at(values: readonly number[], q: number): number {
