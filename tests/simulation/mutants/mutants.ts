@@ -61,7 +61,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return progress?.brokerEpoch === member.brokerEpoch ? progress : undefined;',
     wrong: 'return progress;',
     guard: 'rows 9, 10 (KIP-903): R4',
-    known: { seed: 1, taken: 1 },
+    known: { seed: 4, taken: 4 },
   },
   {
     name: 'admit-below-the-epoch-start',
@@ -93,7 +93,7 @@ export const mutants: readonly Mutant[] = [
     line: 'flushedOffset: Math.min(log.flushedOffset, log.logEndOffset),',
     wrong: 'flushedOffset: log.logEndOffset,',
     guard: 'rows 8, 37: R2, R10',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 1, taken: 1 },
   },
   {
     name: 'keep-the-broker-epoch-across-a-restart',
@@ -220,8 +220,7 @@ export const mutants: readonly Mutant[] = [
     line: "if (plan.bad !== undefined && health.state.kind !== 'damaged') {",
     wrong: 'if (plan.offset < -1 && plan.bad !== undefined) {',
     guard: 'row 57: R8',
-    weather: 'damage',
-    known: { seed: 544, taken: 92 },
+    test: 'services/broker/src/log/recovery.test.ts',
   },
   {
     name: 'serve-consumers-up-to-the-log-end',
@@ -324,8 +323,7 @@ export const mutants: readonly Mutant[] = [
     line: "return outcome === 'committed' ? { ok: true, ...decision.answer } : { ok: false, error: errorOf[outcome] };",
     wrong: 'return { ok: true, ...decision.answer };',
     guard: 'row 50 (KIP-848): G2',
-    protocol: 'consumer',
-    known: { seed: 103, taken: 20 },
+    test: 'tests/simulation/unreplicated-epochs.test.ts',
   },
   {
     name: 'commit-again-for-a-partition-that-came-back',

@@ -93,6 +93,15 @@ describe('row 57', () => {
     expect(() => again.appendAsLeader(batch(1), 0, 0)).toThrow(expect.objectContaining({ code: 'damaged' }));
   });
 
+  test('a truncation that meets a corrupt batch below its offset reports damage, and the log keeps its length', async () => {
+    const { world, log } = await flushedWorld('below the cut', 4);
+    const { path, size } = lastSegment(world);
+    world.node.disk.flipBit(path, 8 * 400);
+    await expect(world.complete(log.truncateTo(9))).rejects.toMatchObject({ code: 'damaged' });
+    expect(log.damage).toMatchObject({ offset: 3 });
+    expect(world.node.disk.files().get(path)).toBe(size);
+  });
+
   test('damage is remembered across clean and unclean stops until a truncation repairs it', async () => {
     const { world } = await flushedWorld('known', 30);
     world.node.crash();
