@@ -216,3 +216,11 @@ export function transactionFiguresOf({ events }: TransactionsHistory): Transacti
   for (const { outcome } of writtenIn(events).values()) figures[outcome]++;
   return figures;
 }
+
+const committedMin = 20;
+
+/** A run with fewer transactions proves too little. */
+export function hasEnoughTransactions(history: TransactionsHistory): boolean {
+  const { committed, aborted } = transactionFiguresOf(history);
+  return committed >= committedMin && aborted > 0;
+}

@@ -7,7 +7,12 @@ import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-
 import { checkHistory } from '../checker/check-history.ts';
 import { checkAckedOnDisks, checkLogs, type ReplicaLog } from '../checker/check-logs.ts';
 import { checkStreams, streamsFiguresOf } from '../checker/check-streams.ts';
-import { abortedByErrors, checkTransactions, transactionFiguresOf } from '../checker/check-transactions.ts';
+import {
+  abortedByErrors,
+  checkTransactions,
+  hasEnoughTransactions,
+  transactionFiguresOf,
+} from '../checker/check-transactions.ts';
 import { figuresOf } from '../checker/figures.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
 import type { Violation } from '../checker/violation.ts';
@@ -67,7 +72,6 @@ const fullIsrTimeoutMs = 60_000;
 const unseenTimeoutMs = 30_000;
 const finalReadTimeoutMs = 60_000;
 const ackedMin = 100;
-const committedMin = 20;
 const firstAcksTimeoutMs = 30_000;
 /** More than any workload writes in a run. */
 const diskBytes = 192 * 1_048_576;
@@ -292,6 +296,7 @@ export class CellRun {
       );
     const idle = await failure(this.#transactions?.awaitCommits(healedMs));
     if (idle !== undefined) this.#violate('liveness', idle);
+    else await this.#transactions?.continueUntil(hasEnoughTransactions);
     const open = await failure(this.#transactions?.finish());
     if (open !== undefined) this.#violate('T18', open);
   }
@@ -466,8 +471,8 @@ export class CellRun {
         this.#violate('liveness', `${transaction} was aborted during graceful restarts: ${error}`);
       }
     }
-    const { committed, aborted } = transactionFiguresOf(history);
-    if (committed < committedMin || aborted === 0) {
+    if (!hasEnoughTransactions(history)) {
+      const { committed, aborted } = transactionFiguresOf(history);
       this.#violate('vacuous', `only ${committed} transactions were committed, and ${aborted} aborted`);
     }
   }

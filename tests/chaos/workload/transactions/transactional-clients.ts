@@ -98,6 +98,12 @@ export class TransactionalClients {
     }
   }
 
+  /** Gives a slow machine more time for its transactions, up to a limit. */
+  async continueUntil(isEnough: (history: TransactionsHistory) => boolean): Promise<void> {
+    const deadline = performance.now() + commitTimeoutMs;
+    while (!isEnough(this.history) && performance.now() < deadline) await delay(250);
+  }
+
   /** Ends all transactions, waits until every record is read and copied, and reads everything again. */
   async finish(): Promise<void> {
     // On a slow machine it would spend most of the time limit with starting.
