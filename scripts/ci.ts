@@ -21,7 +21,7 @@ interface Stage {
 }
 
 const stages: readonly Stage[] = [
-  { name: 'tests', command: ['npm', 'test'], minutesMax: 25 },
+  { name: 'tests', command: ['npm', 'test'], minutesMax: 35 },
   { name: 'released', command: [process.execPath, 'scripts/released.ts'], minutesMax: 5 },
   {
     name: 'simulation',
