@@ -48,8 +48,18 @@ export function lastLine(text: string): string {
   return text.trim().split('\n').at(-1) ?? '';
 }
 
-/** A free port of the loopback interface. */
-export function freePort(): Promise<number> {
+/** The system may offer a port again before the server that got it listens there. */
+const givenPorts = new Set<number>();
+
+/** A free port of the loopback interface, another one with each call. */
+export async function freePort(): Promise<number> {
+  let port = await offeredPort();
+  while (givenPorts.has(port)) port = await offeredPort();
+  givenPorts.add(port);
+  return port;
+}
+
+function offeredPort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', reject);
