@@ -97,7 +97,7 @@ export async function latencyInTurns(client: Client, workload: LatencyInTurns): 
   const startMs = workload.startMs - performance.timeOrigin;
   for (let atMs = 0; atMs < turns * turnMs; atMs += 1_000 / perSecond) {
     const dueMs = startMs + atMs;
-    while (performance.now() < dueMs) await sleep(dueMs - performance.now());
+    while (performance.now() < dueMs) await sleep(Math.max(1, dueMs - performance.now()));
     const counts = atMs >= ignoredTurns * turnMs && atMs % turnMs >= ignoredMsOfTurn;
     const ofTurn = hasTransactions(atMs, workload) ? latencies.transactional : latencies.plain;
     producer.send(record, (error) => {

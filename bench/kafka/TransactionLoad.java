@@ -193,9 +193,10 @@ public class TransactionLoad {
     return producer;
   }
 
-  private static void commitOne(KafkaProducer<byte[], byte[]> producer, String topic) {
+  private static void commitOne(KafkaProducer<byte[], byte[]> producer, String topic) throws Exception {
     producer.beginTransaction();
-    producer.send(new ProducerRecord<>(topic, SMALL));
+    // The client looks for unsent records outside of its lock, so its EndTxn could overtake one that is not awaited.
+    producer.send(new ProducerRecord<>(topic, SMALL)).get();
     producer.commitTransaction();
   }
 
