@@ -215,3 +215,12 @@ test('bytesOf: results do not share memory, and a failed call leaves no bytes be
   one.fill(9);
   expect(two).toEqual(Buffer.concat([Uint8Array.of(0, 2), new Uint8Array(5_000)]));
 });
+
+test('a tagged field that cannot be encoded leaves nothing behind for the next message', () => {
+  const message = new Message({ topics: structs({ id: int32(), name: string() }, { tag: 0 }) }, parseVersions('0+'));
+  const encoded = (name: unknown) =>
+    bytesOf((writer) => message.encode(writer, 0, { topics: [{ id: 7, name: name as string }] }));
+  const before = encoded('orders');
+  expect(thrown(() => encoded(null))).toEqual(protocolError('malformed'));
+  expect(encoded('orders')).toEqual(before);
+});
