@@ -3,11 +3,13 @@
 // Arguments: servers, group, input topic, output topic, transactional id. Runs until its standard input is closed.
 
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -16,6 +18,8 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.StaleMemberEpochException;
+import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -24,7 +28,7 @@ public class TransactionalCopy {
     private static final AtomicBoolean isEnding = new AtomicBoolean();
 
     private final String[] args;
-    private final KafkaConsumer<String, String> consumer;
+    private KafkaConsumer<String, String> consumer;
     private KafkaProducer<String, String> producer;
     private int transactions;
 
@@ -42,15 +46,21 @@ public class TransactionalCopy {
 
     private TransactionalCopy(String[] args) {
         this.args = args;
-        consumer = new KafkaConsumer<>(consumerConfig(), new StringDeserializer(), new StringDeserializer());
+        consumer = newConsumer();
         producer = newProducer();
     }
 
     private void run() {
-        consumer.subscribe(List.of(args[2]));
         while (!isEnding.get()) {
-            ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
-            if (!records.isEmpty()) copy(records);
+            try {
+                ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
+                if (!records.isEmpty()) copy(records);
+            } catch (UnknownMemberIdException | StaleMemberEpochException error) {
+                // A former member gets no committed offsets (KIP-848), so this one cannot rewind.
+                System.out.println("a new consumer after " + error);
+                consumer.close(Duration.ZERO);
+                consumer = newConsumer();
+            }
         }
         consumer.close();
         producer.close();
@@ -99,6 +109,23 @@ public class TransactionalCopy {
             if (next == null) consumer.seekToBeginning(List.of(partition));
             else consumer.seek(partition, next);
         }
+    }
+
+    private KafkaConsumer<String, String> newConsumer() {
+        KafkaConsumer<String, String> created =
+            new KafkaConsumer<>(consumerConfig(), new StringDeserializer(), new StringDeserializer());
+        // Without a listener, the consumer of KIP-848 gives up partitions and joins again in its background thread, in
+        // the middle of a poll or a transaction. With one, it waits for the next poll.
+        created.subscribe(List.of(args[2]), new ConsumerRebalanceListener() {
+            public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+                System.out.println("has got " + partitions);
+            }
+
+            public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+                System.out.println("gives up " + partitions);
+            }
+        });
+        return created;
     }
 
     private KafkaProducer<String, String> newProducer() {

@@ -29,6 +29,7 @@ export class Copier {
   #child: ChildProcess | undefined;
   #ended: Promise<number | null> = Promise.resolve(null);
   #lastOutput = '';
+  #hasCrashed = false;
 
   constructor(program: CopierProgram, task: CopyTask) {
     this.name = task.transactionalId;
@@ -42,8 +43,9 @@ export class Copier {
     return this.#lastOutput;
   }
 
-  get isRunning(): boolean {
-    return this.#child !== undefined;
+  /** It has ended by itself at some time. The other member, or a restart, would hide that. */
+  get hasCrashed(): boolean {
+    return this.#hasCrashed;
   }
 
   start(): void {
@@ -59,6 +61,7 @@ export class Copier {
       child.once('error', (error) => this.#note(error.message));
       child.once('close', (status, signal) => {
         this.#note(`ended with ${signal ?? status}`);
+        this.#hasCrashed ||= signal !== 'SIGKILL' && !child.stdin.writableEnded;
         this.#child = undefined;
         resolve(status);
       });

@@ -107,7 +107,7 @@ async function finish({ targets: { copiers }, written, progress, list }: Copying
     `only the first ${progress.next} of ${written.next}; ${outputOf(copiers)}`,
   );
   const statuses = await Promise.all(copiers.map((copier) => copier.end()));
-  const isClean = statuses.every((status) => status === 0);
+  const isClean = statuses.every((status) => status === 0) && !copiers.some((copier) => copier.hasCrashed);
   list.verdict('ends without an error', isClean, `status ${statuses.join(', ')}: ${outputOf(copiers)}`);
 }
 

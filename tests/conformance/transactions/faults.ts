@@ -66,6 +66,15 @@ export const memberFaults: readonly Fault[] = [
     },
     end: async ({ copiers }) => copiers[1]?.signal('SIGCONT'),
   },
+  {
+    // As if their sessions had expired, but at once: they learn it in the middle of a transaction.
+    name: 'all members are removed from the group',
+    begin: async ({ cluster, group }) => {
+      await cluster.sdk.admin().removeMembersFromConsumerGroup(group);
+      return 0;
+    },
+    end: async () => {},
+  },
 ];
 
 /** For clients that cannot be told apart after a rebalance: one member, which continues its own transactional id. */
