@@ -184,8 +184,10 @@ class Pump {
   }
 
   #end(broken: boolean): void {
-    if (broken) this.#target.resetAndDestroy();
-    else this.#target.end();
+    if (!broken) this.#target.end();
+    // Node cannot reset a socket during its shutdown: the socket would stay open, and the process spin when it exits.
+    else if (this.#target.writableEnded && !this.#target.writableFinished) this.#target.destroy();
+    else this.#target.resetAndDestroy();
     if (this.#source.destroyed) this.onEnd();
   }
 }

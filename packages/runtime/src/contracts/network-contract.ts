@@ -229,6 +229,17 @@ function closeContract(make: MakeWorld): void {
     await world.settle(pair.listener.close());
   });
 
+  test('destroy closes a connection that is just ending', async (world) => {
+    const pair = await connect(world);
+    pair.server.listen();
+    pair.client.listen().connection.end();
+    await new Promise((resolve) => process.nextTick(resolve));
+    pair.client.connection.destroy();
+    await waitFor(world, () => pair.client.closes.length === 1 && pair.server.closes.length === 1);
+    expect(pair.client.closes).toEqual(['closed']);
+    await world.settle(pair.listener.close());
+  });
+
   test('a close before handle is reported after the call', async (world) => {
     const pair = await connect(world);
     pair.client.listen().connection.destroy();

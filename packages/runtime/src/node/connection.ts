@@ -94,7 +94,10 @@ export class NodeConnection implements Connection {
   destroy(): void {
     if (this.#closed || this.#socket.destroyed) return;
     this.#error ??= new NetworkError('closed', 'the connection was closed from this side');
-    this.#carrier.resetAndDestroy();
+    // Node cannot reset a socket during its shutdown: the socket would stay open, and the process spin when it exits.
+    const { writableEnded, writableFinished, writableLength } = this.#socket;
+    if (writableEnded && !writableFinished && writableLength === 0) this.#socket.destroy();
+    else this.#carrier.resetAndDestroy();
   }
 
   readonly #onData = (bytes: Uint8Array): void => this.#handler?.onData(bytes);
