@@ -66,6 +66,8 @@ public class ExactlyOnceSums {
             // goes on without its answer.
             "admin.default.api.timeout.ms", "3000",
             "producer.transaction.timeout.ms", "8000",
+            // A JoinGroup waits for this long, whatever request.timeout.ms says.
+            "consumer.max.poll.interval.ms", "12000",
             "consumer.auto.offset.reset", "earliest",
             "consumer.session.timeout.ms", "3000",
             "consumer.heartbeat.interval.ms", "500"));

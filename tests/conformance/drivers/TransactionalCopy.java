@@ -144,6 +144,8 @@ public class TransactionalCopy {
             "auto.offset.reset", "earliest",
             "enable.auto.commit", "false",
             "isolation.level", "read_committed",
+            // A JoinGroup waits for this long, whatever request.timeout.ms says.
+            "max.poll.interval.ms", "12000",
             "max.poll.records", "20"));
         boolean isNew = !org.apache.kafka.common.utils.AppInfoParser.getVersion().startsWith("3.");
         if (isNew) config.put("group.protocol", "consumer");
