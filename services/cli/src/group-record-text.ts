@@ -61,6 +61,14 @@ function dataOfValue(record: GroupRecord, decodeMembers: boolean): object | null
       const { classic, ...member } = record.value;
       return { ...member, classicMemberMetadata: classic === null ? undefined : classicOf(classic) };
     }
+    case 'current-assignment': {
+      const { assignedPartitions: assigned, partitionsPendingRevocation: pending } = record.value;
+      return {
+        ...record.value,
+        assignedPartitions: assigned.map(heldOf),
+        partitionsPendingRevocation: pending.map(heldOf),
+      };
+    }
     case 'streams-group':
       return { ...record.value, stoppedBy: record.value.stoppedBy || undefined };
     default:
@@ -84,6 +92,10 @@ function generationOf(value: Generation, decodeMembers: boolean): object {
     assignment: decodeMembers ? decoded(member.assignment, assignmentOf) : base64(member.assignment),
   }));
   return { protocolType, generation, protocol, leader, currentStateTimestamp: stateTimestampMs, members };
+}
+
+function heldOf(held: ValueOf<'current-assignment'>['assignedPartitions'][number]): object {
+  return { ...held, assignmentEpochs: held.assignmentEpochs ?? undefined };
 }
 
 function classicOf({ sessionTimeoutMs, protocols }: NonNullable<ValueOf<'consumer-member'>['classic']>): object {

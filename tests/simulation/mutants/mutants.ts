@@ -311,7 +311,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'accept-a-commit-of-an-old-member-epoch',
     file: 'services/broker/src/groups/server-assigned/server-assigned-group.ts',
-    line: "if (metadata.classic === null) return 'STALE_MEMBER_EPOCH';",
+    line: "if (metadata.classic === null) return areAllHeld ? undefined : 'STALE_MEMBER_EPOCH';",
     wrong: 'if (metadata.classic === null) return undefined;',
     guard: 'row 49 (KIP-848): G4',
     protocol: 'consumer',

@@ -15,6 +15,7 @@ const tests = {
   lateDecisions: 'tests/simulation/late-decisions.test.ts',
   races: 'tests/simulation/transaction-races.test.ts',
   offsets: 'tests/simulation/transactional-offsets.test.ts',
+  epochs: 'tests/simulation/assignment-epochs.test.ts',
   wire: 'tests/conformance/wire-transactions.test.ts',
   lateRequests: 'tests/conformance/wire-late-transactions.test.ts',
 };
@@ -361,5 +362,21 @@ export const stagedMutants: readonly Mutant[] = [
     wrong: 'return [...this.committed.undecided.all];',
     guard: 'G3',
     test: tests.offsets,
+  },
+  {
+    name: 'accept-an-epoch-from-before-the-assignment',
+    file: `${broker}groups/server-assigned/server-assigned-group.ts`,
+    line: 'return since !== undefined && since <= generation && generation < current.epoch;',
+    wrong: 'return since !== undefined && generation < current.epoch;',
+    guard: 'row 49 (KIP-1251): G4',
+    test: tests.epochs,
+  },
+  {
+    name: 'accept-an-epoch-from-before-the-member-joined-again',
+    file: `${broker}groups/server-assigned/server-assigned-group.ts`,
+    line: 'const caller = request.memberEpoch === 0 ? restarted(found) : found;',
+    wrong: 'const caller = found;',
+    guard: 'row 49 (KIP-1251): G4',
+    test: tests.epochs,
   },
 ];

@@ -39,8 +39,8 @@ const current = {
   memberEpoch: 1,
   previousMemberEpoch: 0,
   state: 0,
-  assignedPartitions: partitions,
-  partitionsPendingRevocation: [],
+  assignedPartitions: partitions.map((held) => ({ ...held, assignmentEpochs: [1, 1] })),
+  partitionsPendingRevocation: partitions.map((held) => ({ ...held, partitions: [2], assignmentEpochs: null })),
 };
 const classic = { sessionTimeoutMs: 45_000, protocols: [{ name: 'range', metadata: subscription }] };
 const commit = { offset: 3, leaderEpoch: -1, metadata: 'a "b"', commitTimestampMs: 1_795_208_972_290 };
@@ -94,7 +94,7 @@ const cases: readonly (readonly [GroupRecord, key: string, payload: string])[] =
   [
     { kind: 'current-assignment', group: 'g', member: 'm', value: current },
     '{"type":"8","data":{"groupId":"g","memberId":"m"}}',
-    '{"version":"0","data":{"memberEpoch":1,"previousMemberEpoch":0,"state":0,"assignedPartitions":[{"topicId":"2h7y3eV7SPGqZj65ji7Hbw","partitions":[0,1]}],"partitionsPendingRevocation":[]}}',
+    '{"version":"0","data":{"memberEpoch":1,"previousMemberEpoch":0,"state":0,"assignedPartitions":[{"topicId":"2h7y3eV7SPGqZj65ji7Hbw","partitions":[0,1],"assignmentEpochs":[1,1]}],"partitionsPendingRevocation":[{"topicId":"2h7y3eV7SPGqZj65ji7Hbw","partitions":[2]}]}}',
   ],
 ];
 

@@ -115,7 +115,7 @@ function checkCommit(
   const streams = shard.streamsGroups.get(groupId);
   if (streams !== undefined) return streams.checkCommit(claim, offsets);
   const serverAssigned = shard.serverAssignedGroups.get(groupId);
-  if (serverAssigned !== undefined) return serverAssigned.checkCommit(claim);
+  if (serverAssigned !== undefined) return serverAssigned.checkCommit(claim, offsets);
   const group = shard.groupOf(groupId);
   const error = group.checkCommit(claim, nowMs);
   shard.forgetIfBlank(group);

@@ -138,8 +138,8 @@ describe('upgrade of a classic group to a server-assigned one (KIP-848)', () => 
     const group = upgraded([member('a', [0, 1]), member('b', [2, 3])]);
     expect([group.state.epoch, group.state.targetEpoch]).toEqual([generation, generation]);
     expect(['T/0', 'T/3'].map((partition) => group.state.ownerOf(partition))).toEqual(['a', 'b']);
-    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation })).toBeUndefined();
-    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation: 4 })).toBe('ILLEGAL_GENERATION');
+    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation }, [])).toBeUndefined();
+    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation: 4 }, [])).toBe('ILLEGAL_GENERATION');
     expect(group.tick(9_999)).toEqual([]);
     expect(group.tick(10_000).map((record) => 'member' in record && record.member)).toContain('a');
   });

@@ -139,6 +139,7 @@ function recordsOf(
       state: pendingRevocation.size > 0 ? memberStates.unrevoked : memberStates.stable,
       assigned: holder.assigned,
       pendingRevocation,
+      heldSince: new Map(),
     };
     const { member, metadata } = holder;
     return [

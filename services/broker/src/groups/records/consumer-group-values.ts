@@ -6,6 +6,12 @@ const { array, bytes, int8, int32, int64, optionalStruct, string, structs, uuid 
 // Kafka's record values of server-assigned groups (KIP-848).
 
 const partitions = structs({ topicId: uuid(), partitions: array(int32()) });
+const heldPartitions = structs({
+  topicId: uuid(),
+  partitions: array(int32()),
+  /** For each partition, the member epoch in which it was assigned (KIP-1251). Earlier releases skip it. */
+  assignmentEpochs: array(int32(), { nullable: '0+', tag: 0, default: null }),
+});
 
 const consumerGroup = {
   epoch: int32(),
@@ -34,8 +40,8 @@ const currentAssignment = {
   previousMemberEpoch: int32(),
   /** 0: stable; 1: has partitions to revoke; 2: waits for partitions that others still have to revoke. */
   state: int8(),
-  assignedPartitions: partitions,
-  partitionsPendingRevocation: partitions,
+  assignedPartitions: heldPartitions,
+  partitionsPendingRevocation: heldPartitions,
 };
 
 export type TopicPartitions = Decoded<typeof targetAssignment>['topicPartitions'];

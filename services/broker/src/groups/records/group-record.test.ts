@@ -47,13 +47,14 @@ const groupRecord = fc.record({
   value: fc.option(metadata),
 });
 
-const topicPartitions = fc.array(
-  fc.record({
-    topicId: fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => Buffer.from(id).toString('base64url')),
-    partitions: fc.array(int32, { maxLength: 4 }),
-  }),
-  { maxLength: 3 },
-);
+const ofTopic = {
+  topicId: fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => Buffer.from(id).toString('base64url')),
+  partitions: fc.array(int32, { maxLength: 4 }),
+};
+const topicPartitions = fc.array(fc.record(ofTopic), { maxLength: 3 });
+const heldPartitions = fc.array(fc.record({ ...ofTopic, assignmentEpochs: fc.option(ofTopic.partitions) }), {
+  maxLength: 3,
+});
 
 const consumerGroupRecord: fc.Arbitrary<GroupRecord> = fc.oneof(
   fc.record({
@@ -104,8 +105,8 @@ const consumerGroupRecord: fc.Arbitrary<GroupRecord> = fc.oneof(
         memberEpoch: int32,
         previousMemberEpoch: int32,
         state: fc.integer({ min: -128, max: 127 }),
-        assignedPartitions: topicPartitions,
-        partitionsPendingRevocation: topicPartitions,
+        assignedPartitions: heldPartitions,
+        partitionsPendingRevocation: heldPartitions,
       }),
     ),
   }),
@@ -300,12 +301,12 @@ describe("Kafka's schemas, byte for byte", () => {
           memberEpoch: 7,
           previousMemberEpoch: 6,
           state: 1,
-          assignedPartitions: [{ topicId, partitions: [0] }],
-          partitionsPendingRevocation: [{ topicId, partitions: [1] }],
+          assignedPartitions: [{ topicId, partitions: [0], assignmentEpochs: [5] }],
+          partitionsPendingRevocation: [{ topicId, partitions: [1], assignmentEpochs: null }],
         },
       },
       '0008 0001 67 0001 6d',
-      `0000 00000007 00000006 01 02 ${wireId} 02 00000000 00 02 ${wireId} 02 00000001 00 00`,
+      `0000 00000007 00000006 01 02 ${wireId} 02 00000000 01 00 05 02 00000005 02 ${wireId} 02 00000001 00 00`,
     ],
   ];
 

@@ -1,7 +1,7 @@
 import { unreachable } from '@naru/runtime';
 import type { ConsumerMemberValue, CurrentAssignmentValue } from '../records/consumer-group-values.ts';
 import type { ConsumerGroupRecord } from '../records/group-record.ts';
-import { noPartitions, type PartitionSet, partitionSet, topicPartitions } from './partition-set.ts';
+import { noPartitions, type PartitionSet, partitionKey, partitionSet, topicPartitions } from './partition-set.ts';
 
 /** Kafka's numbers in the records. */
 export const memberStates = {
@@ -26,6 +26,11 @@ export interface CurrentAssignment {
   readonly assigned: PartitionSet;
   /** Owned by the member until it confirms the revocation. */
   readonly pendingRevocation: PartitionSet;
+  /**
+   * For each partition, also one to revoke: the member epoch since which the member has held it. A partition without
+   * an entry counts as assigned just now.
+   */
+  readonly heldSince: ReadonlyMap<string, number>;
 }
 
 /** A static member has left temporarily (KIP-848). */
@@ -45,6 +50,7 @@ export const nothingAssigned: CurrentAssignment = {
   state: memberStates.stable,
   assigned: noPartitions,
   pendingRevocation: noPartitions,
+  heldSince: new Map(),
 };
 
 export const noMetadata: ConsumerMemberValue = {
@@ -169,12 +175,17 @@ export function targetRecord(group: string, member: string, target: PartitionSet
 }
 
 export function currentRecord(group: string, member: string, current: CurrentAssignment): ConsumerGroupRecord {
+  const withEpochs = (held: PartitionSet): CurrentAssignmentValue['assignedPartitions'] =>
+    topicPartitions(held).map(({ topicId, partitions }) => {
+      const epochs = partitions.map((one) => current.heldSince.get(partitionKey(topicId, one)) ?? current.epoch);
+      return { topicId, partitions, assignmentEpochs: epochs.map((epoch) => Math.max(0, epoch)) };
+    });
   const value: CurrentAssignmentValue = {
     memberEpoch: current.epoch,
     previousMemberEpoch: current.previousEpoch,
     state: current.state,
-    assignedPartitions: topicPartitions(current.assigned),
-    partitionsPendingRevocation: topicPartitions(current.pendingRevocation),
+    assignedPartitions: withEpochs(current.assigned),
+    partitionsPendingRevocation: withEpochs(current.pendingRevocation),
   };
   return { kind: 'current-assignment', group, member, value };
 }
@@ -187,5 +198,19 @@ function currentOf(value: CurrentAssignmentValue): CurrentAssignment {
     state: value.state === unrevoked || value.state === unreleased ? value.state : stable,
     assigned: partitionSet(value.assignedPartitions),
     pendingRevocation: partitionSet(value.partitionsPendingRevocation),
+    heldSince: heldSinceOf(value),
   };
+}
+
+/** A static member that is away has no epoch: its partitions are held anew when it returns. */
+function heldSinceOf(value: CurrentAssignmentValue): ReadonlyMap<string, number> {
+  const held = [...value.assignedPartitions, ...value.partitionsPendingRevocation];
+  const heldSince = new Map<string, number>();
+  for (const { topicId, partitions, assignmentEpochs } of held) {
+    for (const [i, partition] of partitions.entries()) {
+      const epoch = assignmentEpochs?.[i] ?? value.memberEpoch;
+      if (epoch > 0) heldSince.set(partitionKey(topicId, partition), epoch);
+    }
+  }
+  return heldSince;
 }

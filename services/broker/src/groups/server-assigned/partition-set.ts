@@ -33,7 +33,7 @@ export function topicPartitions(keys: PartitionSet): TopicPartitions {
     .map(([topicId, partitions]) => ({ topicId, partitions: partitions.sort((a, b) => a - b) }));
 }
 
-interface NamedPartition {
+export interface NamedPartition {
   readonly topic: string;
   readonly partition: number;
 }

@@ -51,5 +51,6 @@ function next({ current, target, targetEpoch, owned, isFree }: Reconciliation): 
     state,
     assigned: free.length === 0 ? kept : new Set([...kept, ...free]),
     pendingRevocation: noPartitions,
+    heldSince: new Map([...current.heldSince].filter(([partition]) => kept.has(partition))),
   };
 }

@@ -24,7 +24,14 @@ import {
   timesOf,
 } from './group-types.ts';
 import { MemberDeadlines } from './member-deadlines.ts';
-import { isSameSet, isSubset, noPartitions, type PartitionSet } from './partition-set.ts';
+import {
+  isSameSet,
+  isSubset,
+  type NamedPartition,
+  noPartitions,
+  type PartitionSet,
+  partitionKey,
+} from './partition-set.ts';
 import { reconcile } from './reconciliation.ts';
 import { outdatedHash, TargetAssignments } from './target-assignment.ts';
 import type { TopicCatalog } from './topic-catalog.ts';
@@ -141,7 +148,8 @@ export class ServerAssignedGroup {
   heartbeat(request: MemberHeartbeat, nowMs: number): Decision<HeartbeatAnswer> {
     const error = this.#heartbeatError(request);
     if (error !== undefined) return { ok: false, error: error };
-    const caller = this.callerOf(request.memberId, request.instanceId);
+    const found = this.callerOf(request.memberId, request.instanceId);
+    const caller = request.memberEpoch === 0 ? restarted(found) : found;
     const { before } = caller;
     const metadata = updated(before.metadata, request);
     this.extendSession(request.memberId, metadata, nowMs);
@@ -190,7 +198,8 @@ export class ServerAssignedGroup {
       owned,
       isFree: (partition) => [undefined, member.id, former?.id].includes(this.state.ownerOf(partition)),
     });
-    if (current !== member.current || isMoved) records.push(currentRecord(this.id, member.id, current));
+    const written = this.state.members.get(member.id)?.current;
+    if (current !== written || isMoved) records.push(currentRecord(this.id, member.id, current));
     return { records, current };
   }
 
@@ -309,17 +318,27 @@ export class ServerAssignedGroup {
    * Checks whether a commit of offsets may be written (G4). Commits from outside are accepted only while the group has
    * no members.
    */
-  checkCommit({ memberId, instanceId, generation }: Claim): ServerAssignedGroupError | undefined {
-    if (generation < 0 && this.state.members.size === 0) return undefined;
-    return this.checkClaim({ memberId, instanceId, generation });
+  checkCommit(claim: Claim, committed: readonly NamedPartition[]): ServerAssignedGroupError | undefined {
+    if (claim.generation < 0 && this.state.members.size === 0) return undefined;
+    return this.checkClaim(claim, committed);
   }
 
-  checkClaim({ memberId, instanceId, generation }: Claim): ServerAssignedGroupError | undefined {
+  /**
+   * A commit may name an earlier epoch for partitions that the member has held ever since (KIP-1251): a heartbeat can
+   * raise the epoch at any time, and a refusal would abort a transaction.
+   */
+  checkClaim(claim: Claim, committed: readonly NamedPartition[] = []): ServerAssignedGroupError | undefined {
+    const { memberId, instanceId, generation } = claim;
     const error = this.identityError(memberId, instanceId);
     if (error !== undefined) return error;
     const { current, metadata } = this.#member(memberId);
     if (current.epoch === generation) return undefined;
-    if (metadata.classic === null) return 'STALE_MEMBER_EPOCH';
+    const isHeld = ({ topic, partition }: NamedPartition): boolean => {
+      const since = current.heldSince.get(partitionKey(this.catalog.find(topic)?.id ?? '', partition));
+      return since !== undefined && since <= generation && generation < current.epoch;
+    };
+    const areAllHeld = committed.length > 0 && committed.every(isHeld);
+    if (metadata.classic === null) return areAllHeld ? undefined : 'STALE_MEMBER_EPOCH';
     // The member has rejoined, and the request names its previous generation. That generation has ended, its membership
     // has not.
     const isJoining = current.previousEpoch === generation && this.deadlines.has('sync', memberId);
@@ -367,6 +386,12 @@ export class ServerAssignedGroup {
   #member(id: string): GroupMember {
     return this.state.members.get(id) as GroupMember;
   }
+}
+
+/** A member that joins again starts at the committed offsets. A commit of its earlier epochs would move them (G4). */
+function restarted(caller: Caller): Caller {
+  const { before } = caller;
+  return { ...caller, before: { ...before, current: { ...before.current, heldSince: new Map() } } };
 }
 
 /** Fields that the heartbeat leaves out are unchanged. */

@@ -3,19 +3,16 @@ import { type CurrentAssignment, memberStates, nothingAssigned } from '../server
 import { type Reconciliation, reconcile } from '../server-assigned/reconciliation.ts';
 import { inRole, roleOf, type TaskIds, type TaskSet, taskKey, taskLists, taskSet } from './task-set.ts';
 
-/** The tasks that a member holds. */
-export interface CurrentTasks extends CurrentAssignment {
-  /** For each active task, also one to revoke: the member epoch since which the member has held it. */
-  readonly heldSince: ReadonlyMap<string, number>;
-}
+/** The tasks that a member holds. `heldSince` has all active ones, and no standbys. */
+export type CurrentTasks = CurrentAssignment;
 
-export const noCurrentTasks: CurrentTasks = { ...nothingAssigned, heldSince: new Map() };
+export const noCurrentTasks: CurrentTasks = nothingAssigned;
 
 /**
  * A member's next step towards its target, as for partitions. One thing differs: a standby that is to become active
  * is not revoked. It runs until the task is free and then changes its role in one step, so its stores stay open.
  */
-export function reconcileTasks(asked: Reconciliation & { readonly current: CurrentTasks }): CurrentTasks {
+export function reconcileTasks(asked: Reconciliation): CurrentTasks {
   const { current, target, owned, targetEpoch } = asked;
   if (current.state === memberStates.stable && current.epoch === targetEpoch) return current;
   const promoted = [...current.assigned].filter((key) => target.has(inRole('active', key)));
