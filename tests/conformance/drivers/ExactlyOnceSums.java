@@ -14,6 +14,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
+import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 
@@ -22,14 +23,15 @@ public class ExactlyOnceSums {
 
     public static void main(String[] args) throws Exception {
         StreamsBuilder builder = new StreamsBuilder();
-        builder.stream(args[2], Consumed.with(Serdes.String(), Serdes.String()))
+        KStream<String, String> sums = builder.stream(args[2], Consumed.with(Serdes.String(), Serdes.String()))
             .selectKey((key, number) -> key)
             .groupByKey(Grouped.with("numbers", Serdes.String(), Serdes.String()))
             .aggregate(() -> "", (key, number, sum) -> next(number, sum),
                 Materialized.<String, String, org.apache.kafka.streams.state.KeyValueStore<org.apache.kafka.common.utils.Bytes, byte[]>>as("sums")
                     .withKeySerde(Serdes.String()).withValueSerde(Serdes.String()))
-            .toStream()
-            .to(args[3], Produced.with(Serdes.String(), Serdes.String()));
+            .toStream();
+        sums.to(args[3], Produced.with(Serdes.String(), Serdes.String()));
+        sums.foreach((key, sum) -> failOnce(sum));
         KafkaStreams streams = new KafkaStreams(builder.build(), config(args));
         streams.setUncaughtExceptionHandler(error -> {
             System.out.println("ERROR " + error + " caused by " + error.getCause());
@@ -42,9 +44,15 @@ public class ExactlyOnceSums {
     }
 
     private static String next(String number, String sum) {
-        if (number.equals("300") && hasThrown.compareAndSet(false, true)) throw new IllegalStateException("on purpose");
         long before = sum.isEmpty() ? 0 : Long.parseLong(sum.split(" ")[1]);
         return number + " " + (before + Long.parseLong(number));
+    }
+
+    private static void failOnce(String sum) {
+        if (!sum.startsWith("300 ") || hasThrown.getAndSet(true)) return;
+        // The producer writes this sum meanwhile, so the output has something to abort.
+        org.apache.kafka.common.utils.Utils.sleep(1_000);
+        throw new IllegalStateException("on purpose");
     }
 
     private static Properties config(String[] args) {
