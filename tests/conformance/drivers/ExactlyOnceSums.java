@@ -77,7 +77,8 @@ public class ExactlyOnceSums {
             // A JoinGroup waits for this long, whatever request.timeout.ms says.
             "consumer.max.poll.interval.ms", "12000",
             "consumer.auto.offset.reset", "earliest",
-            "consumer.session.timeout.ms", "3000",
+            // The leader of the group must stay a member while it waits twice for its admin client.
+            "consumer.session.timeout.ms", "8000",
             "consumer.heartbeat.interval.ms", "500"));
         return config;
     }
