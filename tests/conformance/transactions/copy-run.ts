@@ -15,8 +15,8 @@ const partitions = 4;
 const recordsEach = 100;
 /** The first transaction waits for the clients to start, and for the internal topics. */
 const startMsMax = 60_000;
-/** Clients wait at most 3 s for an answer, brokers and members are given up after 2 or 3 s. */
-const patienceMs = 30_000;
+/** Clients wait 3 s for an answer, but those of Kafka Streams try a stopped broker one after the other, many times. */
+const patienceMs = 60_000;
 const wholeMsMax = 60_000;
 
 export interface CopyRun {
