@@ -111,7 +111,11 @@ export class Copiers {
   #checkStates(): void {
     const { world, log } = this.#options;
     for (const [broker, { transactions }] of world.brokers) {
-      for (const [id, state] of transactions.shards.flatMap((shard) => [...shard.transactions])) {
+      // A broker that has lost its session does not know of its successor, and keeps what the log said earlier.
+      const current = transactions.shards.filter(({ partition, leaderEpoch }) => {
+        return world.control.stateOf('__transaction_state', partition.index)?.leaderEpoch === leaderEpoch;
+      });
+      for (const [id, state] of current.flatMap((shard) => [...shard.transactions])) {
         const [own, logged] = [encoded(id, state), encoded(id, log.states.get(id))];
         require(own === logged, 'T19', () => `b${broker} has ${id} as ${own}, and the log as ${logged}`);
       }
