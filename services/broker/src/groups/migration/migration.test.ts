@@ -138,8 +138,8 @@ describe('upgrade of a classic group to a server-assigned one (KIP-848)', () => 
     const group = upgraded([member('a', [0, 1]), member('b', [2, 3])]);
     expect([group.state.epoch, group.state.targetEpoch]).toEqual([generation, generation]);
     expect(['T/0', 'T/3'].map((partition) => group.state.ownerOf(partition))).toEqual(['a', 'b']);
-    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation }, [])).toBeUndefined();
-    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation: 4 }, [])).toBe('ILLEGAL_GENERATION');
+    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation }, named([0]))).toBeUndefined();
+    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation: 4 }, named([0]))).toBe('ILLEGAL_GENERATION');
     expect(group.tick(9_999)).toEqual([]);
     expect(group.tick(10_000).map((record) => 'member' in record && record.member)).toContain('a');
   });
@@ -292,5 +292,35 @@ describe('downgrade of a server-assigned group with only classic members to a cl
     expect(
       downgrade(new ServerAssignedGroup('g', settings, catalog), surroundings.settings, settings, 77),
     ).toBeUndefined();
+  });
+});
+
+describe('commits with an earlier member epoch (KIP-1251)', () => {
+  test('a member of the classic protocol needs its current generation, also for partitions that it has kept', () => {
+    const group = upgraded([member('a', [0, 1]), member('b', [2, 3])]);
+    beat(group, 'c', 0, { topics: [] });
+    expect(join(group, 'a', [0, 1], generation)).toBe(generation + 1);
+    expect(sync(group, 'a', generation + 1)).toEqual([0, 1]);
+    expect(group.checkCommit({ memberId: 'a', instanceId: '', generation }, named([0]))).toBe('ILLEGAL_GENERATION');
+  });
+
+  test('partitions in a record of an earlier release count from the epoch of that record', () => {
+    const group = new ServerAssignedGroup('g', settings, catalog);
+    beat(group, 'a', 0);
+    beat(group, 'b', 0, { topics: [] });
+    expect(beat(group, 'a', 1).memberEpoch).toBe(2);
+    const assignedPartitions = [{ topicId: 'T', partitions: [0, 1, 2, 3], assignmentEpochs: null }];
+    const value = {
+      memberEpoch: 2,
+      previousMemberEpoch: 1,
+      state: 0,
+      assignedPartitions,
+      partitionsPendingRevocation: [],
+    };
+    group.apply([{ kind: 'current-assignment', group: 'g', member: 'a', value }], nowMs);
+    beat(group, 'c', 0, { topics: [] });
+    expect(beat(group, 'a', 2).memberEpoch).toBe(3);
+    const commit = (generation: number) => group.checkCommit({ memberId: 'a', instanceId: '', generation }, named([0]));
+    expect([commit(1), commit(2)]).toEqual(['STALE_MEMBER_EPOCH', undefined]);
   });
 });

@@ -202,7 +202,10 @@ function currentOf(value: CurrentAssignmentValue): CurrentAssignment {
   };
 }
 
-/** A static member that is away has no epoch: its partitions are held anew when it returns. */
+/**
+ * Records of earlier releases have only the member's epoch. A static member that is away has none: its partitions count
+ * from its return.
+ */
 function heldSinceOf(value: CurrentAssignmentValue): ReadonlyMap<string, number> {
   const held = [...value.assignedPartitions, ...value.partitionsPendingRevocation];
   const heldSince = new Map<string, number>();

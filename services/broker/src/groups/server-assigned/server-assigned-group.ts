@@ -199,7 +199,7 @@ export class ServerAssignedGroup {
       isFree: (partition) => [undefined, member.id, former?.id].includes(this.state.ownerOf(partition)),
     });
     const written = this.state.members.get(member.id)?.current;
-    if (current !== written || isMoved) records.push(currentRecord(this.id, member.id, current));
+    if (current !== written) records.push(currentRecord(this.id, member.id, current));
     return { records, current };
   }
 
