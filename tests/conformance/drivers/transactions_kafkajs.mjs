@@ -43,6 +43,8 @@ class Copy {
   #consumer = this.#kafka.consumer({
     groupId,
     sessionTimeout: 3_000,
+    // A JoinGroup waits for this long, whatever requestTimeout says.
+    rebalanceTimeout: 5_000,
     heartbeatInterval: 500,
     maxWaitTimeInMs: 200,
     metadataMaxAge,
@@ -89,7 +91,8 @@ class Copy {
         resolveOffset(records.at(-1).offset);
         i += records.length;
       }
-      await heartbeat();
+      // KafkaJS would go on asking a coordinator that does not answer.
+      await heartbeat().catch((error) => this.#stop(error));
     }
   }
 

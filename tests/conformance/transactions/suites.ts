@@ -27,7 +27,7 @@ export function transactionalJava(release: KafkaRelease): OwnSuite {
 
 /** Does not send the generation of its member with the offsets. */
 export const transactionalKafkaJs = suite('kafkajs', oneMember, async () => ({
-  command: [process.execPath, join(drivers, 'transactions_kafkajs.mjs')],
+  command: [process.execPath, join(drivers, 'watchdog.mjs'), join(drivers, 'transactions_kafkajs.mjs')],
   env: { CONFORMANCE_MODULES: await npmPackages('kafkajs', ['kafkajs', 'kafkajs-snappy']) },
 }));
 
