@@ -152,6 +152,21 @@ export class ClusterMembership {
     });
   }
 
+  /**
+   * Resolves with true when the metadata has every change from before the call: the watch gets them before the answer
+   * to a read. With false if the session has ended. Waits as long as no coordinator answers.
+   */
+  async catchUp(): Promise<boolean> {
+    if (this.#session === undefined) return false;
+    try {
+      await this.#session.exists(paths.clusterId);
+      return true;
+    } catch (error) {
+      if (!isCoordinatorError(error)) throw error;
+      return false;
+    }
+  }
+
   /** Closes the session, which removes the registration at once. */
   async stop(): Promise<void> {
     this.#abort.abort(new Error('the broker is shutting down'));

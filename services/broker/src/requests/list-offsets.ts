@@ -2,6 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { StorageError } from '../log/log-errors.ts';
 import { codeOf } from '../replication/error-codes.ts';
+import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { need } from './authorization/needs.ts';
@@ -32,13 +33,16 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
  * - The latest offset is the high watermark, or with read_committed the last stable offset. A new leader whose high
  *   watermark has not reached the start of its epoch may know a lower one than clients have seen. It answers
  *   OFFSET_NOT_AVAILABLE, and the client retries (row 15, C10).
+ * - A leader that cannot confirm that it has no successor tells only the earliest offset (row 65).
  * - No record has the timestamp or a later one: offset -1, no error.
  */
 export class ListOffsetsHandler {
   readonly #replicas: ReplicaManager;
+  readonly #leaders: LeaderConfirmation;
 
-  constructor(replicas: ReplicaManager) {
+  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation) {
     this.#replicas = replicas;
+    this.#leaders = leaders;
   }
 
   readonly handle = async (request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> => {
@@ -52,6 +56,9 @@ export class ListOffsetsHandler {
     if (found.kind !== 'partition') return answerOf(asked, codeOf[found.kind]);
     const check = found.partition.checkLeader(asked.currentLeaderEpoch);
     if (check !== 'leader') return answerOf(asked, codeOf[check]);
+    if (asked.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
+      return answerOf(asked, codeOf['not-leader']);
+    }
     try {
       // A client must find a record below the latest offset as soon as the record was acknowledged, even if a single
       // replica acknowledges it before the disk does.

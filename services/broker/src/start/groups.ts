@@ -17,7 +17,7 @@ import type { Replication } from './replication.ts';
 export function coordinateGroups(
   context: BrokerContext,
   cluster: Cluster,
-  { replicas, deadlines, turnEnd }: Replication,
+  { replicas, leaders, deadlines, turnEnd }: Replication,
   control: Control,
 ): GroupDependencies {
   const { publisher } = cluster;
@@ -46,7 +46,7 @@ export function coordinateGroups(
     segmentBytes: config['offsets.topic.segment.bytes'],
   });
   registerGroupMetrics(metrics, coordinator);
-  return { coordinator, lookup, brokerId: config['broker.id'] };
+  return { coordinator, lookup, leaders, brokerId: config['broker.id'] };
 }
 
 function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordinator): void {

@@ -3,6 +3,9 @@ import { Deadlines, TurnEnd } from '@naru/runtime';
 import { logConfigReader } from '../config/log-config-reader.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import { PartitionStateWriter } from '../metadata/partition-state-writer.ts';
+import { LeaderConfirmation } from '../replication/leader-confirmation.ts';
+import { MetadataSync } from '../replication/metadata-sync.ts';
+import { PeerChannels } from '../replication/peer-channels.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { ReplicationThrottle } from '../replication/replication-throttle.ts';
 import { type BrokerContext, failStorage } from './broker-context.ts';
@@ -11,6 +14,8 @@ import { storeOf } from './storage.ts';
 
 export interface Replication {
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
+  readonly peers: PeerChannels;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
 }
@@ -62,7 +67,22 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
   followCluster(context, cluster, replicas);
-  return { replicas, deadlines, turnEnd };
+  return { replicas, deadlines, turnEnd, ...connectBrokers(context, cluster, rpc, turnEnd) };
+}
+
+function connectBrokers(
+  { runtime: { timers }, config, parts }: BrokerContext,
+  { publisher, membership }: Cluster,
+  rpc: Rpc,
+  turnEnd: TurnEnd,
+): Pick<Replication, 'leaders' | 'peers'> {
+  const peers = new PeerChannels({ rpc, interBrokerListener: config.listening.interBroker, publisher });
+  const sync = new MetadataSync({ membership, publisher, peers, timers, turnEnd });
+  parts.started('connections to brokers', () => {
+    sync.close();
+    return peers.close();
+  });
+  return { leaders: new LeaderConfirmation(sync, publisher), peers };
 }
 
 export function reportDamaged({ logger }: BrokerContext, { membership }: Cluster, { damaged }: LogManager): void {

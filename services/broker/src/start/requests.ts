@@ -53,9 +53,10 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   const { runtime, config, dynamic } = context;
   const { cluster, replication, control, groups, logThreshold } = serving;
   const { clock, random } = runtime;
-  const { replicas, deadlines, turnEnd } = replication;
+  const { replicas, leaders, deadlines, turnEnd } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
+  const responseBytesMax = config['fetch.max.bytes'];
   const authorizer = authorizerOf(context, publisher, serving.gate);
   return {
     authorizer,
@@ -77,8 +78,8 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       timers: runtime.timers,
       transactions: serving.transactions.links,
     }),
-    fetch: new FetchHandler({ authorizer, replicas, deadlines, turnEnd, responseBytesMax: config['fetch.max.bytes'] }),
-    listOffsets: new ListOffsetsHandler(replicas),
+    fetch: new FetchHandler({ authorizer, replicas, leaders, deadlines, turnEnd, responseBytesMax }),
+    listOffsets: new ListOffsetsHandler(replicas, leaders),
     logs: { replicas, deadlines, publisher, logDirectory: config['log.dirs'], volume: runtime.disk },
     producerIds: serving.producerIds,
     transactions: serving.transactions,
@@ -137,6 +138,7 @@ function kafkaFront(
     registry: kafkaRegistry({
       ...served,
       replicas: replication.replicas,
+      leaders: replication.leaders,
       autoCreateTopics: config['auto.create.topics.enable'],
       coordinators: {
         servers: config['coordinator.connect'],

@@ -1,5 +1,3 @@
-import type { Rpc } from '@naru/rpc';
-import { PeerChannels } from '../coordination/peer-channels.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import type { TransactionDependencies } from '../requests/transactions/transaction-dependencies.ts';
@@ -25,7 +23,6 @@ export interface TransactionParts {
   readonly cluster: Cluster;
   readonly replication: Replication;
   readonly control: Control;
-  readonly rpc: Rpc;
   readonly producerIds: ProducerIds;
   readonly groups: GroupDependencies;
 }
@@ -36,15 +33,13 @@ export interface TransactionParts {
  */
 export function coordinateTransactions(
   context: BrokerContext,
-  { cluster, replication, control, rpc, producerIds, groups }: TransactionParts,
+  { cluster, replication, control, producerIds, groups }: TransactionParts,
 ): Transactions {
   const { config, runtime, logger, parts } = context;
   const { clock, timers } = runtime;
-  const { replicas, deadlines, turnEnd } = replication;
+  const { replicas, peers, deadlines, turnEnd } = replication;
   const { publisher } = cluster;
   const brokerId = config['broker.id'];
-  const peers = new PeerChannels({ rpc, interBrokerListener: config.listening.interBroker, publisher });
-  parts.started('connections to brokers', () => peers.close());
   const markers = new MarkerWriter(replicas, groups.coordinator.offsetMarkers);
   const shared = { brokerId, publisher, peers, timers, turnEnd, clock, logger };
   const sender = new MarkerSender({ ...shared, writeHere: markers.write });

@@ -36,6 +36,7 @@ class Leader {
       authorizer: this.authorizer,
       caller: new ClientSession('127.0.0.1', 'PLAINTEXT', anonymous),
       replicas,
+      leaders: { confirm: async () => true },
       deadlines,
       turnEnd,
       responseBytesMax: 1_000_000,

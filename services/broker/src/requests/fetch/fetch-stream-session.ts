@@ -3,6 +3,7 @@ import type { broker } from '@naru/rpc';
 import type { Deadlines, Expiring, TurnEnd } from '@naru/runtime';
 import type { AbortedTransaction, FetchedBatches } from '../../log/log-types.ts';
 import { codeOf, type Outcome } from '../../replication/error-codes.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Watcher } from '../../replication/watchers.ts';
@@ -21,6 +22,7 @@ export interface FetchStreamSessionOptions {
   readonly authorizer: Authorizer;
   readonly caller: Caller;
   readonly replicas: ReplicaManager;
+  readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
   /** `fetch.max.bytes`: limit for a response, except for a first batch that is larger (KIP-74). */
@@ -69,9 +71,12 @@ class StreamPartition implements Watcher {
   }
 }
 
-/** A partition whose leader this broker is about to become. */
+/** What a position can wait for: that this broker becomes the leader, or confirms that it still is. */
+type Wait = 'election' | 'confirmation';
+
 interface ExpectedPartition {
   readonly asked: broker.PartitionFetch;
+  readonly waitsFor: Wait;
   readonly cancel: () => void;
 }
 
@@ -111,7 +116,7 @@ export class FetchStreamSession implements Expiring {
   readonly #ready = new Set<StreamPartition>();
   /** Partitions whose current high watermark has not been sent to the client. */
   readonly #unreported = new Set<StreamPartition>();
-  /** Partitions that this broker is about to lead, by topic and partition. */
+  /** Partitions that wait before they are added, by topic and partition. */
   readonly #expected = new Map<string, ExpectedPartition>();
   #failed: Answer[] = [];
   #want: broker.FetchRequest | undefined;
@@ -178,10 +183,8 @@ export class FetchStreamSession implements Expiring {
    *   waits: it may have seen a higher high watermark from another leader.
    * - FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH when the client names another epoch than this leader's; a divergence
    *   when the records that it has read are not in this log (KIP-320).
-   *
-   * `mayWait`: wait if this broker is about to become the leader.
    */
-  #add(asked: broker.PartitionFetch, mayWait = true): void {
+  #add(asked: broker.PartitionFetch, waitedFor?: Wait): void {
     const { replicas } = this.#options;
     this.#stopExpecting(asked.topic, asked.partition);
     if (!this.#mayRead(asked.topic)) {
@@ -194,16 +197,22 @@ export class FetchStreamSession implements Expiring {
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
     if (found.kind !== 'partition' || outcome !== 'leader') {
       const isEarly = outcome !== 'fenced-leader-epoch' && outcome !== 'storage-failed';
-      if (mayWait && isEarly && replicas.leadership.isDue(asked.topic, asked.partition)) this.#expect(asked);
+      const mayWait = isEarly && waitedFor === undefined;
+      if (mayWait && replicas.leadership.isDue(asked.topic, asked.partition)) this.#expect(asked);
       else this.#refuse(asked, outcome as Exclude<typeof outcome, 'leader' | 'partition'>);
       return;
     }
     const { partition } = found;
-    partition.traffic.fetchRequests.add();
     const position = partition.checkPosition(asked);
+    const isInLog = position.kind === 'consistent' && asked.fetchOffset <= partition.log.logEndOffset;
+    if (!isInLog && asked.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {
+      this.#confirm(asked, partition);
+      return;
+    }
+    partition.traffic.fetchRequests.add();
     if (position.kind === 'diverging') {
       this.#failed.push({ ...answerTo(asked, partition), diverging: position.end });
-    } else if (position.kind === 'out-of-range' || asked.fetchOffset > partition.log.logEndOffset) {
+    } else if (!isInLog) {
       partition.traffic.failedFetchRequests.add();
       this.#failed.push({ ...answerTo(asked, partition), errorCode: codeOf['out-of-range'] });
     } else {
@@ -223,10 +232,29 @@ export class FetchStreamSession implements Expiring {
   #expect(asked: broker.PartitionFetch): void {
     const { topic, partition } = asked;
     const cancel = this.#options.replicas.leadership.add(topic, partition, () => {
-      this.#add(asked, false);
+      this.#add(asked, 'election');
       this.#options.turnEnd.schedule(this.#answerIfDue);
     });
-    this.#expected.set(expectedKey(topic, partition), { asked, cancel });
+    this.#expected.set(expectedKey(topic, partition), { asked, waitsFor: 'election', cancel });
+  }
+
+  /** The client may have its position from a successor of this leader, and would give it up after an error (row 65). */
+  #confirm(asked: broker.PartitionFetch, partition: Partition): void {
+    const key = expectedKey(asked.topic, asked.partition);
+    const expected: ExpectedPartition = { asked, waitsFor: 'confirmation', cancel: () => {} };
+    this.#expected.set(key, expected);
+    void this.#options.leaders.confirm(partition).then((isLeader) => {
+      if (this.#expected.get(key) !== expected) return;
+      this.#expected.delete(key);
+      if (isLeader) this.#add(asked, 'confirmation');
+      else this.#refuse(asked, 'not-leader');
+      this.#options.turnEnd.schedule(this.#answerIfDue);
+    });
+  }
+
+  /** The response waits then. Otherwise a busy partition would keep the client from ever getting the error. */
+  get #isConfirming(): boolean {
+    return this.#expected.size > 0 && this.#expected.values().some(({ waitsFor }) => waitsFor === 'confirmation');
   }
 
   #stopExpecting(topic: string, partition: number): void {
@@ -279,7 +307,7 @@ export class FetchStreamSession implements Expiring {
   }
 
   readonly #answerIfDue = (): void => {
-    if (this.#want === undefined || this.#isReading) return;
+    if (this.#want === undefined || this.#isReading || this.#isConfirming) return;
     this.#checkRights();
     const isolation = isolationOf(this.#want);
     for (const entry of this.#ready) {

@@ -1,10 +1,12 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import type { CoordinatorLookup } from '../../coordination/coordinator-lookup.ts';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 
 export interface GroupDependencies {
   readonly coordinator: GroupCoordinator;
   readonly lookup: CoordinatorLookup;
+  readonly leaders: LeaderConfirmation;
   readonly brokerId: number;
 }
 

@@ -34,13 +34,18 @@ export const offsetFetchRule: Rule<groups.OffsetFetchRequest, groups.OffsetFetch
 
 /**
  * OffsetFetch: returns replicated offsets only. With `require_stable`, an offset that an open transaction may change is
- * answered UNSTABLE_OFFSET_COMMIT, and the consumer asks again (KIP-447).
+ * answered UNSTABLE_OFFSET_COMMIT, and the consumer asks again (KIP-447). The coordinator first confirms that it has no
+ * successor with later offsets (row 65).
  */
-export function offsetFetch(
-  { coordinator }: GroupDependencies,
+export async function offsetFetch(
+  { coordinator, leaders }: GroupDependencies,
   request: groups.OffsetFetchRequest,
-): groups.OffsetFetchResponse {
+): Promise<groups.OffsetFetchResponse> {
   const { groupId, memberId, generationId: generation, allPartitions, partitions } = request;
+  const found = coordinator.shardFor(groupId);
+  if (found.ok && !(await leaders.confirm(found.shard.partition))) {
+    return { ...wireError('NOT_COORDINATOR'), offsets: [] };
+  }
   const claim = memberId === '' ? undefined : { memberId, instanceId: '', generation };
   const fetched = fetchOffsets(coordinator, groupId, claim, allPartitions ? undefined : partitions);
   if (!fetched.ok) return { ...wireError(fetched.error), offsets: [] };

@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import type { coordinator } from '@naru/rpc';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { ServedRequests } from '../client-calls.ts';
 
@@ -16,6 +17,7 @@ export interface CoordinatorAccess {
  */
 export interface KafkaDependencies extends ServedRequests {
   readonly replicas: ReplicaManager;
+  readonly leaders: LeaderConfirmation;
   /** `auto.create.topics.enable`. */
   readonly autoCreateTopics: boolean;
   /** For DescribeQuorum. */

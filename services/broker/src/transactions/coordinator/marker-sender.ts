@@ -2,10 +2,10 @@ import { errorCodes, kafkaError, zeroUuid } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import { peerMethods, RpcError, type replication } from '@naru/rpc';
 import { sleep, type Timers, type TurnEnd } from '@naru/runtime';
-import type { PeerChannels } from '../../coordination/peer-channels.ts';
 import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
+import type { PeerChannels } from '../../replication/peer-channels.ts';
 import { Gathering } from './gathering.ts';
 import type { PreparedTransaction } from './transaction-coordinator.ts';
 

@@ -2,9 +2,9 @@ import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protoco
 import { peerMethods, RpcError, type replication } from '@naru/rpc';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
 import { partitionOf } from '../../coordination/key-partition.ts';
-import type { PeerChannels } from '../../coordination/peer-channels.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
+import type { PeerChannels } from '../../replication/peer-channels.ts';
 import { transactionsTopic } from '../coordinator/transactions-topic.ts';
 
 export interface TransactionLinksOptions {

@@ -1,0 +1,119 @@
+import { peerMethods, RpcError } from '@naru/rpc';
+import type { Timer, Timers, TurnEnd } from '@naru/runtime';
+import type { ClusterMembership } from '../metadata/membership.ts';
+import { type MetadataPublisher, MetadataTimeoutError } from '../metadata/metadata-publisher.ts';
+import type { PeerChannels } from './peer-channels.ts';
+
+export interface MetadataSyncOptions {
+  readonly membership: Pick<ClusterMembership, 'catchUp'>;
+  readonly publisher: MetadataPublisher;
+  readonly peers: PeerChannels;
+  readonly timers: Timers;
+  readonly turnEnd: TurnEnd;
+}
+
+/** The brokers are asked only if the coordinators have not answered after this time. */
+const coordinatorsMsMax = 50;
+const roundMsMax = 1_000;
+
+interface Caller {
+  readonly brokerIds: readonly number[];
+  readonly resolve: (hasCaughtUp: boolean) => void;
+}
+
+/** Callers that share the same questions. They have called before the first one was sent. */
+interface Round {
+  readonly callers: Set<Caller>;
+  readonly timers: readonly Timer[];
+}
+
+/**
+ * Makes sure that this broker's metadata is not older than that of some other brokers. A read of the coordinators does
+ * that for all of them. Without the coordinators, the brokers say how far they are. No clock is trusted.
+ */
+export class MetadataSync {
+  readonly #options: MetadataSyncOptions;
+  #nextCallers: Caller[] = [];
+  #round: Round | undefined;
+  /** One read at a time: without the coordinators, they would pile up in the session. */
+  #isReading = false;
+  #isClosed = false;
+
+  constructor(options: MetadataSyncOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves with true when this broker knows all that these brokers knew at the call; with false after a timeout. */
+  catchUpWith(brokerIds: readonly number[]): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      this.#nextCallers.push({ brokerIds, resolve });
+      this.#options.turnEnd.schedule(this.#startRound);
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { resolve } of this.#nextCallers.splice(0)) resolve(false);
+    if (this.#round !== undefined) this.#settleAll(this.#round, false);
+  }
+
+  readonly #startRound = (): void => {
+    if (this.#round !== undefined || this.#nextCallers.length === 0) return;
+    const { timers } = this.#options;
+    const round: Round = {
+      callers: new Set(this.#nextCallers.splice(0)),
+      timers: [
+        timers.after(this.#isReading ? 0 : coordinatorsMsMax, () => this.#askBrokers(round)),
+        timers.after(roundMsMax, () => this.#settleAll(round, false)),
+      ],
+    };
+    this.#round = round;
+    if (!this.#isReading) void this.#askCoordinators(round);
+  };
+
+  async #askCoordinators(round: Round): Promise<void> {
+    this.#isReading = true;
+    if (await this.#options.membership.catchUp()) this.#settleAll(round, true);
+    this.#isReading = false;
+    // A round that started during the read needs one of its own (row 28).
+    if (this.#round !== undefined && this.#round !== round) void this.#askCoordinators(this.#round);
+  }
+
+  #askBrokers(round: Round): void {
+    const missing = new Set([...round.callers].flatMap(({ brokerIds }) => brokerIds));
+    for (const brokerId of missing) {
+      void this.#askBroker(brokerId).then((hasCaughtUp) => {
+        if (hasCaughtUp) missing.delete(brokerId);
+        for (const caller of round.callers) {
+          if (!caller.brokerIds.some((id) => missing.has(id))) this.#settle(round, caller, true);
+        }
+      });
+    }
+  }
+
+  async #askBroker(brokerId: number): Promise<boolean> {
+    const { peers, publisher } = this.#options;
+    try {
+      const { zxid } = await peers.call(brokerId, peerMethods.awaitMetadata, { zxid: 0, timeoutMs: 0 }, roundMsMax);
+      await publisher.waitFor(zxid, roundMsMax);
+      return true;
+    } catch (error) {
+      if (!(error instanceof RpcError || error instanceof MetadataTimeoutError)) throw error;
+      return false;
+    }
+  }
+
+  #settleAll(round: Round, hasCaughtUp: boolean): void {
+    for (const caller of round.callers) this.#settle(round, caller, hasCaughtUp);
+  }
+
+  #settle(round: Round, caller: Caller, hasCaughtUp: boolean): void {
+    round.callers.delete(caller);
+    caller.resolve(hasCaughtUp);
+    if (round.callers.size > 0) return;
+    for (const timer of round.timers) timer.cancel();
+    this.#round = undefined;
+    if (this.#nextCallers.length > 0) this.#options.turnEnd.schedule(this.#startRound);
+  }
+}
