@@ -78,7 +78,7 @@ function cut(brokerId: number, ...nodes: string[]): void {
   for (const node of nodes) stage.cluster.sim.network.cut(`b${brokerId}`, node);
 }
 
-describe('a replaced leader tells neither the end of the log nor committed offsets', () => {
+describe('a replaced leader refuses reads', () => {
   async function replaceFirst(): Promise<void> {
     for (const name of [topic, offsets]) await stage.move(name, [stage.other, stage.controller]);
     await advanceTo(2);
@@ -112,7 +112,20 @@ describe('a replaced leader tells neither the end of the log nor committed offse
     expect(await answersOf(one)).toEqual(refused);
   });
 
-  test('nor that the records of its successor do not exist', async () => {
+  test('if it is alone in the ISR, and an eligible replica may have been elected', async () => {
+    const { one, other, admin, cluster } = stage;
+    await stage.move(topic, [one, other]);
+    const alteration = { resource: { type: 'topic', name: topic }, set: { 'min.insync.replicas': 2 } } as const;
+    await cluster.sim.complete(admin.incrementalAlterConfigs([alteration]).orThrow());
+    cut(other, 'c1', `b${one}`);
+    await cluster.sim.runUntil(() => stage.replica(topic, one).state.leader?.inSync.eligible.length === 1);
+    cut(one, 'c1');
+    cluster.sim.network.heal(`b${other}`, 'c1');
+    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) === other);
+    expect(await listOffset(one, latest)).toEqual(refused.end);
+  });
+
+  test('if it is asked about the records of its successor', async () => {
     const { one, other } = stage;
     cut(one, 'c1');
     await replaceFirst();

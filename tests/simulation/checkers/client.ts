@@ -15,6 +15,8 @@ interface Seen {
   readonly positions: Map<string, number>;
   /** By client: the last answer to a ListOffsets request for the latest offset, and when it arrived (C10). */
   readonly latest: Map<string, { readonly offset: number; readonly answeredMs: number }>;
+  /** The acks that had a higher offset than all before (C10). */
+  readonly highestAcks: Send[];
 }
 
 /**
@@ -40,7 +42,9 @@ export class ClientChecker implements HistoryListener {
     // found once.
     if (send.offset === -1 && this.#isIdempotent(send)) return;
     require(send.offset >= 0, 'C1', () => `${nameOf(send)} was acknowledged at ${send.offset}`);
-    this.#sees(send, this.#of(send.topic, send.partition), send.offset, 'its ack');
+    const seen = this.#of(send.topic, send.partition);
+    this.#sees(send, seen, send.offset, 'its ack');
+    if (send.offset > (seen.highestAcks.at(-1)?.offset ?? -1)) seen.highestAcks.push(send);
     const committed = this.#truthOf(send.topic, send.partition).highWatermark;
     require(send.offset < committed, 'C1', () =>
       `${nameOf(send)} was acknowledged at ${send.offset}; the high watermark is ${committed}`);
@@ -74,10 +78,13 @@ export class ClientChecker implements HistoryListener {
   }
 
   latestOffset(client: string, topic: string, partition: number, offset: number, invokedMs: number): void {
-    const { latest } = this.#of(topic, partition);
+    const { latest, highestAcks } = this.#of(topic, partition);
     const before = latest.get(client);
     require(before === undefined || before.answeredMs > invokedMs || offset >= before.offset, 'C10', () =>
       `${client} got ${offset} as the latest offset of ${topic}-${partition} after ${before?.offset}`);
+    const acked = highestAcks.findLast(({ answeredMs }) => answeredMs < invokedMs)?.offset ?? -1;
+    require(offset > acked, 'C10', () =>
+      `${client} got ${offset} as the latest offset of ${topic}-${partition} after the ack of ${acked}`);
     const committed = this.#truthOf(topic, partition).highWatermark;
     require(offset <= committed, 'C10', () =>
       `${client} got ${offset} as the latest offset of ${topic}-${partition}, the high watermark is ${committed}`);
@@ -137,7 +144,8 @@ export class ClientChecker implements HistoryListener {
       partitions = [];
       this.#seen.set(topic, partitions);
     }
-    partitions[partition] ??= { name: `${topic}-${partition}`, values: [], positions: new Map(), latest: new Map() };
+    const name = `${topic}-${partition}`;
+    partitions[partition] ??= { name, values: [], positions: new Map(), latest: new Map(), highestAcks: [] };
     return partitions[partition];
   }
 

@@ -1,5 +1,6 @@
 import { UsageError } from '../../command-line.ts';
 import type { Mutant } from './mutant.ts';
+import { readMutants } from './read-mutants.ts';
 import { stagedMutants } from './staged-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
@@ -381,6 +382,7 @@ export const mutants: readonly Mutant[] = [
   },
   ...transactionMutants,
   ...stagedMutants,
+  ...readMutants,
 ];
 
 /** Throws a UsageError if there is no such mutant. */

@@ -1,0 +1,96 @@
+// Row 65: which questions a caller may rely on. `simulation/replaced-leaders.test.ts` has whole brokers.
+import { RpcError } from '@naru/rpc';
+import { beforeEach, expect, test } from 'vitest';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { MetadataSync } from './metadata-sync.ts';
+import type { PeerChannels } from './peer-channels.ts';
+import { ReplicaWorld } from './testing/replica-world.ts';
+
+const [running, dead] = [2, 3];
+
+let world: ReplicaWorld;
+let sync: MetadataSync;
+/** Each answers one read of the coordinators. */
+let reads: ((hasSession: boolean) => void)[];
+let asked: number[];
+let answers: Record<string, boolean>;
+
+beforeEach(() => {
+  world = new ReplicaWorld(1);
+  [reads, asked, answers] = [[], [], {}];
+  const call = async (brokerId: number) => {
+    asked.push(brokerId);
+    if (brokerId === dead) throw new RpcError('unavailable', 'dead');
+    return { zxid: 1 };
+  };
+  sync = new MetadataSync({
+    membership: { catchUp: () => new Promise((answer) => reads.push(answer)) },
+    publisher: { waitFor: async () => {} } as unknown as MetadataPublisher,
+    peers: { call } as unknown as PeerChannels,
+    timers: world.node.runtime.timers,
+    turnEnd: world.turnEnd,
+  });
+});
+
+function call(name: string, brokerIds: number[]): void {
+  void sync.catchUpWith(brokerIds).then((answer) => {
+    answers[name] = answer;
+  });
+}
+
+async function answerRead(index: number, hasSession = true): Promise<void> {
+  reads[index]?.(hasSession);
+  await world.simulation.runFor(1);
+}
+
+test('callers of one turn share a read, and a later one gets the next', async () => {
+  call('a', [running]);
+  call('b', [dead]);
+  await world.simulation.runFor(1);
+  call('late', [running]);
+  await answerRead(0);
+  expect(answers).toEqual({ a: true, b: true });
+  await answerRead(1);
+  expect([answers.late, reads.length, asked]).toEqual([true, 2, []]);
+});
+
+test('without the coordinators a caller depends only on its own brokers, and reads do not pile up', async () => {
+  call('a', [running]);
+  call('b', [running, dead]);
+  await world.simulation.runFor(100);
+  expect(answers).toEqual({ a: true });
+  await world.simulation.runFor(1_000);
+  call('c', [running]);
+  await world.simulation.runFor(5);
+  expect(answers).toEqual({ a: true, b: false, c: true });
+  expect([reads.length, asked]).toEqual([1, [running, dead, running]]);
+});
+
+test('a slow read does not count for a round that started after it', async () => {
+  call('a', [running]);
+  await world.simulation.runFor(100);
+  call('late', [dead]);
+  await world.simulation.runFor(1);
+  await answerRead(0);
+  expect(answers).toEqual({ a: true });
+  await answerRead(1);
+  expect(answers.late).toBe(true);
+});
+
+test('an expired session confirms nothing', async () => {
+  call('a', [dead]);
+  await world.simulation.runFor(1);
+  await answerRead(0, false);
+  await world.simulation.runFor(1_000);
+  expect(answers).toEqual({ a: false });
+});
+
+test('close answers all callers and asks nobody', async () => {
+  call('asking', [running]);
+  await world.simulation.runFor(1);
+  call('waiting', [running]);
+  sync.close();
+  call('after', [running]);
+  await world.simulation.runFor(100);
+  expect([answers, asked]).toEqual([{ asking: false, waiting: false, after: false }, []]);
+});

@@ -1,0 +1,67 @@
+import type { Mutant } from './mutant.ts';
+
+const requests = 'services/broker/src/requests/';
+const confirmation = 'services/broker/src/replication/leader-confirmation.ts';
+const sync = 'services/broker/src/replication/metadata-sync.ts';
+const replaced = { guard: 'row 65', test: 'tests/simulation/replaced-leaders.test.ts' };
+
+/** Wrong rules with which a replaced leader answers reads. */
+export const readMutants: readonly Mutant[] = [
+  {
+    name: 'tell-the-end-without-confirmation',
+    file: `${requests}list-offsets.ts`,
+    line: 'if (asked.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {',
+    wrong: 'if (false) {',
+    ...replaced,
+  },
+  {
+    name: 'tell-offsets-without-confirmation',
+    file: `${requests}groups/offset-fetch.ts`,
+    line: 'if (found.ok && !(await leaders.confirm(found.shard.partition))) {',
+    wrong: 'if (false) {',
+    ...replaced,
+  },
+  {
+    name: 'refuse-a-position-without-confirmation',
+    file: `${requests}fetch/fetch-stream-session.ts`,
+    line: "if (!isInLog && asked.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {",
+    wrong: 'if (false) {',
+    ...replaced,
+  },
+  {
+    name: 'confirm-in-spite-of-a-later-epoch',
+    file: confirmation,
+    line: 'return state?.leaderEpoch === leaderEpoch;',
+    wrong: 'return true;',
+    ...replaced,
+  },
+  {
+    name: 'confirm-without-the-elr',
+    file: confirmation,
+    line: 'const electable = [...leader.inSync.maximal, ...leader.inSync.eligible].map(({ brokerId }) => brokerId);',
+    wrong: 'const electable = leader.inSync.maximal.map(({ brokerId }) => brokerId);',
+    ...replaced,
+  },
+  {
+    name: 'confirm-with-one-follower',
+    file: sync,
+    line: 'if (!caller.brokerIds.some((id) => missing.has(id))) this.#settle(round, caller, true);',
+    wrong: 'if (caller.brokerIds.some((id) => !missing.has(id))) this.#settle(round, caller, true);',
+    ...replaced,
+  },
+  {
+    name: 'confirm-with-older-metadata',
+    file: sync,
+    line: 'await publisher.waitFor(zxid, roundMsMax);',
+    wrong: '',
+    ...replaced,
+  },
+  {
+    name: 'confirm-by-an-earlier-read',
+    file: sync,
+    line: 'if (await this.#options.membership.catchUp()) this.#settleAll(round, true);',
+    wrong: 'if (await this.#options.membership.catchUp()) this.#settleAll(this.#round ?? round, true);',
+    guard: 'rows 28, 65',
+    test: 'services/broker/src/replication/metadata-sync.test.ts',
+  },
+];
