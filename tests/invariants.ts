@@ -39,6 +39,7 @@ export const invariants: Readonly<Record<string, string>> = {
   C10: 'the latest offset that clients are given never decreases',
   C11: 'after the faults have healed every consumer reaches the end in time',
   C13: 'a write that has definitely failed is not in the log',
+  C14: 'a leader that was replaced gives no old end of a log, and no old offsets of a group',
   // Groups.
   G1: 'no partition has two owners in a group, and each has one when the group is stable',
   G2: 'generations increase, and are in the log before a member learns of them',

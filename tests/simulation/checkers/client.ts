@@ -15,12 +15,12 @@ interface Seen {
   readonly positions: Map<string, number>;
   /** By client: the last answer to a ListOffsets request for the latest offset, and when it arrived (C10). */
   readonly latest: Map<string, { readonly offset: number; readonly answeredMs: number }>;
-  /** The acks that had a higher offset than all before (C10). */
+  /** The acks that had a higher offset than all before (C14). */
   readonly highestAcks: Send[];
 }
 
 /**
- * Checks C1–C10 on everything that clients receive, as it happens, and C1, C5 and C6 again on the complete history.
+ * Checks C1–C10 and C14 on what clients receive, as it happens, and C1, C5 and C6 again on the complete history.
  */
 export class ClientChecker implements HistoryListener {
   readonly #world: World;
@@ -83,7 +83,7 @@ export class ClientChecker implements HistoryListener {
     require(before === undefined || before.answeredMs > invokedMs || offset >= before.offset, 'C10', () =>
       `${client} got ${offset} as the latest offset of ${topic}-${partition} after ${before?.offset}`);
     const acked = highestAcks.findLast(({ answeredMs }) => answeredMs < invokedMs)?.offset ?? -1;
-    require(offset > acked, 'C10', () =>
+    require(offset > acked, 'C14', () =>
       `${client} got ${offset} as the latest offset of ${topic}-${partition} after the ack of ${acked}`);
     const committed = this.#truthOf(topic, partition).highWatermark;
     require(offset <= committed, 'C10', () =>

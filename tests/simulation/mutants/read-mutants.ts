@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 const requests = 'services/broker/src/requests/';
 const confirmation = 'services/broker/src/replication/leader-confirmation.ts';
 const sync = 'services/broker/src/replication/metadata-sync.ts';
-const replaced = { guard: 'row 65', test: 'tests/simulation/replaced-leaders.test.ts' };
+const replaced = { guard: 'row 65: C14', test: 'tests/simulation/replaced-leaders.test.ts' };
 
 /** Wrong rules with which a replaced leader answers reads. */
 export const readMutants: readonly Mutant[] = [
@@ -61,7 +61,7 @@ export const readMutants: readonly Mutant[] = [
     file: sync,
     line: 'if (await this.#options.membership.catchUp()) this.#settleAll(round, true);',
     wrong: 'if (await this.#options.membership.catchUp()) this.#settleAll(this.#round ?? round, true);',
-    guard: 'rows 28, 65',
+    guard: 'rows 28, 65: C14',
     test: 'services/broker/src/replication/metadata-sync.test.ts',
   },
 ];
