@@ -27,8 +27,9 @@ async function files(world: World, list: CheckList, version: string): Promise<st
   const directory = await mkdtemp(join(tmpdir(), 'naru-connect-files-'));
   try {
     const [from, to] = [join(directory, 'from.txt'), join(directory, 'to.txt')];
+    // Only ASCII: Kafka's source counts its position in characters, and skips as many bytes after a restart.
     const linesOf = (first: number, end: number): string[] =>
-      Array.from({ length: end - first }, (_, i) => `line ${first + i} 나루`);
+      Array.from({ length: end - first }, (_, i) => `line ${first + i} of the file`);
     await writeFile(from, `${linesOf(0, 500).join('\n')}\n`);
     const converter = { 'value.converter': 'org.apache.kafka.connect.storage.StringConverter' };
     const file = 'org.apache.kafka.connect.file.FileStream';
@@ -49,12 +50,12 @@ async function files(world: World, list: CheckList, version: string): Promise<st
       }
       return lines;
     };
-    const verdict = (name: string, lines: readonly string[], count: number): void =>
-      list.verdict(
-        name,
-        lines.join() === linesOf(0, count).join(),
-        `${lines.length} of ${count} lines ${worker.errors}`,
-      );
+    const verdict = (name: string, lines: readonly string[], count: number): void => {
+      const expected = linesOf(0, count);
+      const wrong = lines.find((line, i) => line !== expected[i]);
+      const detail = `${lines.length} of ${count} lines, first wrong one: ${JSON.stringify(wrong)} ${worker.errors}`;
+      list.verdict(name, lines.length === count && wrong === undefined, detail);
+    };
     verdict('copies every line of a file in order, through a source and a sink', await arrived(500), 500);
     await appendFile(from, `${linesOf(500, 700).join('\n')}\n`);
     await worker.killAndRestart();
