@@ -70,7 +70,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= this.leadership.epochStartOffset',
     wrong: 'true',
     guard: 'row 11: R2',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 10, taken: 10 },
   },
   {
     name: 'admit-below-the-high-watermark',
@@ -120,7 +120,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 159, taken: 4 },
+    known: { seed: 4, taken: 4 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'return view.image.brokers.get(brokerId)?.damaged.get(replicaKey(topic.id, -1));',
     guard: 'row 57: C11, by liveness',
     weather: 'damage',
-    known: { seed: 113, taken: 12 },
+    known: { seed: 9, taken: 10 },
   },
   {
     name: 'put-a-damaged-log-aside-while-an-isr-names-it',
@@ -262,7 +262,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'const granted = free;',
     guard: 'Raft §5.4.1: Z3, Z4',
     weather: 'quorum',
-    known: { seed: 295, taken: 22 },
+    known: { seed: 274, taken: 27 },
   },
   {
     name: 'forget-the-vote',
