@@ -254,7 +254,7 @@ export class FetchStreamSession implements Expiring {
 
   /** The response waits then. Otherwise a busy partition would keep the client from ever getting the error. */
   get #isConfirming(): boolean {
-    return this.#expected.size > 0 && this.#expected.values().some(({ waitsFor }) => waitsFor === 'confirmation');
+    return this.#expected.size > 0 && [...this.#expected.values()].some(({ waitsFor }) => waitsFor === 'confirmation');
   }
 
   #stopExpecting(topic: string, partition: number): void {
