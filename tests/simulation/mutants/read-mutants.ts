@@ -29,6 +29,20 @@ export const readMutants: readonly Mutant[] = [
     ...replaced,
   },
   {
+    name: 'answer-a-fetch-before-the-confirmation',
+    file: `${requests}fetch/fetch-stream-session.ts`,
+    line: 'if (this.#want === undefined || this.#isReading || this.#isConfirming) return;',
+    wrong: 'if (this.#want === undefined || this.#isReading) return;',
+    ...replaced,
+  },
+  {
+    name: 'tell-the-end-of-an-epoch-without-confirmation',
+    file: `${requests}kafka/offset-for-leader-epoch.ts`,
+    line: "if (!(await deps.leaders.confirm(found.partition))) return refused(partition, codeOf['not-leader']);",
+    wrong: '',
+    ...replaced,
+  },
+  {
     name: 'confirm-in-spite-of-a-later-epoch',
     file: confirmation,
     line: 'return state?.leaderEpoch === leaderEpoch;',

@@ -85,7 +85,7 @@ test('an expired session confirms nothing', async () => {
   expect(answers).toEqual({ a: false });
 });
 
-test('close answers all callers and asks nobody', async () => {
+test('close answers all callers and sends no request', async () => {
   call('asking', [running]);
   await world.simulation.runFor(1);
   call('waiting', [running]);
