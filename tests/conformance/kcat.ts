@@ -105,6 +105,10 @@ async function offsets(place: Place, command: Extract<Command, { do: 'offsets' }
   return resultOf(output, (stdout) => Number(/offset (-?\d+)/.exec(stdout)?.[1]));
 }
 
+/**
+ * The error is all that kcat has printed. Its cause is not in the last lines: kcat exits while its threads still
+ * connect, and they report that as further failures.
+ */
 function resultOf({ status, stdout, stderr }: Output, value: (stdout: string) => unknown): Result {
-  return status === 0 ? { value: value(stdout) } : { error: stderr.trim().slice(-300) };
+  return status === 0 ? { value: value(stdout) } : { error: stderr.trim() };
 }
