@@ -31,7 +31,7 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'answer-a-fetch-before-the-confirmation',
     file: `${requests}fetch/fetch-stream-session.ts`,
-    line: 'if (this.#want === undefined || this.#isReading || this.#isConfirming) return;',
+    line: 'if (this.#want === undefined || this.#isReading || this.#waiting.isConfirming) return;',
     wrong: 'if (this.#want === undefined || this.#isReading) return;',
     ...replaced,
   },

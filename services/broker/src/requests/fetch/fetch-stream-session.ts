@@ -12,6 +12,7 @@ import type { Caller } from '../../security/caller.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/needs.ts';
 import { isolationOf } from '../isolation.ts';
+import { type Wait, WaitingPositions } from './waiting-positions.ts';
 
 type Answer = broker.PartitionFetched;
 
@@ -71,15 +72,6 @@ class StreamPartition implements Watcher {
   }
 }
 
-/** What a position can wait for: that this broker becomes the leader, or confirms that it still is. */
-type Wait = 'election' | 'confirmation';
-
-interface ExpectedPartition {
-  readonly asked: broker.PartitionFetch;
-  readonly waitsFor: Wait;
-  readonly cancel: () => void;
-}
-
 /** The records read for a response, in the order of the request. */
 type Read = Map<StreamPartition, Pick<FetchedBatches, 'records' | 'sizeBytes' | 'aborted'>>;
 
@@ -106,8 +98,7 @@ const nothingRead = { records: [], sizeBytes: 0 };
  *
  * A response is sent when `min_bytes` are available, a partition has an error, or `max_wait_ms` have passed. Until then
  * nothing runs: partitions wake the session when their high watermark advances, with which the last stable offset of
- * read_committed moves, too. Records in the tail of the log are
- * returned in the same turn, without a promise.
+ * read_committed moves, too. Records in the tail of the log are returned in the same turn, without a promise.
  */
 export class FetchStreamSession implements Expiring {
   readonly #options: FetchStreamSessionOptions;
@@ -116,8 +107,7 @@ export class FetchStreamSession implements Expiring {
   readonly #ready = new Set<StreamPartition>();
   /** Partitions whose current high watermark has not been sent to the client. */
   readonly #unreported = new Set<StreamPartition>();
-  /** Partitions that wait before they are added, by topic and partition. */
-  readonly #expected = new Map<string, ExpectedPartition>();
+  readonly #waiting: WaitingPositions;
   #failed: Answer[] = [];
   #want: broker.FetchRequest | undefined;
   #slot: number | undefined;
@@ -129,6 +119,7 @@ export class FetchStreamSession implements Expiring {
 
   constructor(options: FetchStreamSessionOptions) {
     this.#options = options;
+    this.#waiting = new WaitingPositions(options);
     this.#rightsVersion = options.authorizer.version;
   }
 
@@ -143,7 +134,7 @@ export class FetchStreamSession implements Expiring {
   /** Returns false when another fetch is already waiting, which is a bug of the client. */
   handle(request: broker.FetchRequest): boolean {
     for (const { topic, partition } of request.forgotten) {
-      this.#stopExpecting(topic, partition);
+      this.#waiting.remove({ topic, partition });
       this.#forget(topic, partition);
     }
     for (const asked of request.partitions) this.#add(asked);
@@ -172,8 +163,7 @@ export class FetchStreamSession implements Expiring {
     this.#partitions.clear();
     this.#ready.clear();
     this.#unreported.clear();
-    for (const { cancel } of this.#expected.values()) cancel();
-    this.#expected.clear();
+    this.#waiting.removeAll();
   }
 
   /**
@@ -186,7 +176,7 @@ export class FetchStreamSession implements Expiring {
    */
   #add(asked: broker.PartitionFetch, waitedFor?: Wait): void {
     const { replicas } = this.#options;
-    this.#stopExpecting(asked.topic, asked.partition);
+    this.#waiting.remove(asked);
     if (!this.#mayRead(asked.topic)) {
       this.#forget(asked.topic, asked.partition);
       this.#deny(asked);
@@ -230,38 +220,22 @@ export class FetchStreamSession implements Expiring {
   };
 
   #expect(asked: broker.PartitionFetch): void {
-    const { topic, partition } = asked;
-    const cancel = this.#options.replicas.leadership.add(topic, partition, () => {
+    this.#waiting.awaitElection(asked, () => {
       this.#add(asked, 'election');
       this.#options.turnEnd.schedule(this.#answerIfDue);
     });
-    this.#expected.set(expectedKey(topic, partition), { asked, waitsFor: 'election', cancel });
   }
 
-  /** The client may have its position from a successor of this leader, and would give it up after an error (row 65). */
+  /**
+   * The client may have its position from a successor of this leader, and would give it up after an error (row 65). The
+   * response waits meanwhile. Otherwise a busy partition would keep the client from ever getting the error.
+   */
   #confirm(asked: broker.PartitionFetch, partition: Partition): void {
-    const key = expectedKey(asked.topic, asked.partition);
-    const expected: ExpectedPartition = { asked, waitsFor: 'confirmation', cancel: () => {} };
-    this.#expected.set(key, expected);
-    void this.#options.leaders.confirm(partition).then((isLeader) => {
-      if (this.#expected.get(key) !== expected) return;
-      this.#expected.delete(key);
+    this.#waiting.awaitConfirmation(asked, partition, (isLeader) => {
       if (isLeader) this.#add(asked, 'confirmation');
       else this.#refuse(asked, 'not-leader');
       this.#options.turnEnd.schedule(this.#answerIfDue);
     });
-  }
-
-  /** The response waits then. Otherwise a busy partition would keep the client from ever getting the error. */
-  get #isConfirming(): boolean {
-    return this.#expected.size > 0 && [...this.#expected.values()].some(({ waitsFor }) => waitsFor === 'confirmation');
-  }
-
-  #stopExpecting(topic: string, partition: number): void {
-    if (this.#expected.size === 0) return;
-    const key = expectedKey(topic, partition);
-    this.#expected.get(key)?.cancel();
-    this.#expected.delete(key);
   }
 
   #mayRead(topic: string): boolean {
@@ -307,7 +281,7 @@ export class FetchStreamSession implements Expiring {
   }
 
   readonly #answerIfDue = (): void => {
-    if (this.#want === undefined || this.#isReading || this.#isConfirming) return;
+    if (this.#want === undefined || this.#isReading || this.#waiting.isConfirming) return;
     this.#checkRights();
     const isolation = isolationOf(this.#want);
     for (const entry of this.#ready) {
@@ -323,7 +297,7 @@ export class FetchStreamSession implements Expiring {
    * first fetch from a new topic.
    */
   #isDue(bytes: number): boolean {
-    return this.#isExpired && (bytes > 0 || this.#expected.size === 0);
+    return this.#isExpired && (bytes > 0 || this.#waiting.isEmpty);
   }
 
   /** Waits until the partition's high watermark advances. */
@@ -365,12 +339,8 @@ export class FetchStreamSession implements Expiring {
     this.#isReading = true;
     void Promise.all(fromDisk).then((sizes) => {
       this.#isReading = false;
-      if (!this.#isClosed)
-        this.#decide(
-          want,
-          read,
-          sizes.reduce((sum, size) => sum + size, bytes),
-        );
+      const total = sizes.reduce((sum, size) => sum + size, bytes);
+      if (!this.#isClosed) this.#decide(want, read, total);
     });
   }
 
@@ -453,11 +423,7 @@ export class FetchStreamSession implements Expiring {
     }
     this.#unreported.clear();
     // A response in Kafka's protocol must contain all requested partitions.
-    for (const { asked, cancel } of this.#expected.values()) {
-      cancel();
-      this.#refuse(asked, 'not-leader');
-    }
-    this.#expected.clear();
+    for (const asked of this.#waiting.removeAll()) this.#refuse(asked, 'not-leader');
     answers.push(...this.#failed);
     this.#failed = [];
     this.#options.send(answers);
@@ -467,10 +433,6 @@ export class FetchStreamSession implements Expiring {
     if (this.#slot !== undefined) this.#options.deadlines.clear(this, this.#slot);
     this.#slot = undefined;
   }
-}
-
-function expectedKey(topic: string, partition: number): string {
-  return `${topic}/${partition}`;
 }
 
 /** A response without records and error. `partition` undefined: its state is unknown. */

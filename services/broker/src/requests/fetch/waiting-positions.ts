@@ -1,0 +1,74 @@
+import type { broker } from '@naru/rpc';
+import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+
+/** What a position can wait for: that this broker becomes the leader, or confirms that it still is. */
+export type Wait = 'election' | 'confirmation';
+
+export interface WaitingPositionsOptions {
+  readonly replicas: ReplicaManager;
+  readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
+}
+
+interface WaitingPosition {
+  readonly asked: broker.PartitionFetch;
+  readonly waitsFor: Wait;
+  readonly cancel?: () => void;
+}
+
+/** The positions that wait before they are added to a fetch session, one for each partition at most. */
+export class WaitingPositions {
+  readonly #options: WaitingPositionsOptions;
+  readonly #waiting = new Map<string, WaitingPosition>();
+
+  constructor(options: WaitingPositionsOptions) {
+    this.#options = options;
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
+  }
+
+  get isConfirming(): boolean {
+    return !this.isEmpty && [...this.#waiting.values()].some(({ waitsFor }) => waitsFor === 'confirmation');
+  }
+
+  awaitElection(asked: broker.PartitionFetch, done: () => void): void {
+    const cancel = this.#options.replicas.leadership.add(asked.topic, asked.partition, () => {
+      this.remove(asked);
+      done();
+    });
+    this.#waiting.set(keyOf(asked), { asked, waitsFor: 'election', cancel });
+  }
+
+  awaitConfirmation(asked: broker.PartitionFetch, partition: Partition, done: (isLeader: boolean) => void): void {
+    const position: WaitingPosition = { asked, waitsFor: 'confirmation' };
+    this.#waiting.set(keyOf(asked), position);
+    void this.#options.leaders.confirm(partition).then((isLeader) => {
+      if (this.#waiting.get(keyOf(asked)) !== position) return;
+      this.remove(asked);
+      done(isLeader);
+    });
+  }
+
+  /** Ends the wait of a partition without calling its `done`. */
+  remove(partition: NamedPartition): void {
+    if (this.isEmpty) return;
+    this.#waiting.get(keyOf(partition))?.cancel?.();
+    this.#waiting.delete(keyOf(partition));
+  }
+
+  /** Ends all waits, and returns their positions. */
+  removeAll(): readonly broker.PartitionFetch[] {
+    const positions = [...this.#waiting.values()].map(({ asked }) => asked);
+    for (const asked of positions) this.remove(asked);
+    return positions;
+  }
+}
+
+type NamedPartition = Pick<broker.PartitionFetch, 'topic' | 'partition'>;
+
+function keyOf({ topic, partition }: NamedPartition): string {
+  return `${topic}/${partition}`;
+}
