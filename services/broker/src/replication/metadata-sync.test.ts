@@ -6,7 +6,7 @@ import { MetadataSync } from './metadata-sync.ts';
 import type { PeerChannels } from './peer-channels.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
-const [running, dead] = [2, 3];
+const [running, dead, older] = [2, 3, 4];
 
 let world: ReplicaWorld;
 let sync: MetadataSync;
@@ -21,6 +21,7 @@ beforeEach(() => {
   const call = async (brokerId: number) => {
     asked.push(brokerId);
     if (brokerId === dead) throw new RpcError('unavailable', 'dead');
+    if (brokerId === older) throw new RpcError('unimplemented', 'AwaitMetadata');
     return { zxid: 1 };
   };
   sync = new MetadataSync({
@@ -75,6 +76,16 @@ test('a slow read does not count for a round that started after it', async () =>
   expect(answers).toEqual({ a: true });
   await answerRead(1);
   expect(answers.late).toBe(true);
+});
+
+test('beside a broker of a release that cannot be asked, only the coordinators confirm', async () => {
+  call('without them', [running, older]);
+  await world.simulation.runFor(1_100);
+  await answerRead(0);
+  call('with them', [running, older]);
+  await world.simulation.runFor(100);
+  await answerRead(1);
+  expect(answers).toEqual({ 'without them': false, 'with them': true });
 });
 
 test('an expired session confirms nothing', async () => {
