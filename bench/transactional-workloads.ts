@@ -1,7 +1,6 @@
 // Workloads that write in transactions. `worker.ts` runs each in its own process.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Producer } from '@naru/client';
-import { quantile } from './report.ts';
 import { partitionsOf } from './topics.ts';
 
 export interface Commits {
@@ -125,10 +124,10 @@ export interface CommitEvery {
 }
 
 /**
- * Returns the throughput with transactions as a share of that without, the median of all rounds. The two ways to write
- * take turns, because other programs on the machine slow both down.
+ * Returns the throughput with transactions as a share of that without, for each round. The two ways to write take
+ * turns, because other programs on the machine slow both down.
  */
-export async function commitEvery(client: Client, workload: CommitEvery): Promise<number> {
+export async function commitEvery(client: Client, workload: CommitEvery): Promise<readonly number[]> {
   const { topic, rounds, settings } = workload;
   await using plain = client.producer(settings);
   await using transactional = client.producer({ ...settings, transactionalId: topic });
@@ -138,7 +137,7 @@ export async function commitEvery(client: Client, workload: CommitEvery): Promis
     shares.push((await writeRate(transactional, workload)) / without);
   }
   // The first round warms up.
-  return quantile(Float64Array.from(shares.slice(1)).sort(), 0.5);
+  return shares.slice(1);
 }
 
 /** Writes as fast as the brokers take it; with `everyMs` 0 without transactions. Returns records per second. */

@@ -90,9 +90,9 @@ type ResultOf<W extends Workload> = W['kind'] extends 'produce' | 'consume' | 'o
       ? MemoryUse
       : W['kind'] extends 'commits'
         ? CommitRate
-        : W['kind'] extends 'commit-every' | 'paced-turns'
+        : W['kind'] extends 'paced-turns'
           ? number
-          : W['kind'] extends 'commit-to-reader'
+          : W['kind'] extends 'commit-every' | 'commit-to-reader'
             ? readonly number[]
             : W['kind'] extends 'latency-in-turns'
               ? LatenciesInTurns

@@ -2,12 +2,13 @@ import { Client } from '@naru/client';
 import type { MachineLimits } from '../limits/machine.ts';
 import { type DiskDelay, withDiskBaseline } from '../limits/synced-appends.ts';
 import { startLocalCluster } from '../local-cluster.ts';
-import type { Figure } from '../report.ts';
+import { type Figure, quantile } from '../report.ts';
 import { createTopic } from '../topics.ts';
 import { type Latency, runWorkload } from '../worker.ts';
 
 const perSecond = 1_000;
 const records = 15_000;
+const lookups = 3_000;
 const settings = { acks: 'all', 'linger.ms': 0 };
 
 /** Measures latencies at a fixed, low rate: RF 3, acks=all, records of 100 B. */
@@ -33,7 +34,32 @@ export async function benchLatency(limits: MachineLimits): Promise<Figure[]> {
     ...figures('produce, acks=all, flush', flushed, threeSyncs, 8),
     ...figures('produce, acks=all', await run('produce-latency', 'cache'), oneSync),
     ...figures('end to end, acks=all, flush', await run('end-to-end', 'read'), threeSyncs),
+    await lookUpEnd(client, 'read'),
   ];
+}
+
+/** The leader confirms its leadership before it tells the end of a log, but not before it tells the start. */
+async function lookUpEnd(client: Client, topic: string): Promise<Figure> {
+  await using consumer = client.consumer();
+  const partitions = [{ topic, partition: 0 }];
+  const [ends, starts] = [new Float64Array(lookups), new Float64Array(lookups)];
+  for (let i = 0; i < lookups; i++) {
+    ends[i] = await timeOf(() => consumer.endOffsets(partitions));
+    starts[i] = await timeOf(() => consumer.beginningOffsets(partitions));
+  }
+  return {
+    name: 'look up the end of a log: p50',
+    value: quantile(ends.sort(), 0.5),
+    unit: 'ms',
+    limit: { name: 'a lookup of its start', value: quantile(starts.sort(), 0.5) },
+    note: `p99 ${quantile(ends, 0.99).toFixed(1)} ms`,
+  };
+}
+
+async function timeOf(call: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now();
+  await call();
+  return performance.now() - startedMs;
 }
 
 function figures(

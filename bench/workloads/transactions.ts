@@ -72,14 +72,24 @@ async function latencyOfOthers(servers: string): Promise<Figure> {
   };
 }
 
+/** Rounds differ by more than transactions cost, so the figure is the median of many. */
 async function shareOfThroughput(servers: string): Promise<Figure> {
-  const workload = { kind: 'commit-every', topic: 'bulk', recordBytes: 1_024, rounds: 5, seconds: 2, everyMs } as const;
-  const share = await runWorkload(servers, { ...workload, settings: { 'batch.size': 131_072, 'linger.ms': 5 } });
+  const workload = {
+    kind: 'commit-every',
+    topic: 'bulk',
+    recordBytes: 1_024,
+    rounds: 21,
+    seconds: 2,
+    everyMs,
+  } as const;
+  const shares = await runWorkload(servers, { ...workload, settings: { 'batch.size': 131_072, 'linger.ms': 5 } });
+  const percent = (q: number): number => 100 * at(shares, q);
   return {
     name: `throughput with a commit every ${everyMs} ms, of that without transactions`,
-    value: 100 * share,
+    value: percent(0.5),
     unit: '%',
     aim: { value: 95, bound: 'at least' },
+    note: `half of ${shares.length} rounds from ${percent(0.25).toFixed(0)} to ${percent(0.75).toFixed(0)} %`,
   };
 }
 
