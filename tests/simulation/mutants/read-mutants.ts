@@ -12,14 +12,16 @@ export const readMutants: readonly Mutant[] = [
     file: `${requests}list-offsets.ts`,
     line: 'if (asked.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {',
     wrong: 'if (false) {',
-    ...replaced,
+    guard: replaced.guard,
+    known: { seed: 15, taken: 15 },
   },
   {
     name: 'tell-offsets-without-confirmation',
     file: `${requests}groups/offset-fetch.ts`,
     line: 'if (found.ok && !(await leaders.confirm(found.shard.partition))) {',
     wrong: 'if (false) {',
-    ...replaced,
+    guard: replaced.guard,
+    known: { seed: 26, taken: 26 },
   },
   {
     name: 'refuse-a-position-without-confirmation',

@@ -26,6 +26,7 @@ import { postMortem } from './post-mortem.ts';
 import { Registers } from './registers.ts';
 import { RunLog } from './run-log.ts';
 import { needChurn } from './schedule.ts';
+import { StaleReader } from './stale-reader.ts';
 import { Table } from './table.ts';
 import { Violation } from './violation.ts';
 import { Workload } from './workload.ts';
@@ -128,6 +129,7 @@ class Run {
   readonly #groupLog: GroupLogChecker;
   readonly #group: GroupMembers | undefined;
   readonly #copiers: Copiers | undefined;
+  readonly #staleReader: StaleReader;
   readonly #script: FaultScript;
   /** Coordinators that stay down until the end. */
   readonly #dead = new Set<string>();
@@ -154,6 +156,7 @@ class Run {
     const shared = { world: this.world, history: this.#history, runLog, progress, checker: this.#groupLog, topics };
     this.#group = parameters.group && new GroupMembers({ ...shared, parameters: parameters.group });
     this.#copiers = this.#transactions();
+    this.#staleReader = new StaleReader(this.world, this.#truth);
     this.#placement = new Placement(this.world, this.#workload.client('admin'));
     const actors = { admin: this.#churn, placement: this.#placement, group: this.#group };
     this.#script = new FaultScript(this.world, runLog, actors);
@@ -193,6 +196,7 @@ class Run {
     this.#group?.start();
     if (this.#parameters.hasTable) this.#table.start();
     this.#registers.start();
+    this.#staleReader.start();
     this.#access?.start();
     this.#copiers?.start();
     if (faults.some(({ kind }) => needChurn.has(kind))) this.#churn.start();
@@ -242,6 +246,7 @@ class Run {
     this.#access?.stop();
     this.#table.stop();
     this.#registers.stop();
+    this.#staleReader.stop();
     await sim.runUntil(() => this.#workload.openSends === 0 && this.#isHealthy(), recoveryMsMax);
   }
 
@@ -404,6 +409,7 @@ class Run {
       this.#placement,
       this.#table,
       this.#registers,
+      this.#staleReader,
       this.#copiers,
     ]) {
       if (part?.failure !== undefined) throw part.failure;
