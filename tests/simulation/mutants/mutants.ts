@@ -120,7 +120,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 17, taken: 1 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
