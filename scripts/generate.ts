@@ -43,8 +43,8 @@ const { values } = parseArgs({ options: { check: { type: 'boolean', default: fal
 const files = new Map([
   ...rpcTypes(root),
   ...settingsPages(),
-  ['docs/kafka-apis.md', kafkaApisPage()],
-  ['docs/metric-reference.md', await metricsPage()],
+  ['docs/reference/kafka-apis.md', kafkaApisPage()],
+  ['docs/reference/metrics.md', await metricsPage()],
   ...dashboardFiles(),
 ]);
 const orphaned = existingRpcTypes(root).filter((path) => !files.has(path));

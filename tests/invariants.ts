@@ -1,5 +1,5 @@
 /**
- * What holds under every fault. Checkers, reports of failed runs and test titles use these names; docs/invariants.md
+ * What holds under every fault. Checkers, reports of failed runs and test titles use these names; docs/internals/invariants.md
  * lists them with their checkers. *Committed* is what lies below the largest high watermark that any leader of the
  * partition ever used.
  */

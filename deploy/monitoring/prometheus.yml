@@ -1,4 +1,4 @@
-# Prometheus for Naru. docs/monitoring.md describes it.
+# Prometheus for Naru. docs/operations/monitoring.md describes it.
 #
 #   prometheus --config.file=deploy/monitoring/prometheus.yml --storage.tsdb.path=/tmp/prometheus
 #

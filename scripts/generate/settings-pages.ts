@@ -10,10 +10,10 @@ import { defaultOf, valuesOf, withCode } from './setting-text.ts';
 /** The pages that list all settings of a kind, by their path. */
 export function settingsPages(): ReadonlyMap<string, string> {
   return new Map([
-    ['docs/broker-settings.md', brokerSettings()],
-    ['docs/topic-settings.md', topicSettings()],
-    ['docs/coordinator-settings.md', coordinatorSettings()],
-    ['docs/client-settings.md', clientSettingsPage()],
+    ['docs/reference/broker-settings.md', brokerSettings()],
+    ['docs/reference/topic-settings.md', topicSettings()],
+    ['docs/reference/coordinator-settings.md', coordinatorSettings()],
+    ['docs/reference/client-settings.md', clientSettingsPage()],
   ]);
 }
 

@@ -1,6 +1,6 @@
 import type { Repository } from './repository.ts';
 
-const cataloguePath = 'docs/failure-catalogue.md';
+const cataloguePath = 'docs/internals/failure-catalogue.md';
 
 /** Between two words of a comment there may be the end of a line. */
 const blank = /(?:\s|\*|\/\/)+/.source;

@@ -13,7 +13,7 @@ test('every row that is cited has a heading in the failure catalogue', () => {
   const cited = (path: string, text: string): string[] =>
     missingRows(
       repository({
-        'docs/failure-catalogue.md': '### Row 7: a\n### Row 8: b\n### Row 9: c\n### Row 12: d\n',
+        'docs/internals/failure-catalogue.md': '### Row 7: a\n### Row 8: b\n### Row 9: c\n### Row 12: d\n',
         [path]: text,
       }),
     );

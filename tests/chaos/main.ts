@@ -1,4 +1,4 @@
-/** `npm run chaos -- [--minutes N] [--cell NAME] [--list] …`: see docs/testing.md. */
+/** `npm run chaos -- [--minutes N] [--cell NAME] [--list] …`: see docs/internals/testing.md. */
 import { interruptedStatus, interruption, runCommand } from '../command-line.ts';
 import { type ChaosOptions, parseArguments, usage } from './arguments.ts';
 import type { Cell } from './cells.ts';

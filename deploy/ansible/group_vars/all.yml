@@ -1,5 +1,5 @@
 ---
-# Settings of the cluster. Those with a # have this value by default. docs/deploy-with-ansible.md describes them.
+# Settings of the cluster. Those with a # have this value by default. docs/operations/ansible.md describes them.
 
 # security: tls                          # plaintext: neither TLS nor logins. An installed cluster stays as it is
 # admin_password: !vault …               # by default a random one
@@ -11,6 +11,6 @@
 # broker_heap_mb: 400
 # coordinator_heap_mb: 400
 
-# broker_settings:                       # docs/broker-settings.md
+# broker_settings:                       # docs/reference/broker-settings.md
 #   log.retention.hours: 72
-# coordinator_settings: {}               # docs/coordinator-settings.md
+# coordinator_settings: {}               # docs/reference/coordinator-settings.md

@@ -1,4 +1,4 @@
-# Three coordinators and three brokers. Deploy an overlay, not this folder: docs/deploy-on-kubernetes.md.
+# Three coordinators and three brokers. Deploy an overlay, not this folder: docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

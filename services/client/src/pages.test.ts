@@ -58,8 +58,8 @@ describe('names on the pages exist', () => {
   );
 
   test.each([
-    ['docs/admin-client.md', 'Calls', 20],
-    ['docs/from-java.md', 'Admin', 5],
+    ['docs/clients/admin-client.md', 'Calls', 20],
+    ['docs/clients/from-java.md', 'Admin', 5],
   ])('calls of the admin that %s lists', (page, heading, count) => {
     const calls = spans(section(page, heading)).filter((span) => /^[a-z]+[A-Z]\w+$/.test(span));
     expect(calls.length).toBeGreaterThan(count);
@@ -73,7 +73,7 @@ describe('names on the pages exist', () => {
   });
 
   test("settings of Kafka's clients are ignored or refused as the page says", () => {
-    const [, ignored = '', refused = ''] = section('docs/from-java.md', 'Unsupported settings').split(/^\| (?=ig|re)/m);
+    const [, ignored = '', refused = ''] = section('docs/clients/from-java.md', 'Unsupported settings').split(/^\| (?=ig|re)/m);
     const isSetting = (span: string): boolean => /^[a-z]+(\.[a-z]+)+$/.test(span);
     const without = spans(ignored).filter(isSetting);
     expect(without.length).toBeGreaterThan(10);

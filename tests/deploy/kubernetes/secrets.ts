@@ -7,7 +7,7 @@ import { repository, type Secret } from './manifests.ts';
 
 const nodes = [1, 2, 3] as const;
 
-/** The Secrets of a secured cluster in the namespace `naru`, made as docs/deploy-on-kubernetes.md says. */
+/** The Secrets of a secured cluster in the namespace `naru`, made as docs/operations/kubernetes.md says. */
 export class ClusterSecrets {
   readonly password = randomBytes(24).toString('hex');
   readonly #folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));

@@ -1,5 +1,5 @@
 # Small, in one zone: kubectl apply -k deploy/k8s/overlays/staging
-# Its Secrets: docs/deploy-on-kubernetes.md
+# Its Secrets: docs/operations/kubernetes.md
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: naru-staging

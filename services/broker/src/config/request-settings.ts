@@ -2,7 +2,7 @@ import type { Settings } from '@naru/config';
 
 const mebibyte = 1024 * 1024;
 
-/** Limits for requests that are small but expensive: docs/request-limits.md. */
+/** Limits for requests that are small but expensive: docs/operations/request-limits.md. */
 export const requestSettings = {
   'batch.max.decoded.bytes': {
     type: 'int',

@@ -47,7 +47,7 @@ function ownConditions({ id, health }: BrokerView): readonly Finding[] {
     what: `broker ${id} reports: ${text}`,
     why:
       severity === 'error' ? 'the broker does not serve as it should.' : 'the broker serves, but not everything works.',
-    remedy: `see the condition ${name} in docs/monitoring.md.`,
+    remedy: `see the condition ${name} in docs/operations/monitoring.md.`,
   }));
 }
 
@@ -81,7 +81,7 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       what: `${countText(offline.length, 'partition')} no leader: ${listed(offline.map(({ name }) => name))}`,
       why: 'clients cannot write to them or read from them.',
       remedy:
-        'start the brokers with their replicas. If they are lost: docs/operations.md, Partitions without a leader.',
+        'start the brokers with their replicas. If they are lost: docs/operations/maintenance.md, Partitions without a leader.',
     });
   }
   if (behind.length > 0) {
@@ -171,7 +171,7 @@ export function coordinators(count: number): readonly Finding[] {
       severity: 'warning',
       what: `there are ${count} coordinators, an even number`,
       why: `${count} survive no more failures than ${count - 1}, because a majority must run.`,
-      remedy: `run ${count + 1} or ${count - 1}; docs/operations.md has how to add one.`,
+      remedy: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md has how to add one.`,
     },
   ];
 }

@@ -31,7 +31,7 @@ function readNode(path: string): NodeFile | Finding {
     return readNodeFile(path);
   } catch (error) {
     const what = `a node cannot start with ${path}: ${(error as Error).message}`;
-    const remedy = 'correct the file; docs/configuration.md explains its form.';
+    const remedy = 'correct the file; docs/operations/configuration.md explains its form.';
     return { severity: 'error', what, why: 'the node ends at once.', remedy };
   }
 }

@@ -1,4 +1,4 @@
-# A user's own kustomization, as docs/deploy-on-kubernetes.md shows it, with every component.
+# A user's own kustomization, as docs/operations/kubernetes.md shows it, with every component.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: naru

@@ -1,5 +1,5 @@
 ---
-# Settings of docs/broker-settings.md, over those of the template.
+# Settings of docs/reference/broker-settings.md, over those of the template.
 broker_settings: {}
 # One broker uses one core. By default as many as the host has cores and GB of memory, up to the number of data_dirs if
 # there are several, and up to 4.

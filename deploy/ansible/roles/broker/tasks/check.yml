@@ -25,7 +25,7 @@
     fail_msg: >-
       {{ item.split(' ')[0] }} on {{ inventory_hostname }} belongs to broker {{ item.split(' ')[1] }}, and the inventory
       gives this host {{ broker_ids | join(', ') }}. Correct node_id or brokers_per_host. To remove a broker, see
-      "Add or remove a broker" in docs/operations.md; then delete its directory and its settings.
+      "Add or remove a broker" in docs/operations/maintenance.md; then delete its directory and its settings.
     quiet: true
   loop: "{{ broker_found.stdout_lines }}"
 

@@ -1,5 +1,5 @@
 ---
-# Settings of docs/coordinator-settings.md, over those of the template.
+# Settings of docs/reference/coordinator-settings.md, over those of the template.
 coordinator_settings: {}
 coordinator_dir: "{{ data_dirs | first }}/coordinator"
 # Limit for JavaScript objects, and for everything including page cache.

@@ -35,6 +35,6 @@
       or coordinators_with_data | length > groups.coordinators | length // 2
     fail_msg: >-
       Only {{ coordinators_with_data | join(', ') }} of {{ groups.coordinators | length }} coordinators has data. Bring
-      back the disks of the others, or see "All coordinators are damaged" in docs/operations.md. If this cluster was
+      back the disks of the others, or see "All coordinators are damaged" in docs/operations/maintenance.md. If this cluster was
       never in use, repeat with -e coordinators_are_new=true.
     quiet: true

@@ -30,7 +30,7 @@ import { transactionApis } from './transactions.ts';
 import { unregisterBrokerApi } from './unregister-broker.ts';
 
 /**
- * The APIs that this broker serves in Kafka's protocol, by API key. ApiVersions and `docs/kafka-apis.md` are
+ * The APIs that this broker serves in Kafka's protocol, by API key. ApiVersions and `docs/reference/kafka-apis.md` are
  * derived from it.
  */
 export type KafkaRegistry = ReadonlyMap<number, KafkaApi>;
