@@ -1,7 +1,7 @@
 /**
- * What holds under every fault. Checkers, reports of failed runs and test titles use these names; docs/internals/invariants.md
- * lists them with their checkers. *Committed* is what lies below the largest high watermark that any leader of the
- * partition ever used.
+ * What holds under every fault. Checkers, reports of failed runs and test titles use these names;
+ * docs/internals/invariants.md lists them with their checkers. *Committed* is what lies below the largest high
+ * watermark that any leader of the partition ever used.
  */
 export const invariants: Readonly<Record<string, string>> = {
   // The log.

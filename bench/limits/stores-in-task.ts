@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StreamsBuilder, serdes, windows } from '../../services/streams/src/index.ts';
-import { StateDirectory } from '../../services/streams/src/storage/state-directory.ts';
+import { StateDirectory } from '../../services/streams/src/stores/engine/state-directory.ts';
 import { stateOf } from '../../services/streams/src/tasks/state-of.ts';
 import { StreamTask } from '../../services/streams/src/tasks/stream-task.ts';
 

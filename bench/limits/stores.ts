@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { StateDirectory } from '../../services/streams/src/storage/state-directory.ts';
+import { StateDirectory } from '../../services/streams/src/stores/engine/state-directory.ts';
 
 const keys = Number(process.argv[2] ?? 1_000_000);
 if (!Number.isSafeInteger(keys) || keys < 1) throw new RangeError('usage: stores.ts [KEYS] [FOLDER]');

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { RequestMetrics } from '../../services/broker/src/traffic/request-metrics.ts';
-import { ReplicaTraffic } from '../../services/broker/src/traffic/topic-traffic.ts';
+import { RequestMetrics } from '../../services/broker/src/observability/traffic/request-metrics.ts';
+import { ReplicaTraffic } from '../../services/broker/src/observability/traffic/topic-traffic.ts';
 import { startLocalCluster } from '../local-cluster.ts';
 import type { Figure } from '../report.ts';
 import { createTopic } from '../topics.ts';

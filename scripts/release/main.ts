@@ -1,4 +1,6 @@
-/** `npm run release`: writes the archives that are installed on hosts. docs/operations/installation.md describes them. */
+/**
+ * `npm run release`: writes the archives that are installed on hosts. docs/operations/installation.md describes them.
+ */
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';

@@ -75,17 +75,17 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: ['metadata'],
     node: ['node:crypto'],
   },
-  'services/broker/src/timeline': { packages: [], within: ['metadata'] },
+  'services/broker/src/observability/timeline': { packages: [], within: ['metadata'] },
   'services/broker/src/config': {
     packages: ['config', 'observability', 'kafka-protocol'],
     within: ['metadata', 'log/log-config.ts'],
   },
   // Counts what the layers above do.
-  'services/broker/src/traffic': { packages: ['observability', 'kafka-protocol'] },
+  'services/broker/src/observability/traffic': { packages: ['observability', 'kafka-protocol'] },
   'services/broker/src/replication/core': { packages: ['runtime'], within: ['metadata'] },
   'services/broker/src/replication': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol'],
-    within: ['replication/core', 'log', 'metadata', 'traffic'],
+    within: ['replication/core', 'log', 'metadata', 'observability/traffic'],
   },
   'services/broker/src/controller/core': {
     packages: ['runtime', 'coordinator-client', 'config', 'kafka-protocol'],
@@ -95,13 +95,13 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['runtime', 'rpc', 'coordinator-client', 'config', 'observability', 'kafka-protocol'],
     within: ['controller/core', 'metadata', 'log/log-config.ts'],
   },
-  'services/broker/src/coordination': {
+  'services/broker/src/state-topics': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
     within: ['replication', 'metadata', 'log'],
   },
   'services/broker/src/groups/records': {
     packages: ['kafka-protocol', 'runtime'],
-    within: ['coordination/record-codec.ts'],
+    within: ['state-topics/record-codec.ts'],
   },
   'services/broker/src/groups/classic': { packages: ['kafka-protocol', 'runtime'], within: ['groups/records'] },
   'services/broker/src/groups/server-assigned': {
@@ -118,28 +118,28 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/groups': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
-    within: ['groups', 'coordination', 'replication', 'metadata', 'log'],
+    within: ['groups', 'state-topics', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/transactions/core': { packages: ['kafka-protocol'] },
   'services/broker/src/transactions/records': {
     packages: ['kafka-protocol'],
-    within: ['transactions/core', 'coordination/record-codec.ts'],
+    within: ['transactions/core', 'state-topics/record-codec.ts'],
   },
   'services/broker/src/transactions': {
     packages: ['runtime', 'rpc', 'record', 'observability', 'kafka-protocol'],
-    within: ['transactions', 'coordination', 'replication', 'metadata', 'log'],
+    within: ['transactions', 'state-topics', 'replication', 'metadata', 'log'],
   },
   'services/broker/src/requests': {
     packages: ['runtime', 'rpc', 'record', 'config', 'observability', 'kafka-protocol', 'coordinator-client'],
     within: [
       'groups',
       'transactions',
-      'coordination',
+      'state-topics',
       'replication',
       'controller',
       'metadata',
       'log',
-      'traffic',
+      'observability/traffic',
       'security',
       'config/group-bounds.ts',
       'config/streams-group-settings.ts',
@@ -151,7 +151,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/broker/src/listeners': {
     packages: ['runtime', 'rpc', 'observability', 'kafka-protocol', 'config'],
-    within: ['requests', 'traffic', 'security'],
+    within: ['requests', 'observability/traffic', 'security'],
   },
   'services/broker/src': {
     packages: [
@@ -173,32 +173,32 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/client/src': { packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'], within: 'anything' },
   // Kafka Streams. Only tasks know of topics and queues; the operators are pure.
   'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts'] },
-  'services/streams/src/storage': {
+  'services/streams/src/stores/engine': {
     packages: [],
-    within: ['state/rows.ts'],
+    within: ['stores/rows.ts'],
     node: ['node:fs', 'node:sqlite', 'node:process'],
   },
-  'services/streams/src/state': {
+  'services/streams/src/stores': {
     packages: ['client'],
-    within: ['record.ts', 'duration.ts', 'serialization', 'storage'],
+    within: ['record.ts', 'duration.ts', 'serialization', 'stores/engine'],
   },
   'services/streams/src/queries': {
     packages: ['client'],
-    within: ['record.ts', 'serialization', 'state', 'storage'],
+    within: ['record.ts', 'serialization', 'stores'],
     node: ['node:http'],
   },
   'services/streams/src/topology': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state'],
+    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores'],
   },
-  'services/streams/src/operators': { packages: [], within: ['record.ts', 'serialization', 'state', 'topology'] },
+  'services/streams/src/operators': { packages: [], within: ['record.ts', 'serialization', 'stores', 'topology'] },
   'services/streams/src/dsl': {
     packages: ['client'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state', 'operators', 'topology'],
+    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores', 'operators', 'topology'],
   },
   'services/streams/src/tasks': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'state', 'storage', 'topology'],
+    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores', 'topology'],
     node: ['node:async_hooks'],
   },
   'services/streams/src/threads': {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createNodeRuntime } from '@naru/runtime/node';
-import { addConsole } from '../../services/broker/src/console-view.ts';
+import { addConsole } from '../../services/broker/src/observability/console-view.ts';
 
 const host = '127.0.0.1';
 

@@ -11,7 +11,7 @@ import { formatAddress } from '@naru/runtime';
 import { TestAuthority } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { addConsole } from '../../services/broker/src/console-view.ts';
+import { addConsole } from '../../services/broker/src/observability/console-view.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
 const authority = new TestAuthority('Ours');

@@ -1,8 +1,8 @@
 import type { KeyedRow, TableStore, Topology } from '../../services/streams/src/index.ts';
-import type { TaskState } from '../../services/streams/src/state/task-state.ts';
-import { memoryStorage } from '../../services/streams/src/storage/memory-storage.ts';
-import type { StateDirectory } from '../../services/streams/src/storage/state-directory.ts';
-import type { TaskStorage } from '../../services/streams/src/storage/task-storage.ts';
+import { memoryStorage } from '../../services/streams/src/stores/engine/memory-storage.ts';
+import type { StateDirectory } from '../../services/streams/src/stores/engine/state-directory.ts';
+import type { TaskStorage } from '../../services/streams/src/stores/engine/task-storage.ts';
+import type { TaskState } from '../../services/streams/src/stores/task-state.ts';
 import { stateOf } from '../../services/streams/src/tasks/state-of.ts';
 import { StreamTask } from '../../services/streams/src/tasks/stream-task.ts';
 import type { ProducedRecord } from '../../services/streams/src/tasks/task-host.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
-import { StateDirectory } from '../../services/streams/src/storage/state-directory.ts';
+import { StateDirectory } from '../../services/streams/src/stores/engine/state-directory.ts';
 import { type Input, InterruptedTask, type Recovery } from './interrupted-task.ts';
 import { topologyNamed, topologyNames } from './topologies.ts';
 

@@ -1,6 +1,6 @@
 import { internalTopics, taskGroups } from '../../services/streams/src/application/plan.ts';
 import type { Topology } from '../../services/streams/src/index.ts';
-import { memoryStorage } from '../../services/streams/src/storage/memory-storage.ts';
+import { memoryStorage } from '../../services/streams/src/stores/engine/memory-storage.ts';
 import type { SourceRecord } from '../../services/streams/src/tasks/record-queue.ts';
 import { stateOf } from '../../services/streams/src/tasks/state-of.ts';
 import { StreamTask } from '../../services/streams/src/tasks/stream-task.ts';

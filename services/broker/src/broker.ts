@@ -10,7 +10,6 @@ import {
 import { createRpc } from '@naru/rpc';
 import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
-import { BrokerHealth } from './broker-conditions.ts';
 import type { BrokerConfig } from './config/broker-config.ts';
 import { DynamicConfig } from './config/dynamic-config.ts';
 import type { Controller } from './controller/controller.ts';
@@ -19,6 +18,10 @@ import { type Endpoint, formatEndpointUri } from './metadata/endpoint.ts';
 import type { MetadataPublisher } from './metadata/metadata-publisher.ts';
 import type { Member } from './metadata/partition-state.ts';
 import { ProducerIds } from './metadata/producer-ids.ts';
+import { BrokerHealth } from './observability/broker-conditions.ts';
+import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
+import { RequestMetrics } from './observability/traffic/request-metrics.ts';
+import { WatchedDisk } from './observability/watched-disk.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
@@ -31,7 +34,6 @@ import { coordinatorRuntimeOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
-import { registerBrokerState, registerMetrics } from './start/metrics/index.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
 import { replicate, reportDamaged } from './start/replication.ts';
 import { createHandlers, serve } from './start/requests.ts';
@@ -39,9 +41,7 @@ import { RunningParts } from './start/running-parts.ts';
 import { deleteRemovedLogs, openStorage } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions } from './start/transactions.ts';
-import { RequestMetrics } from './traffic/request-metrics.ts';
 import type { TransactionCoordinator } from './transactions/coordinator/transaction-coordinator.ts';
-import { WatchedDisk } from './watched-disk.ts';
 
 /** A running broker. */
 export interface Broker {

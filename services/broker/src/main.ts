@@ -3,8 +3,8 @@ import { countBuffersInHeapLimit } from '@naru/runtime/node';
 import { runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
-import { addConsole } from './console-view.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
+import { addConsole } from './observability/console-view.ts';
 
 const service: Service<BrokerConfig> = {
   name: 'broker',

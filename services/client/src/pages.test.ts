@@ -12,15 +12,15 @@ import { settingsWithoutEffect } from './unsupported-settings.ts';
 const root = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const pages = [
-  'producer',
-  'consumer',
-  'group-membership',
-  'admin-client',
-  'serialization',
-  'streams',
-  'observing-clients',
-  'from-kafkajs',
-  'from-java',
+  'clients/producer',
+  'clients/consumer',
+  'clients/consumer-groups',
+  'clients/admin-client',
+  'clients/serialization',
+  'streams/overview',
+  'clients/observability',
+  'clients/from-kafkajs',
+  'clients/from-java',
 ].map((name) => `docs/${name}.md`);
 const texts = [...pages, 'README.md', 'services/client/README.md', 'services/testing/README.md'].map((path) => ({
   path,
@@ -28,8 +28,8 @@ const texts = [...pages, 'README.md', 'services/client/README.md', 'services/tes
 }));
 
 /** Only their samples are checked here: the names on them are not the SDK's. */
-const streamsTexts = ['operators', 'async', 'errors', 'threads', 'monitoring']
-  .map((name) => `docs/streams-${name}.md`)
+const streamsTexts = ['operators', 'asynchronous-functions', 'errors', 'threads', 'monitoring']
+  .map((name) => `docs/streams/${name}.md`)
   .map((path) => ({ path, text: read(path) }));
 
 const blocks = /^```(\w*)\n([\s\S]*?)^```$/gm;
@@ -73,7 +73,9 @@ describe('names on the pages exist', () => {
   });
 
   test("settings of Kafka's clients are ignored or refused as the page says", () => {
-    const [, ignored = '', refused = ''] = section('docs/clients/from-java.md', 'Unsupported settings').split(/^\| (?=ig|re)/m);
+    const [, ignored = '', refused = ''] = section('docs/clients/from-java.md', 'Unsupported settings').split(
+      /^\| (?=ig|re)/m,
+    );
     const isSetting = (span: string): boolean => /^[a-z]+(\.[a-z]+)+$/.test(span);
     const without = spans(ignored).filter(isSetting);
     expect(without.length).toBeGreaterThan(10);

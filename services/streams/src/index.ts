@@ -77,16 +77,16 @@ export type {
 export type { StreamRecord, Window, Windowed } from './record.ts';
 export type { SerdeOf } from './serialization/serde-of.ts';
 export { serdes } from './serialization/serdes.ts';
-export type { KeyedRow, KeyValueStore, TableStore } from './state/key-value-store.ts';
-export type { Range, Row } from './state/rows.ts';
-export type { SessionStore } from './state/session-store.ts';
-export type { StoreSerdes } from './state/store-codec.ts';
-export type { OpenedStores, StoreDefinition } from './state/store-definition.ts';
-export * as stores from './state/stores.ts';
-export type { Span } from './state/timed-keys.ts';
-export type { VersionedRow, VersionedStore, VersionedStoreOptions } from './state/versioned-store.ts';
-export type { WindowStore, WindowStoreOptions } from './state/window-store.ts';
-export { StateDirectoryError, type StateDirectoryProblem } from './storage/errors.ts';
+export { StateDirectoryError, type StateDirectoryProblem } from './stores/engine/errors.ts';
+export type { KeyedRow, KeyValueStore, TableStore } from './stores/key-value-store.ts';
+export type { Range, Row } from './stores/rows.ts';
+export type { SessionStore } from './stores/session-store.ts';
+export type { StoreSerdes } from './stores/store-codec.ts';
+export type { OpenedStores, StoreDefinition } from './stores/store-definition.ts';
+export * as stores from './stores/stores.ts';
+export type { Span } from './stores/timed-keys.ts';
+export type { VersionedRow, VersionedStore, VersionedStoreOptions } from './stores/versioned-store.ts';
+export type { WindowStore, WindowStoreOptions } from './stores/window-store.ts';
 export type { ErrorHandlers, Failure, FailurePolicy } from './tasks/failures.ts';
 export type { SourceRecord } from './tasks/record-queue.ts';
 export { TestInputTopic, TestOutputTopic, type TestRecord } from './testing/test-topics.ts';
@@ -112,4 +112,4 @@ export type {
   Schedule,
 } from './topology/processor.ts';
 export { Topology } from './topology/topology.ts';
-export type { RestoreProgress } from './worker/surroundings.ts';
+export type { RestoreProgress } from './worker/thread-context.ts';

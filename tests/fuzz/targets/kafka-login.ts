@@ -14,11 +14,11 @@ import {
 } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { Connection, Random, Timers } from '@naru/runtime';
-import { KafkaLogin } from '../../../services/broker/src/listeners/kafka-login.ts';
+import { KafkaLogin } from '../../../services/broker/src/listeners/kafka/kafka-authentication.ts';
 import { apiVersionsApi } from '../../../services/broker/src/requests/kafka/api-versions.ts';
 import type { KafkaApi } from '../../../services/broker/src/requests/kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../../../services/broker/src/requests/kafka/kafka-dependencies.ts';
-import { loginApis } from '../../../services/broker/src/requests/kafka/logins.ts';
+import { loginApis } from '../../../services/broker/src/requests/kafka/sasl.ts';
 import { ClientSession } from '../../../services/broker/src/security/caller.ts';
 import { anonymous } from '../../../services/broker/src/security/principal.ts';
 import type { Mechanism } from '../../../services/broker/src/security/sasl/exchange.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
-import { decodeHeld, encodeHeld } from '../../../services/streams/src/state/held-change-format.ts';
-import { listOf } from '../../../services/streams/src/state/join-stores.ts';
+import { decodeHeld, encodeHeld } from '../../../services/streams/src/stores/held-change-format.ts';
+import { listOf } from '../../../services/streams/src/stores/join-stores.ts';
 import type { FuzzTarget } from '../target.ts';
 
 const value = Buffer.from('value');

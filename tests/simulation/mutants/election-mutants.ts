@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant.ts';
 
 const broker = 'services/broker/src/';
-const test = 'tests/simulation/restarted-replicas.test.ts';
-const olderCopy = 'tests/simulation/older-copy.test.ts';
+const test = 'tests/simulation/replication/restarted-replicas.test.ts';
+const olderCopy = 'tests/simulation/storage/older-copy.test.ts';
 
 /** The two defences against a replica whose log is shorter or older without a trace. */
 export const electionMutants: readonly Mutant[] = [

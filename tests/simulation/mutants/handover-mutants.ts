@@ -10,7 +10,7 @@ const guard = 'row 73';
 const tests = {
   decision: `${broker}controller/core/handover.test.ts`,
   monitor: `${broker}replication/impairment-monitor.test.ts`,
-  cluster: 'tests/simulation/handover.test.ts',
+  cluster: 'tests/simulation/replication/handover.test.ts',
 };
 
 /** Wrong rules for brokers whose disk or links have failed. */

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 const log = 'services/broker/src/log/';
 const lostFiles = { guard: 'row 68', test: `${log}lost-files.test.ts` };
 const removals = { guard: 'row 69', test: `${log}compaction/removals.test.ts` };
-const returning = { guard: 'row 69', test: 'tests/simulation/returning-replica.test.ts' };
+const returning = { guard: 'row 69', test: 'tests/simulation/replication/returning-replica.test.ts' };
 
 /** Wrong rules with which a replica overlooks its own losses. */
 export const lostFileMutants: readonly Mutant[] = [

@@ -173,7 +173,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return isLeaderAlive && recoverTo === undefined && !isNamed;',
     wrong: 'return isLeaderAlive && recoverTo === undefined;',
     guard: 'rows 57, 58: R1, R2',
-    test: 'tests/simulation/damage.test.ts',
+    test: 'tests/simulation/storage/damaged-logs.test.ts',
   },
   {
     name: 'believe-the-log-start-in-a-checkpoint',
@@ -317,7 +317,7 @@ export const mutants: readonly Mutant[] = [
     line: "return outcome === 'committed' ? { ok: true, ...decision.answer } : { ok: false, error: errorOf[outcome] };",
     wrong: 'return { ok: true, ...decision.answer };',
     guard: 'row 50 (KIP-848): G2',
-    test: 'tests/simulation/unreplicated-epochs.test.ts',
+    test: 'tests/simulation/groups/unreplicated-epochs.test.ts',
   },
   {
     name: 'commit-again-for-a-partition-that-came-back',
@@ -338,7 +338,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'keep-a-target-epoch-out-of-the-replicated-state',
-    file: 'services/broker/src/coordination/write-queue.ts',
+    file: 'services/broker/src/state-topics/write-queue.ts',
     line: 'for (const [i, record] of records.entries()) {',
     wrong: "for (const [i, record] of records.filter(({ kind }) => kind !== 'target-epoch').entries()) {",
     guard: 'row 50 (KIP-848): G8',

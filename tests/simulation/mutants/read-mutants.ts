@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 const requests = 'services/broker/src/requests/';
 const confirmation = 'services/broker/src/replication/leader-confirmation.ts';
 const sync = 'services/broker/src/replication/metadata-sync.ts';
-const replaced = { guard: 'row 65: C14', test: 'tests/simulation/replaced-leaders.test.ts' };
+const replaced = { guard: 'row 65: C14', test: 'tests/simulation/replication/replaced-leaders.test.ts' };
 
 /** Wrong rules with which a replaced leader answers reads. */
 export const readMutants: readonly Mutant[] = [
@@ -37,7 +37,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     name: 'tell-the-end-of-an-epoch-without-confirmation',
-    file: `${requests}kafka/offset-for-leader-epoch.ts`,
+    file: `${requests}kafka/fetch/offset-for-leader-epoch.ts`,
     line: "if (!(await deps.leaders.confirm(found.partition))) return refused(partition, codeOf['not-leader']);",
     wrong: '',
     ...replaced,

@@ -4,8 +4,8 @@ const requests = 'services/broker/src/requests/';
 const listeners = 'services/broker/src/listeners/';
 
 const tests = {
-  cluster: 'tests/simulation/request-limits.test.ts',
-  fronts: `${listeners}client-limits.test.ts`,
+  cluster: 'tests/simulation/requests/request-limits.test.ts',
+  fronts: `${listeners}limits/client-limits.test.ts`,
   checks: `${requests}produce/paced-checks.test.ts`,
   budget: 'packages/record/src/decode-budget.test.ts',
   polls: 'services/client/src/consumer/fetched-data.test.ts',
@@ -73,7 +73,7 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'accept-any-number-of-entries',
-    file: `${listeners}client-limits.ts`,
+    file: `${listeners}limits/client-limits.ts`,
     line: 'if (count <= entriesMax || count <= 2 * clusterEntries()) return undefined;',
     wrong: 'return undefined;',
     guard,
@@ -97,7 +97,7 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'let-heartbeats-wait-for-a-turn',
-    file: `${listeners}client-limits.ts`,
+    file: `${listeners}limits/client-limits.ts`,
     line: "return api.endsWith('Heartbeat');",
     wrong: 'return false;',
     guard,

@@ -4,7 +4,7 @@ const descriptors = 'packages/runtime/src/descriptors/';
 const broker = 'services/broker/src/';
 const guard = 'row 74';
 const ofFiles = { guard, test: `${descriptors}budgeted-disk.test.ts` };
-const ofCluster = { guard, test: 'tests/simulation/resource-limits.test.ts' };
+const ofCluster = { guard, test: 'tests/simulation/requests/resource-limits.test.ts' };
 const ofLogs = { guard, test: `${broker}log/shortage.test.ts` };
 
 /** Wrong rules for a lack of file descriptors or disk space. */
@@ -39,7 +39,7 @@ export const resourceMutants: readonly Mutant[] = [
   },
   {
     name: 'serve-clients-from-the-share-of-brokers',
-    file: `${broker}listeners/connection-quota.ts`,
+    file: `${broker}listeners/limits/connection-quota.ts`,
     line: 'if (this.#count <= shares.clients) return undefined;',
     wrong: 'return undefined;',
     ...ofCluster,

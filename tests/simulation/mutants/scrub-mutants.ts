@@ -35,6 +35,6 @@ export const scrubMutants: readonly Mutant[] = [
     line: "return others.length >= effectiveMinIsr(log.config['min.insync.replicas'], known.replicas.length - 1);",
     wrong: 'return true;',
     guard: 'row 72',
-    test: 'tests/simulation/scrubbing.test.ts',
+    test: 'tests/simulation/storage/scrubbing.test.ts',
   },
 ];

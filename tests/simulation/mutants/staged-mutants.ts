@@ -11,13 +11,13 @@ const tests = {
   reads: `${log}transactions/committed-reader.test.ts`,
   table: `${transactions}core/transaction.test.ts`,
   records: `${transactions}records/transaction-record.test.ts`,
-  lateMarkers: 'tests/simulation/late-markers.test.ts',
-  lateDecisions: 'tests/simulation/late-decisions.test.ts',
-  races: 'tests/simulation/transaction-races.test.ts',
-  offsets: 'tests/simulation/transactional-offsets.test.ts',
-  epochs: 'tests/simulation/assignment-epochs.test.ts',
-  wire: 'tests/conformance/wire-transactions.test.ts',
-  lateRequests: 'tests/conformance/wire-late-transactions.test.ts',
+  lateMarkers: 'tests/simulation/transactions/late-markers.test.ts',
+  lateDecisions: 'tests/simulation/transactions/late-decisions.test.ts',
+  races: 'tests/simulation/transactions/transaction-races.test.ts',
+  offsets: 'tests/simulation/transactions/transactional-offsets.test.ts',
+  epochs: 'tests/simulation/groups/assignment-epochs.test.ts',
+  wire: 'tests/simulation/kafka-wire/transactions.test.ts',
+  lateRequests: 'tests/simulation/kafka-wire/late-transactions.test.ts',
 };
 
 /** Wrong rules of transactions that a test finds, which stages their order of events. */
@@ -138,7 +138,7 @@ export const stagedMutants: readonly Mutant[] = [
   },
   {
     name: 'act-on-a-log-above-the-high-watermark',
-    file: `${broker}coordination/state-log.ts`,
+    file: `${broker}state-topics/state-log.ts`,
     line: "if (this.#phase === 'replayed' && highWatermark >= this.#loadEndOffset) {",
     wrong: "if (this.#phase === 'replayed') {",
     guard: 'row 45: T11',
@@ -304,7 +304,7 @@ export const stagedMutants: readonly Mutant[] = [
     line: 'const kept = isNeeded || !this.#isFullyReplicated ? batch : withDeleteHorizon(batch, header, rules);',
     wrong: 'const kept = isNeeded ? batch : withDeleteHorizon(batch, header, rules);',
     guard: 'row 48: T15',
-    test: 'tests/simulation/compacted-markers.test.ts',
+    test: 'tests/simulation/transactions/compacted-markers.test.ts',
   },
   // Offsets.
   {

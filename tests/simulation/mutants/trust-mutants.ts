@@ -6,8 +6,8 @@ const client = 'services/client/src/';
 const tests = {
   anchors: `${runtime}certificates/trust.test.ts`,
   changes: 'packages/http/src/change-guard.test.ts',
-  positions: 'tests/simulation/sdk-positions.test.ts',
-  refusals: 'tests/simulation/sdk-refused-records.test.ts',
+  positions: 'tests/simulation/sdk/positions.test.ts',
+  refusals: 'tests/simulation/sdk/refused-records.test.ts',
   idempotence: `${client}producer/idempotence.test.ts`,
 };
 

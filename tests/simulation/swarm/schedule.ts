@@ -1,8 +1,8 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
 
 /**
- * All kinds of faults except the later ones below; `docs/internals/simulation.md` describes them. A fault chooses its victim when
- * it strikes, with a random sequence of its own.
+ * All kinds of faults except the later ones below; `docs/internals/simulation.md` describes them. A fault chooses its
+ * victim when it strikes, with a random sequence of its own.
  */
 export const faultKinds = [
   'clog',

@@ -1,8 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { brokerMethods, createRpc, groupMethods, type RpcChannel, RpcError } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
-import { partitionOf } from '../../../services/broker/src/coordination/key-partition.ts';
 import type { Partition } from '../../../services/broker/src/replication/partition.ts';
+import { partitionOf } from '../../../services/broker/src/state-topics/key-partition.ts';
 import type { Truth } from '../checkers/truth.ts';
 import { require } from './violation.ts';
 import { clientPort, type World } from './world.ts';

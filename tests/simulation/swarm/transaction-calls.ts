@@ -11,7 +11,7 @@ import {
 } from '@naru/kafka-protocol';
 import { type broker, brokerMethods, createRpc, groupMethods, type RpcChannel, transactionMethods } from '@naru/rpc';
 import type { Runtime } from '@naru/runtime';
-import { partitionOf } from '../../../services/broker/src/coordination/key-partition.ts';
+import { partitionOf } from '../../../services/broker/src/state-topics/key-partition.ts';
 import type { TransactionProtocol } from './parameters.ts';
 import { clientPort } from './world.ts';
 

@@ -1,7 +1,7 @@
-import type { RequestMetrics } from '../traffic/request-metrics.ts';
-import type { ClientLimits } from './client-limits.ts';
-import type { QuotaFront } from './quota-front.ts';
-import type { RequestBudget } from './request-budget.ts';
+import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
+import type { QuotaFront } from './grpc/grpc-quotas.ts';
+import type { ClientLimits } from './limits/client-limits.ts';
+import type { RequestBudget } from './limits/request-budget.ts';
 
 /** What the connections of both protocols share. */
 export interface Front {

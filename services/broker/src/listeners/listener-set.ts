@@ -4,9 +4,9 @@ import type { Address, Clock, DescriptorBudget, Network, Timers } from '@naru/ru
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { LoginRules } from '../security/sasl/login.ts';
-import type { ConnectionLimits } from './connection-quota.ts';
-import { ConnectionQuota } from './connection-quota.ts';
-import type { KafkaFront } from './kafka-front.ts';
+import type { KafkaFront } from './kafka/kafka-listener.ts';
+import type { ConnectionLimits } from './limits/connection-quota.ts';
+import { ConnectionQuota } from './limits/connection-quota.ts';
 import { type ListenerSecurity, SharedListener, type SharedListenerOptions } from './shared-listener.ts';
 
 export interface ListenerSetOptions {

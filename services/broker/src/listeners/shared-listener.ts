@@ -19,11 +19,11 @@ import { ClientSession } from '../security/caller.ts';
 import { anonymous, type Principal } from '../security/principal.ts';
 import { type Arrival, atOnce, type ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { LoginRules } from '../security/sasl/login.ts';
-import { Arrivals } from './arrivals.ts';
-import { admittedBy, requireLogin } from './client-login.ts';
 import { ClosingLog } from './closing-log.ts';
-import type { ConnectionQuota } from './connection-quota.ts';
-import type { KafkaFront } from './kafka-front.ts';
+import { admittedBy, requireLogin } from './grpc/grpc-authentication.ts';
+import type { KafkaFront } from './kafka/kafka-listener.ts';
+import { Arrivals } from './limits/connection-arrivals.ts';
+import type { ConnectionQuota } from './limits/connection-quota.ts';
 import { Probation } from './probation.ts';
 import { isTlsHandshake } from './unknown-protocol.ts';
 

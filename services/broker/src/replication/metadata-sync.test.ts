@@ -1,4 +1,4 @@
-// Row 65: which questions a caller may rely on. `simulation/replaced-leaders.test.ts` has whole brokers.
+// Row 65: which questions a caller may rely on. `simulation/replication/replaced-leaders.test.ts` has whole brokers.
 import { RpcError } from '@naru/rpc';
 import { beforeEach, expect, test } from 'vitest';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';

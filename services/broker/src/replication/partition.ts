@@ -9,7 +9,7 @@ import type { MarkerRequest, ProducerVerdict } from '../log/producers/producer-s
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
 import type { PartitionState } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
-import type { ReplicaTraffic, TopicTraffic } from '../traffic/topic-traffic.ts';
+import type { ReplicaTraffic, TopicTraffic } from '../observability/traffic/topic-traffic.ts';
 import { AckQueue, type AckWaiter } from './ack-queue.ts';
 import type { IsrProposal } from './core/isr-proposals.ts';
 import type { Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';

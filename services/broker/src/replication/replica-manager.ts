@@ -16,7 +16,7 @@ import {
 } from '../metadata/partition-state.ts';
 import type { IsrWriter } from '../metadata/partition-state-writer.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
-import { ReplicaTraffic } from '../traffic/topic-traffic.ts';
+import { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { HostedPartition, type HostingEvents, type Target } from './hosted-partition.ts';

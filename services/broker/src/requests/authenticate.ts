@@ -11,7 +11,7 @@ export const authenticateRule: Rule<broker.AuthenticateRequest, broker.Authentic
   apply: (_, request, handle) => handle(request),
 };
 
-/** Logs a client of our own protocol in. Kafka's protocol has `kafka/logins.ts`. */
+/** Logs a client of our own protocol in. Kafka's protocol has `kafka/sasl.ts`. */
 export async function authenticate(
   { mechanism, token }: broker.AuthenticateRequest,
   { listener, login }: Caller,

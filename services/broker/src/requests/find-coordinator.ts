@@ -1,7 +1,7 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
-import type { CoordinatorLookup } from '../coordination/coordinator-lookup.ts';
 import { isTooLong } from '../groups/coordinator/coordinator-settings.ts';
+import type { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
 import { needOnNamed } from './authorization/needs.ts';
 import { eachItem, type Rule } from './authorization/rule.ts';
 import { noError, wireError } from './groups/group-dependencies.ts';

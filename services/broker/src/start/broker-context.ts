@@ -1,14 +1,14 @@
 import type { Logger, Metrics } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
-import type { BrokerHealth } from '../broker-conditions.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { ClusterMembership } from '../metadata/membership.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import type { BrokerHealth } from '../observability/broker-conditions.ts';
+import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
-import type { RequestMetrics } from '../traffic/request-metrics.ts';
 import type { RunningParts } from './running-parts.ts';
 
 /** What all steps of a broker's start use. */

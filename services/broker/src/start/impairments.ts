@@ -1,8 +1,8 @@
 import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
+import type { WatchedDisk } from '../observability/watched-disk.ts';
 import { ImpairmentMonitor } from '../replication/impairment-monitor.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { WatchedDisk } from '../watched-disk.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 import { brokersAway } from '../controller/core/away-brokers.ts';
-import { CoordinatorLookup } from '../coordination/coordinator-lookup.ts';
-import { type InternalTopic, internalTopicError, internalTopicRequest } from '../coordination/internal-topic.ts';
 import { createInternalTopics } from '../requests/admin/create-topics.ts';
+import { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
+import { type InternalTopic, internalTopicError, internalTopicRequest } from '../state-topics/internal-topic.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import type { Control } from './controller.ts';

@@ -1,13 +1,13 @@
 import type { Address, Network } from '@naru/runtime';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
-import type { ConnectionLimits } from '../listeners/connection-quota.ts';
+import type { ConnectionLimits } from '../listeners/limits/connection-quota.ts';
 import { ListenerSet } from '../listeners/listener-set.ts';
 import type { ListenerSecurity } from '../listeners/shared-listener.ts';
 import type { Endpoint } from '../metadata/endpoint.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
+import { loginRules } from './authentication.ts';
 import type { BrokerContext } from './broker-context.ts';
-import { loginRules } from './logins.ts';
 
 export interface Ports {
   readonly listeners: ListenerSet;

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import type { ClientLogger } from '@naru/client';
 import type { Timer, Timers } from '@naru/runtime';
-import { StateDirectoryError } from '../storage/errors.ts';
-import { StateDirectory } from '../storage/state-directory.ts';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
+import { StateDirectory } from '../stores/engine/state-directory.ts';
 import type { Settings } from './settings.ts';
 
 /** Takes the state directory of this instance. `processId` is used unless the directory has one. */

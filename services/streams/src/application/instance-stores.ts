@@ -1,7 +1,7 @@
 import type { StoreLocation } from '../queries/options.ts';
 import type { Query, QueryResult } from '../queries/query.ts';
 import type { QuerySource } from '../queries/query-source.ts';
-import type { TaskStore } from '../state/task-state.ts';
+import type { TaskStore } from '../stores/task-state.ts';
 import { taskStoreOf } from '../tasks/state-of.ts';
 import type { LiveThread } from '../threads/supervisor.ts';
 import type { Topology } from '../topology/topology.ts';

@@ -4,7 +4,7 @@ import { type Aggregation, type Aggregator, aggregateStream } from '../operators
 import { passThrough } from '../operators/stateless.ts';
 import type { Table } from '../operators/table.ts';
 import type { Change, StreamRecord } from '../record.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { isMaterialized, isVersioned, storedTable } from './materialization.ts';
 import type { Operator } from './operator.ts';

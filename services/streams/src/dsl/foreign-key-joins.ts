@@ -12,7 +12,7 @@ import type { Joiner } from '../operators/joins.ts';
 import type { KeyValue } from '../operators/stateless.ts';
 import { tableSource } from '../operators/table.ts';
 import { type Answer, answerSerde, subscriptionSerde } from '../serialization/subscription-serdes.ts';
-import { keyValue } from '../state/key-value-store.ts';
+import { keyValue } from '../stores/key-value-store.ts';
 import type { SinkTopic, StreamPartitioner } from '../topology/node.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Graph } from './graph.ts';

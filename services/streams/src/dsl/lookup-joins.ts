@@ -3,7 +3,7 @@ import { type Duration, milliseconds } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { type Joiner, joinWithTable } from '../operators/joins.ts';
 import type { StreamRecord } from '../record.ts';
-import { graceBuffer } from '../state/grace-buffer.ts';
+import { graceBuffer } from '../stores/grace-buffer.ts';
 import type { GlobalKTable } from './global-table.ts';
 import { completeSerdes, follow, lazy, withSerdes } from './operators.ts';
 import type { Named, Serdes } from './options.ts';

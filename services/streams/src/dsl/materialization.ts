@@ -1,9 +1,9 @@
 // Turns the options of operators into stores.
 import { TopologyError } from '../errors.ts';
 import { StoredTable } from '../operators/table.ts';
-import { keyValue } from '../state/key-value-store.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
-import { versioned } from '../state/versioned-store.ts';
+import { keyValue } from '../stores/key-value-store.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
+import { versioned } from '../stores/versioned-store.ts';
 import { completeSerdes } from './operators.ts';
 import type { Logged, Serdes, StoreOptions } from './options.ts';
 import type { KnownSerdes } from './origins.ts';

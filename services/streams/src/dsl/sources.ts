@@ -2,7 +2,7 @@
 import { type Serde, serdes } from '@naru/client';
 import { TopologyError } from '../errors.ts';
 import { tableSource } from '../operators/table.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { GlobalKTable } from './global-table.ts';
 import type { Graph } from './graph.ts';

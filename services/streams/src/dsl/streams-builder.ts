@@ -1,4 +1,4 @@
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ConnectedStores } from '../topology/options.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';

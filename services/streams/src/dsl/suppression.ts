@@ -2,7 +2,7 @@ import { type Duration, milliseconds } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { SuppressedTable, type Suppression } from '../operators/suppress.ts';
 import type { Windowed } from '../record.ts';
-import { suppressionBuffer } from '../state/suppression-buffer.ts';
+import { suppressionBuffer } from '../stores/suppression-buffer.ts';
 import { withLogging } from './materialization.ts';
 import { completeSerdes, follow } from './operators.ts';
 import type { Logged, Named } from './options.ts';

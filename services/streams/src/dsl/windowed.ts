@@ -6,8 +6,8 @@ import { aggregateSessions, aggregateTimeWindows } from '../operators/window-agg
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
 import type { Windowed } from '../record.ts';
 import { sessionWindowed, timeWindowed } from '../serialization/windowed-serdes.ts';
-import { type SessionStore, session } from '../state/session-store.ts';
-import { type WindowStore, window } from '../state/window-store.ts';
+import { type SessionStore, session } from '../stores/session-store.ts';
+import { type WindowStore, window } from '../stores/window-store.ts';
 import type { AggregateTable, Layout } from './aggregates.ts';
 import { tableStore } from './materialization.ts';
 import { completeSerdes } from './operators.ts';

@@ -12,8 +12,8 @@ import {
   type Subscription,
   subscriptionKey,
 } from '../serialization/subscription-serdes.ts';
-import type { KeyValueStore } from '../state/key-value-store.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { KeyValueStore } from '../stores/key-value-store.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';

@@ -1,6 +1,6 @@
 import { type StreamRecord, withValue } from '../record.ts';
-import type { LonelyStore, PartnerStore, Side } from '../state/join-stores.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { LonelyStore, PartnerStore, Side } from '../stores/join-stores.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';

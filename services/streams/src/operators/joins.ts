@@ -1,6 +1,6 @@
 import { type Change, type StreamRecord, withValue } from '../record.ts';
-import type { GraceBuffer } from '../state/grace-buffer.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { GraceBuffer } from '../stores/grace-buffer.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable, Table, TableReader } from './table.ts';

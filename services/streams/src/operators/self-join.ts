@@ -1,5 +1,5 @@
-import type { PartnerStore } from '../state/join-stores.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { PartnerStore } from '../stores/join-stores.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';

@@ -1,6 +1,6 @@
 import type { StreamRecord, Window } from '../record.ts';
-import type { Row } from '../state/rows.ts';
-import type { WindowStore } from '../state/window-store.ts';
+import type { Row } from '../stores/rows.ts';
+import type { WindowStore } from '../stores/window-store.ts';
 import { hasKey, type WindowPlan, type WindowProcessor } from './window-aggregates.ts';
 import { WindowResults } from './window-results.ts';
 import type { SlidingWindows } from './windows.ts';

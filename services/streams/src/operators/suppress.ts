@@ -1,6 +1,6 @@
 import type { Change } from '../record.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
-import type { SuppressionBuffer } from '../state/suppression-buffer.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
+import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { KeptTime } from './kept-time.ts';
 import type { Table, TableReader } from './table.ts';

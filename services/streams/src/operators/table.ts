@@ -1,9 +1,9 @@
 import { type Change, type StreamRecord, withValue } from '../record.ts';
-import type { TableStore } from '../state/key-value-store.ts';
-import { LoggedStore } from '../state/logged-store.ts';
-import type { Row } from '../state/rows.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
-import { LoggedVersionedStore, latestVersion } from '../state/versioned-store.ts';
+import type { TableStore } from '../stores/key-value-store.ts';
+import { LoggedStore } from '../stores/logged-store.ts';
+import type { Row } from '../stores/rows.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
+import { LoggedVersionedStore, latestVersion } from '../stores/versioned-store.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
 
 /** How other operators use a table. */

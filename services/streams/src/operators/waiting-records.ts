@@ -1,5 +1,5 @@
-import type { LonelyKey, LonelyStore, Side } from '../state/join-stores.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { LonelyKey, LonelyStore, Side } from '../stores/join-stores.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { JoinWindows } from './windows.ts';
 

@@ -1,6 +1,6 @@
 import type { Change, StreamRecord, Windowed } from '../record.ts';
-import type { SessionStore } from '../state/session-store.ts';
-import type { WindowStore } from '../state/window-store.ts';
+import type { SessionStore } from '../stores/session-store.ts';
+import type { WindowStore } from '../stores/window-store.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';

@@ -1,6 +1,6 @@
 import type { Change, StreamRecord, Window, Windowed } from '../record.ts';
-import type { KeyedRow, TableStore } from '../state/key-value-store.ts';
-import type { Row } from '../state/rows.ts';
+import type { KeyedRow, TableStore } from '../stores/key-value-store.ts';
+import type { Row } from '../stores/rows.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Aggregation } from './aggregate.ts';
 import { KeptTime } from './kept-time.ts';

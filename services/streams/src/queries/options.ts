@@ -1,6 +1,6 @@
 import type { Window } from '../record.ts';
-import type { KeyedRow } from '../state/key-value-store.ts';
-import type { Range } from '../state/rows.ts';
+import type { KeyedRow } from '../stores/key-value-store.ts';
+import type { Range } from '../stores/rows.ts';
 
 /** Which instances have a partition of a store. They are named by their `applicationServer`, as `host:port`. */
 export interface StoreLocation {

@@ -1,7 +1,7 @@
 import { partitionForKey } from '@naru/client';
 import { withoutWindow } from '../serialization/windowed-serdes.ts';
-import { StoreCodec, type StoreSerdes } from '../state/store-codec.ts';
-import type { StoreKind } from '../state/store-definition.ts';
+import { StoreCodec, type StoreSerdes } from '../stores/store-codec.ts';
+import type { StoreKind } from '../stores/store-definition.ts';
 import { InvalidQueryError, StoreElsewhereError, StoreNotReadyError, UnknownStoreError } from './errors.ts';
 import type { Page, PageRequest, QueriedRow, QueryOptions, StoreLocation } from './options.ts';
 import { asBuffer, mergeResults, type PlacedRow, type Query, scannedRowsMax } from './query.ts';

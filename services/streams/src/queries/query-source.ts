@@ -1,4 +1,4 @@
-import type { TaskStore } from '../state/task-state.ts';
+import type { TaskStore } from '../stores/task-state.ts';
 import type { StoreLocation } from './options.ts';
 import type { Query, QueryResult } from './query.ts';
 

@@ -1,5 +1,5 @@
-import type { FoundRow, ScannableStore } from '../state/scan.ts';
-import type { TaskState } from '../state/task-state.ts';
+import type { FoundRow, ScannableStore } from '../stores/scan.ts';
+import type { TaskState } from '../stores/task-state.ts';
 
 /** A question to one store of one task. It survives a structured clone, and so does the answer. */
 export interface Query {

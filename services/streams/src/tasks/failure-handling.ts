@@ -1,5 +1,5 @@
 import { ProcessingError } from '../errors.ts';
-import { StateDirectoryError } from '../storage/errors.ts';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { ErrorHandlers, Failure } from './failures.ts';
 import type { TaskHost, TaskRecord } from './task-host.ts';
 

@@ -1,5 +1,5 @@
 import { ProcessingError } from '../errors.ts';
-import type { TaskState } from '../state/task-state.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { SourceRecord } from './record-queue.ts';
 import { StreamTask } from './stream-task.ts';

@@ -1,16 +1,16 @@
 import { ProcessingError } from '../errors.ts';
 import type { StreamRecord } from '../record.ts';
-import type { CurrentRecord, StoreChange, StoreDefinition } from '../state/store-definition.ts';
-import type { TaskState } from '../state/task-state.ts';
-import { StateDirectoryError } from '../storage/errors.ts';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
+import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import type { ProcessorNode, SinkNode, TopologyNode } from '../topology/node.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
-import { Agenda, type Cause, type RunningNode } from './agenda.ts';
 import { FailureHandling } from './failure-handling.ts';
 import { Punctuations } from './punctuations.ts';
 import { type RunAhead, runAheadRules, stepsMaxOf } from './run-ahead.ts';
 import { sinkRecord } from './sink.ts';
+import { Agenda, type Cause, type RunningNode } from './step-queue.ts';
 import type { TaskHost } from './task-host.ts';
 
 /** What a task runs, and with what. */

@@ -1,6 +1,6 @@
-import type { StoreDefinition } from '../state/store-definition.ts';
-import { TaskState, type TaskStore } from '../state/task-state.ts';
-import type { TaskStorage } from '../storage/task-storage.ts';
+import type { TaskStorage } from '../stores/engine/task-storage.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
+import { TaskState, type TaskStore } from '../stores/task-state.ts';
 import type { TopologyNode } from '../topology/node.ts';
 import type { Topology } from '../topology/topology.ts';
 

@@ -1,10 +1,10 @@
 import type { SourceNode } from '../topology/node.ts';
 import { readsTopic } from '../topology/topology.ts';
-import type { RunningNode } from './agenda.ts';
 import type { CommitMetadata } from './commit-metadata.ts';
 import { PartitionOrder } from './partition-order.ts';
 import { type QueuedRecord, RecordQueue, type SourceRecord } from './record-queue.ts';
 import { RunningTopology, type TaskParts } from './running-topology.ts';
+import type { RunningNode } from './step-queue.ts';
 
 /**
  * Runs nodes of a topology for one partition of each of their topics. Of the records that wait, the one with the lowest

@@ -1,9 +1,9 @@
 import type { Deserializer, Serializer } from '@naru/client';
 import { Fifo } from '@naru/runtime';
 import { type Duration, milliseconds } from '../duration.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
-import type { TaskState } from '../state/task-state.ts';
-import { memoryStorage } from '../storage/memory-storage.ts';
+import { memoryStorage } from '../stores/engine/memory-storage.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import type { ErrorHandlers } from '../tasks/failures.ts';
 import { GlobalTask } from '../tasks/global-task.ts';
 import { stateOf } from '../tasks/state-of.ts';

@@ -3,9 +3,9 @@ import * as client from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import * as ofAssignment from '../assignment/errors.ts';
 import * as ofTopology from '../errors.ts';
-import * as ofStorage from '../storage/errors.ts';
-import type { SharedStateDirectory } from '../storage/state-directory.ts';
-import type { RestoreProgress, ThreadStatus } from '../worker/surroundings.ts';
+import * as ofStorage from '../stores/engine/errors.ts';
+import type { SharedStateDirectory } from '../stores/engine/state-directory.ts';
+import type { RestoreProgress, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 export interface ThreadStart {

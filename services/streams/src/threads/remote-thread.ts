@@ -3,7 +3,7 @@ import { ConfigError } from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import type { Metric } from '../metrics/metric.ts';
 import type { Query, QueryResult } from '../queries/query.ts';
-import type { Surroundings } from '../worker/surroundings.ts';
+import type { Surroundings } from '../worker/thread-context.ts';
 import { type Call, type ThreadMessage, type ThreadStart, unpackError } from './messages.ts';
 import type { StreamThread } from './stream-thread.ts';
 import { threadProgram } from './thread-main.ts';

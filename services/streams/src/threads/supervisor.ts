@@ -1,8 +1,8 @@
 import { sleep } from '@naru/runtime';
 import type { ErrorAction } from '../application/options.ts';
 import { ApplicationStoppedError } from '../assignment/errors.ts';
-import { StateDirectoryError } from '../storage/errors.ts';
-import type { Surroundings, ThreadStatus } from '../worker/surroundings.ts';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
+import type { Surroundings, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 /** A thread that fails at once is not replaced faster. */

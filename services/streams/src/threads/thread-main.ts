@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ClientLogger } from '@naru/client';
 import { createClientRuntime } from '@naru/runtime/node';
-import { StateDirectory } from '../storage/state-directory.ts';
+import { StateDirectory } from '../stores/engine/state-directory.ts';
 import { Worker } from '../worker/worker.ts';
 import { type Call, packError, type ThreadMessage, type ThreadStart } from './messages.ts';
 import { type TopologyModule, topologyOf, withExports } from './topology-module.ts';

@@ -1,5 +1,5 @@
 import type { Deserializer, Serializer } from '@naru/client';
-import type { OpenedStores, StoreDefinition } from '../state/store-definition.ts';
+import type { OpenedStores, StoreDefinition } from '../stores/store-definition.ts';
 import type { StreamPartitioner, TimestampExtractor, TopicOf } from './node.ts';
 
 /** Where a source starts, and what time its records have. */

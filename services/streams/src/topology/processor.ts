@@ -1,6 +1,6 @@
 import type { Duration } from '../duration.ts';
 import type { StreamRecord } from '../record.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 
 /** A result, or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;

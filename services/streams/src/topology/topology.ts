@@ -1,6 +1,6 @@
 import { TopologyError } from '../errors.ts';
 import { withoutWindow } from '../serialization/windowed-serdes.ts';
-import type { StoreDefinition } from '../state/store-definition.ts';
+import type { StoreDefinition } from '../stores/store-definition.ts';
 import { checkCount, checkSource, checkTopicName } from './checks.ts';
 import { describeTopology } from './description.ts';
 import type { GlobalStore, SinkNode, SourceNode, TopologyNode } from './node.ts';

@@ -1,13 +1,13 @@
 import type { Consumer, OffsetToCommit } from '@naru/client';
 import { Sensor } from '../metrics/sensor.ts';
-import type { TaskState } from '../state/task-state.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import { decodeCommitMetadata, encodeCommitMetadata } from '../tasks/commit-metadata.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
 import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
 import type { TopologyNode } from '../topology/node.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
-import type { Surroundings } from './surroundings.ts';
 import { TaskInput } from './task-input.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** Reading the clock costs as much as a simple record. */
 const recordsBetweenClockReads = 16;

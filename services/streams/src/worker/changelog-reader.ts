@@ -8,9 +8,9 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import { sleep } from '@naru/runtime';
-import { isPassing } from './passing-errors.ts';
+import { isPassing } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** A poll that finds only markers does not return early, and the end of a changelog is often a marker. */
 const pollMs = { restoring: 20, following: 200 };

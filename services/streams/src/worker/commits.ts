@@ -5,7 +5,7 @@ import { Sensor } from '../metrics/sensor.ts';
 import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** Above these, a commit comes before its time. */
 const uncommittedBytesMax = 64 * 1_024 * 1_024;

@@ -1,11 +1,11 @@
 import type { Consumer } from '@naru/client';
-import type { TaskState } from '../state/task-state.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import { GlobalTask } from '../tasks/global-task.ts';
 import type { ActiveTaskParts } from './active-task.ts';
 import type { ChangelogReader } from './changelog-reader.ts';
 import { openState } from './open-state.ts';
 import { type ChangelogPartition, Restoration } from './restoration.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** The global tables and stores of a thread. Each thread has its own copy, so that it reads them without waiting. */
 export class GlobalStores {

@@ -1,8 +1,8 @@
-import type { TaskState } from '../state/task-state.ts';
-import { memoryStorage } from '../storage/memory-storage.ts';
+import { memoryStorage } from '../stores/engine/memory-storage.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import { stateOf } from '../tasks/state-of.ts';
 import type { TopologyNode } from '../topology/node.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** Opens the stores of these nodes in the state directory. A task without stores gets no files. */
 export function openState(

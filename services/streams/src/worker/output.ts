@@ -10,8 +10,8 @@ import {
 import { ProcessingError } from '../errors.ts';
 import type { TaskRecord } from '../tasks/task-host.ts';
 import type { ActiveTask } from './active-task.ts';
-import { isPassing } from './passing-errors.ts';
-import type { Surroundings } from './surroundings.ts';
+import { isPassing } from './recoverable-errors.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** Transactions of a killed instance end after this time, and block what is behind them until then. */
 const transactionTimeoutMs = 10_000;

@@ -1,5 +1,5 @@
 import type { CommittedOffset, TopicPartition } from '@naru/client';
-import type { ChangelogPosition, TaskState } from '../state/task-state.ts';
+import type { ChangelogPosition, TaskState } from '../stores/task-state.ts';
 import type { SourceRecord } from '../tasks/record-queue.ts';
 
 /** A partition from which a store is filled. */

@@ -1,13 +1,13 @@
 import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import { type TaskGroup, taskGroups } from '../application/plan.ts';
 import { runningOffsetSum, type TaskAssignment } from '../assignment/member.ts';
-import type { TaskState } from '../state/task-state.ts';
-import { StateDirectoryError } from '../storage/errors.ts';
+import { StateDirectoryError } from '../stores/engine/errors.ts';
+import type { TaskState } from '../stores/task-state.ts';
 import { ActiveTask, type ActiveTaskParts } from './active-task.ts';
 import type { ChangelogReader } from './changelog-reader.ts';
 import { openState } from './open-state.ts';
 import { Restoration } from './restoration.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { Surroundings } from './thread-context.ts';
 
 /** A task whose stores are open: at rest between two roles, restoring or standing by, or running. */
 export interface OpenTask {

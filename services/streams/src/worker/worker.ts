@@ -8,11 +8,11 @@ import { ChangelogReader } from './changelog-reader.ts';
 import { watchClock } from './clock-watch.ts';
 import { Commits } from './commits.ts';
 import { GlobalStores } from './global-stores.ts';
-import { join } from './join.ts';
-import { isOfGroup, isPassing } from './passing-errors.ts';
-import type { Surroundings, ThreadStatus } from './surroundings.ts';
+import { join } from './join-group.ts';
+import { isOfGroup, isPassing } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
+import type { Surroundings, ThreadStatus } from './thread-context.ts';
 
 /** A poll waits at most so long, because clocks go on without records. */
 const pollMs = 50;

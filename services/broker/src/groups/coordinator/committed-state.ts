@@ -1,4 +1,4 @@
-import type { Marker, Origin } from '../../coordination/transactional-writes.ts';
+import type { Marker, Origin } from '../../state-topics/transactional-writes.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import type { ConsumerGroupRecord, GroupRecord } from '../records/group-record.ts';
 import type { OffsetCommitValue } from '../records/offset-commit-value.ts';

@@ -11,13 +11,13 @@ import {
   type TurnEnd,
   unreachable,
 } from '@naru/runtime';
-import { Shards } from '../../coordination/shards.ts';
-import type { Marker } from '../../coordination/transactional-writes.ts';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
 import { brokersWithout } from '../../metadata/features.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import { Shards } from '../../state-topics/shards.ts';
+import type { Marker } from '../../state-topics/transactional-writes.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
   Claim,

@@ -1,6 +1,6 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
-import type { TransactionOfWrite } from '../../coordination/transactional-writes.ts';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
+import type { TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import type { Claim } from '../classic/group-types.ts';
 import type { GroupRecord } from '../records/group-record.ts';

@@ -1,10 +1,10 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { Clock, Deadlines, TurnEnd } from '@naru/runtime';
-import { StateLog } from '../../coordination/state-log.ts';
-import type { Marker, TransactionOfWrite } from '../../coordination/transactional-writes.ts';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { StateLog } from '../../state-topics/state-log.ts';
+import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupEffect, GroupSurroundings } from '../classic/group-types.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';

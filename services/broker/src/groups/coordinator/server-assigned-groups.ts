@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, Timers, TurnEnd } from '@naru/runtime';
 import { Alarm } from '@naru/runtime';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
   Claim,

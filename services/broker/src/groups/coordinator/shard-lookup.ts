@@ -1,4 +1,4 @@
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupShard } from './group-shard.ts';
 
 /** Errors that concern the coordinator, not the group. */

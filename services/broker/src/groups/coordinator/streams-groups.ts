@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { Alarm, type Clock, type Timers, type TurnEnd } from '@naru/runtime';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { tombstonesFor } from '../streams/group-state.ts';

@@ -1,4 +1,4 @@
-import type { RecordBytes } from '../../coordination/record-codec.ts';
+import type { RecordBytes } from '../../state-topics/record-codec.ts';
 import {
   type ConsumerGroupValue,
   type ConsumerMemberValue,

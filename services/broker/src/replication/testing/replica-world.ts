@@ -2,7 +2,7 @@ import { silentLogger } from '@naru/observability';
 import { Deadlines, TurnEnd } from '@naru/runtime';
 import { LogWorld, topicId } from '../../log/testing/log-world.ts';
 import type { PartitionState } from '../../metadata/partition-state.ts';
-import { ReplicaTraffic } from '../../traffic/topic-traffic.ts';
+import { ReplicaTraffic } from '../../observability/traffic/topic-traffic.ts';
 import type { Registrations } from '../core/leader-state.ts';
 import { Partition, type PartitionOptions } from '../partition.ts';
 

@@ -87,7 +87,7 @@ const readBytesMax = 64 * diskReadBytesMin;
 
 /**
  * The fetch session of a stream in our own protocol. Sessions of Kafka's protocol (KIP-227) are in
- * `requests/kafka/fetch-sessions.ts`.
+ * `requests/kafka/fetch/fetch-sessions.ts`.
  *
  * The session lives as long as its stream and remembers the partitions that the client reads, so that a poll costs as
  * much as has changed: a consumer of 1,000 partitions names one of them when its position has moved. Records, an error

@@ -1,7 +1,7 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
-import type { CoordinatorLookup } from '../../coordination/coordinator-lookup.ts';
 import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
+import type { CoordinatorLookup } from '../../state-topics/coordinator-lookup.ts';
 
 export interface GroupDependencies {
   readonly coordinator: GroupCoordinator;

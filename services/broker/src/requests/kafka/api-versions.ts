@@ -1,6 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { nothing } from '../authorization/needs.ts';
-import { features } from './features.ts';
+import { features } from './admin/features.ts';
 import { answeredApi, type KafkaApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { unexpected } from './unexpected.ts';

@@ -1,6 +1,6 @@
 import type { Api, Decoded, Encodable, Fields, VersionRange } from '@naru/kafka-protocol';
+import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { LaterWork } from '../../traffic/request-metrics.ts';
 import type { Needs } from '../authorization/needs.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 

@@ -1,7 +1,7 @@
 import { apis, errorCodes, kafkaError, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { attributeBits, batchHeaderBytes, batchLayout, batchSizeAt, compressions, currentMagic } from '@naru/record';
 import type { broker } from '@naru/rpc';
-import type { LaterWork } from '../../traffic/request-metrics.ts';
+import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import { Access } from '../authorization/access.ts';
 import { endOnRefusal } from '../produce/end-on-refusal.ts';
 import { produceNeeds, writeTransaction } from '../produce/produce.ts';

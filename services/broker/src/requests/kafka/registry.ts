@@ -1,33 +1,37 @@
-import { aclApis } from './acls.ts';
-import { apiVersionsApi } from './api-versions.ts';
-import { clientQuotaApis } from './client-quotas.ts';
-import { describeClusterApi } from './cluster.ts';
-import { listConfigResourcesApi } from './config-resources.ts';
-import { alterConfigsApi, describeConfigsApi, incrementalAlterConfigsApi } from './configs.ts';
-import { describeTopicPartitionsApi } from './describe-topic-partitions.ts';
-import { updateFeaturesApi } from './features.ts';
-import { fetchApi } from './fetch.ts';
-import { groupApis } from './groups.ts';
-import { initProducerIdApi } from './init-producer-id.ts';
-import type { KafkaApi } from './kafka-api.ts';
-import type { KafkaDependencies } from './kafka-dependencies.ts';
-import { listOffsetsApi } from './list-offsets.ts';
+import { aclApis } from './admin/acls.ts';
+import { clientQuotaApis } from './admin/client-quotas.ts';
+import { listConfigResourcesApi } from './admin/config-resources.ts';
+import { alterConfigsApi, describeConfigsApi, incrementalAlterConfigsApi } from './admin/configs.ts';
+import { updateFeaturesApi } from './admin/features.ts';
 import {
   alterReplicaLogDirsApi,
   deleteRecordsApi,
   describeLogDirsApi,
   describeProducersApi,
-} from './log-administration.ts';
-import { loginApis } from './logins.ts';
-import { metadataApi } from './metadata.ts';
-import { offsetForLeaderEpochApi } from './offset-for-leader-epoch.ts';
+} from './admin/log-administration.ts';
+import { describeQuorumApi } from './admin/quorum.ts';
+import {
+  alterPartitionReassignmentsApi,
+  electLeadersApi,
+  listPartitionReassignmentsApi,
+} from './admin/reassignments.ts';
+import { scramCredentialApis } from './admin/scram-credentials.ts';
+import { createPartitionsApi, createTopicsApi, deleteTopicsApi } from './admin/topics.ts';
+import { unregisterBrokerApi } from './admin/unregister-broker.ts';
+import { apiVersionsApi } from './api-versions.ts';
+import { fetchApi } from './fetch/fetch.ts';
+import { listOffsetsApi } from './fetch/list-offsets.ts';
+import { offsetForLeaderEpochApi } from './fetch/offset-for-leader-epoch.ts';
+import { groupApis } from './groups/groups.ts';
+import type { KafkaApi } from './kafka-api.ts';
+import type { KafkaDependencies } from './kafka-dependencies.ts';
+import { describeClusterApi } from './metadata/cluster.ts';
+import { describeTopicPartitionsApi } from './metadata/describe-topic-partitions.ts';
+import { metadataApi } from './metadata/metadata.ts';
 import { produceApi } from './produce.ts';
-import { describeQuorumApi } from './quorum.ts';
-import { alterPartitionReassignmentsApi, electLeadersApi, listPartitionReassignmentsApi } from './reassignments.ts';
-import { scramCredentialApis } from './scram-credentials.ts';
-import { createPartitionsApi, createTopicsApi, deleteTopicsApi } from './topics.ts';
-import { transactionApis } from './transactions.ts';
-import { unregisterBrokerApi } from './unregister-broker.ts';
+import { loginApis } from './sasl.ts';
+import { initProducerIdApi } from './transactions/init-producer-id.ts';
+import { transactionApis } from './transactions/transactions.ts';
 
 /**
  * The APIs that this broker serves in Kafka's protocol, by API key. ApiVersions and `docs/reference/kafka-apis.md` are

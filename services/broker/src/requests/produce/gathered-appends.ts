@@ -1,7 +1,7 @@
 import { isTransactional, readInt64 } from '@naru/record';
+import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
-import type { LaterWork } from '../../traffic/request-metrics.ts';
 
 /** Maximum size of a joint write; a larger request is written without copying. */
 const gatheredBytesMax = 64 * 1024;

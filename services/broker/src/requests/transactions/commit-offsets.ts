@@ -1,7 +1,7 @@
 import type { groups, transactions } from '@naru/rpc';
-import { partitionOf } from '../../coordination/key-partition.ts';
 import { commitOffsetsInTransaction } from '../../groups/coordinator/group-offsets.ts';
 import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
+import { partitionOf } from '../../state-topics/key-partition.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
 import { need } from '../authorization/needs.ts';
 import { errorFields, type Rule } from '../authorization/rule.ts';

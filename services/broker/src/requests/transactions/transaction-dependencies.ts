@@ -1,4 +1,4 @@
-import type { CoordinatorLookup } from '../../coordination/coordinator-lookup.ts';
+import type { CoordinatorLookup } from '../../state-topics/coordinator-lookup.ts';
 import type { TransactionCoordinator } from '../../transactions/coordinator/transaction-coordinator.ts';
 import type { MarkerWriter } from '../../transactions/partitions/marker-writer.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';

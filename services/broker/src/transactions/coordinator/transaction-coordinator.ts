@@ -1,13 +1,13 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { Clock, Deadlines, Timer, Timers, TurnEnd } from '@naru/runtime';
-import { Shards } from '../../coordination/shards.ts';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
 import { topicById } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { ProducerIdsUnavailableError } from '../../metadata/producer-ids.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import { Shards } from '../../state-topics/shards.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { type AddPartitions, addPartitions, isInTransaction } from '../core/add-partitions.ts';
 import type { Decision, Refused } from '../core/decision.ts';
 import { afterTime, completed, type EndTransaction, endTransaction } from '../core/end-transaction.ts';

@@ -1,9 +1,9 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, Deadlines, Timers, TurnEnd } from '@naru/runtime';
-import type { Shard } from '../../coordination/shards.ts';
-import { StateLog } from '../../coordination/state-log.ts';
-import type { WriteOutcome } from '../../coordination/write-queue.ts';
 import type { Partition } from '../../replication/partition.ts';
+import type { Shard } from '../../state-topics/shards.ts';
+import { StateLog } from '../../state-topics/state-log.ts';
+import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { completed } from '../core/end-transaction.ts';
 import type { Transaction } from '../core/transaction.ts';
 import { type TransactionRecord, transactionRecords } from '../records/transaction-record.ts';

@@ -1,11 +1,11 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
-import type { Marker } from '../../coordination/transactional-writes.ts';
 import type { AckOutcome } from '../../replication/ack-queue.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Marker } from '../../state-topics/transactional-writes.ts';
 
 type SentMarker = replication.TransactionMarker;
 

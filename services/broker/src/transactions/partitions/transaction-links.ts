@@ -1,10 +1,10 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { peerMethods, RpcError, type replication } from '@naru/rpc';
 import { type Clock, sleep, type Timers } from '@naru/runtime';
-import { partitionOf } from '../../coordination/key-partition.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import type { PeerChannels } from '../../replication/peer-channels.ts';
+import { partitionOf } from '../../state-topics/key-partition.ts';
 import { transactionsTopic } from '../coordinator/transactions-topic.ts';
 
 export interface TransactionLinksOptions {

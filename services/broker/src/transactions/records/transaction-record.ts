@@ -1,5 +1,5 @@
 import { bytesOf, Message, ProtocolError, Reader, schema, zeroUuid } from '@naru/kafka-protocol';
-import type { RecordBytes, RecordCodec } from '../../coordination/record-codec.ts';
+import type { RecordBytes, RecordCodec } from '../../state-topics/record-codec.ts';
 import type { Transaction, TransactionStatus } from '../core/transaction.ts';
 
 /** One record of `__transaction_state`. A null value removes the transactional id. */

@@ -1,0 +1,124 @@
+import { type broker, RpcError, type RpcStream, type StreamEvents } from '@naru/rpc';
+import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
+import type { FetchStreamSession } from '../../requests/fetch/fetch-stream-session.ts';
+import type { ResponseShare } from '../../requests/limits/response-memory.ts';
+import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
+import type { Front } from '../front.ts';
+import type { ClientLimits } from '../limits/client-limits.ts';
+import type { RequestBudget } from '../limits/request-budget.ts';
+import type { QuotaFront } from './grpc-quotas.ts';
+import { StreamBrake } from './stream-backpressure.ts';
+
+/**
+ * Memory of a stream for a waiting fetch, and for each partition of its fetch session. Records are not counted, as they
+ * are views of the log's memory.
+ */
+const wantBytes = 512;
+const partitionBytes = 256;
+
+export type SendFetched = (partitions: broker.PartitionFetched[], recordBytes: number) => void;
+
+/**
+ * A client's fetch stream in our own protocol: its session, which lives as long as the stream, and the memory that the
+ * session uses.
+ */
+export class FetchStream implements StreamEvents<broker.FetchRequest> {
+  readonly #stream: RpcStream<broker.FetchResponse, broker.FetchRequest>;
+  readonly #budget: RequestBudget;
+  readonly #brake: StreamBrake;
+  readonly #session: FetchStreamSession;
+  readonly #requests: RequestMetrics;
+  readonly #quotas: QuotaFront | undefined;
+  readonly #client: QuotaClient;
+  readonly #limits: ClientLimits | undefined;
+  /** The fetch that is waiting. */
+  #timer: RequestTimer | undefined;
+  #takenBytes = 0;
+  #isClosed = false;
+
+  constructor(
+    stream: RpcStream<broker.FetchResponse, broker.FetchRequest>,
+    open: (send: SendFetched) => FetchStreamSession,
+    { budget, requests, quotas, clientLimits }: Front,
+    client: QuotaClient,
+    share?: ResponseShare,
+  ) {
+    this.#stream = stream;
+    this.#budget = budget;
+    this.#requests = requests;
+    this.#quotas = quotas;
+    this.#client = client;
+    this.#limits = clientLimits;
+    this.#brake = new StreamBrake(stream);
+    this.#session = open((partitions, recordBytes) => {
+      const timer = this.#timer;
+      this.#timer = undefined;
+      timer?.answered({ partitions });
+      if (!stream.send({ partitions })) this.#brake.congested();
+      if (stream.pendingBytes > 0) share?.memory.add(share.reader, recordBytes);
+      if (quotas?.isActive) quotas.bookRecords(client, recordBytes, timer, this.#brake);
+      timer?.sent();
+      this.#account();
+    });
+  }
+
+  onMessage(request: broker.FetchRequest): void {
+    if (this.#isClosed) return;
+    // Refusals wait in the session until the client asks for a response.
+    const entries = request.partitions.length + request.forgotten.length + this.#session.refusalsCount;
+    const problem = this.#limits?.entriesProblem('Fetch', entries);
+    if (problem !== undefined) {
+      this.#stream.fail(new RpcError('invalid-argument', problem));
+      this.#close();
+      return;
+    }
+    const timer = request.wantData ? this.#requests.started('Fetch') : undefined;
+    this.#timer ??= timer;
+    const isAccepted = this.#session.handle(this.#limited(request));
+    timer?.handled();
+    if (timer !== undefined && this.#quotas?.isActive) this.#quotas.quotas.request.use(this.#client, timer.busyMs);
+    if (!isAccepted) {
+      this.#stream.fail(new RpcError('resource-exhausted', 'a fetch is waiting already on this stream'));
+      this.#close();
+    } else this.#account();
+  }
+
+  onDrain(): void {
+    this.#brake.drained();
+  }
+
+  onEnd(): void {
+    this.#close();
+    this.#stream.end();
+  }
+
+  onClose(): void {
+    this.#close();
+  }
+
+  /** A response never has more than fits into the window of the client's quota, except for a larger first batch. */
+  #limited(request: broker.FetchRequest): broker.FetchRequest {
+    if (!request.wantData || !this.#quotas?.isActive) return request;
+    const maxBytes = Math.min(request.maxBytes, this.#quotas.quotas.fetch.windowOf(this.#client));
+    return { ...request, maxBytes, minBytes: Math.min(request.minBytes, maxBytes) };
+  }
+
+  #account(): void {
+    const { isWanted, partitionsCount } = this.#session;
+    const bytes = (isWanted ? wantBytes : 0) + partitionsCount * partitionBytes;
+    const more = bytes - this.#takenBytes;
+    this.#takenBytes = bytes;
+    if (more > 0) this.#budget.take(more, this.#brake);
+    else if (more < 0) this.#budget.give(-more);
+  }
+
+  #close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#session.close();
+    this.#brake.close();
+    this.#budget.forget(this.#brake);
+    this.#quotas?.throttles.forget(this.#brake);
+    this.#account();
+  }
+}

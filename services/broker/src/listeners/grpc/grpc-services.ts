@@ -1,0 +1,93 @@
+import {
+  type broker,
+  brokerMethods,
+  type Codec,
+  RpcError,
+  type RpcStream,
+  type ServiceBinding,
+  type StreamContext,
+  stream,
+  unary,
+} from '@naru/rpc';
+import { endOnRefusal } from '../../requests/produce/end-on-refusal.ts';
+import type { RequestTable } from '../../requests/request-table.ts';
+import type { UnaryEntry } from '../../requests/unary-entry.ts';
+import type { Caller, ClientSession } from '../../security/caller.ts';
+import type { Front } from '../front.ts';
+import { FetchStream, type SendFetched } from './fetch-stream.ts';
+import { grpcClient } from './grpc-quotas.ts';
+import { LimitedCall, shareOf } from './limited-calls.ts';
+import { RequestStream, type StreamService } from './request-stream.ts';
+
+/** The request table as gRPC services. */
+export function clientServices(table: RequestTable, front: Front): readonly ServiceBinding[] {
+  const { clientLimits } = front;
+  const share = (context: StreamContext) => clientLimits && shareOf(clientLimits, context);
+  return [
+    stream(brokerMethods.produce, (opened, context) => {
+      const service = produceService(table, opened, context.session as ClientSession);
+      opened.handle(new RequestStream(opened, service, front, grpcClient(context), share(context)));
+    }),
+    stream(brokerMethods.fetch, (opened, context) => {
+      const open = (send: SendFetched) => table.fetch.open(context.session as ClientSession, send, share(context));
+      opened.handle(new FetchStream(opened, open, front, grpcClient(context), share(context)));
+    }),
+    ...unaryServices(table.unary, front),
+  ];
+}
+
+/** Services for unary requests. */
+export function unaryServices(
+  entries: readonly UnaryEntry[],
+  { budget, requests, quotas, clientLimits }: Front,
+): readonly ServiceBinding[] {
+  return entries.map(({ method, handle, cost }) => {
+    const [, service = '', name = ''] = method.path.split('/');
+    // Brokers forward requests to the controller, where they count once more.
+    const api = service.endsWith('.Controller') ? `Forwarded${name}` : name;
+    return unary(method, async (request, context) => {
+      const caller = context.session as ClientSession;
+      if (caller !== undefined) caller.clientId = context.clientId;
+      const limited = clientLimits && new LimitedCall(clientLimits, api, context);
+      limited?.check(request as object);
+      const timer = requests.started(api);
+      const signal = (): AbortSignal => context.signal;
+      const serve = () => {
+        timer.begins();
+        const answering = handle(request, caller);
+        timer.handled();
+        if (quotas?.isActive) quotas.bookCall(context, timer);
+        return answering;
+      };
+      const run = () => budget.calls.run(cost, signal, () => (limited === undefined ? serve() : limited.handle(serve)));
+      const response = await (quotas?.isActive ? quotas.call({ api, context, timer }, run) : run());
+      timer.answered(response as object);
+      const encoded =
+        limited === undefined ? response : await limited.encode(method.response as Codec<object>, response as object);
+      timer.sent();
+      return encoded;
+    });
+  });
+}
+
+function produceService(
+  { produce, produceCost }: RequestTable,
+  opened: RpcStream<broker.ProduceResponse, broker.ProduceRequest>,
+  caller: Caller,
+): StreamService<broker.ProduceRequest, broker.ProduceResponse> {
+  return {
+    api: 'Produce',
+    cost: produceCost,
+    bytes: ({ partitions }) => partitions.reduce((bytes, { records }) => bytes + records.length, 0),
+    advise: (response, requestBytesMax) => ({ ...response, requestBytesMax }),
+    serve: (request, done) => {
+      if (request.acks !== 0) return produce.handle(request, caller, done);
+      produce.handle(request, caller, ({ partitions }, work) => {
+        endOnRefusal(partitions, ({ topic, partition }, errorName) => {
+          opened.fail(new RpcError('failed-precondition', `${topic}-${partition} with acks=0: ${errorName}`));
+        });
+        done(undefined, work);
+      });
+    },
+  };
+}

@@ -1,0 +1,91 @@
+import { type CallContext, type Codec, encodeInSteps, RpcError, type StreamContext } from '@naru/rpc';
+import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
+import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
+
+const readers = new WeakMap<object, ResponseReader>();
+
+/** All streams and calls of a gRPC connection count together. */
+export function shareOf(limits: ClientLimits, { connection, remote }: StreamContext): ResponseShare {
+  let reader = readers.get(connection);
+  if (reader === undefined) {
+    reader = {
+      unreadBytes: () => connection.pendingBytes(),
+      close: (reason) => {
+        limits.onClosed(remote.host, reason);
+        connection.destroy();
+      },
+    };
+    readers.set(connection, reader);
+  }
+  return { memory: limits.responses, reader };
+}
+
+/** A unary call of a client. It is handled and encoded when the event loop has time and the client reads. */
+export class LimitedCall {
+  readonly #limits: ClientLimits;
+  readonly #api: string;
+  readonly #context: CallContext;
+  readonly #reader: ResponseReader;
+
+  constructor(limits: ClientLimits, api: string, context: CallContext) {
+    this.#limits = limits;
+    this.#api = api;
+    this.#context = context;
+    this.#reader = shareOf(limits, context).reader;
+  }
+
+  /** Throws `RpcError` for a request beyond the limits. */
+  check(request: object): void {
+    const problem = this.#limits.turns.measure(() => this.#limits.check(this.#api, request, 'refuse'));
+    if (problem !== undefined) throw new RpcError('invalid-argument', problem);
+  }
+
+  handle<Response>(handler: () => Response | Promise<Response>): Response | Promise<Response> {
+    const { turns } = this.#limits;
+    if (!this.#mustWait) return turns.measure(handler);
+    return this.#whenDue('later', () => turns.measure(handler));
+  }
+
+  /** Resolves with the encoded response, which the transport accepts in place of the response. */
+  encode(codec: Codec<object>, response: object): Promise<unknown> {
+    const { turns, responses } = this.#limits;
+    const encode = (): Promise<unknown> =>
+      new Promise((resolve, reject) => {
+        turns.complete(
+          encodeInSteps(codec, response),
+          (encoded) => {
+            responses.add(
+              this.#reader,
+              encoded.chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+            );
+            resolve(encoded);
+          },
+          reject,
+        );
+      });
+    return this.#mustWait ? this.#whenDue('first', encode) : encode();
+  }
+
+  get #mustWait(): boolean {
+    const { turns, responses } = this.#limits;
+    return (turns.isSpent || responses.isBehind(this.#reader)) && !isHeartbeat(this.#api);
+  }
+
+  #whenDue<Result>(place: 'first' | 'later', step: () => Result | Promise<Result>): Promise<Result> {
+    const { turns, responses } = this.#limits;
+    const { signal } = this.#context;
+    return new Promise((resolve, reject) => {
+      const wait = (): void => turns[place](attempt);
+      const attempt = (): void => {
+        try {
+          signal.throwIfAborted();
+          if (responses.isBehind(this.#reader)) responses.retry(wait);
+          else resolve(step());
+        } catch (error) {
+          reject(error);
+        }
+      };
+      wait();
+    });
+  }
+}

@@ -1,0 +1,129 @@
+import { RpcError, type RpcStream, type StreamEvents } from '@naru/rpc';
+import type { LaterWork, RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
+import { entriesOf } from '../../requests/limits/request-lists.ts';
+import type { ResponseShare } from '../../requests/limits/response-memory.ts';
+import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
+import type { Front } from '../front.ts';
+import type { ClientLimits } from '../limits/client-limits.ts';
+import type { RequestBudget } from '../limits/request-budget.ts';
+import type { QuotaFront } from './grpc-quotas.ts';
+import { StreamBrake } from './stream-backpressure.ts';
+
+/** How the requests of a stream are served. */
+export interface StreamService<Request, Response> {
+  /** Name of the API. */
+  readonly api: string;
+  readonly cost: (request: Request) => number;
+  /** Size of a request, as quotas count it. */
+  readonly bytes: (request: Request) => number;
+  /** Calls `done` once, with undefined when there is nothing to send. */
+  readonly serve: (
+    request: Request,
+    done: (response: Response | undefined, work: LaterWork | undefined) => void,
+  ) => void;
+  /** Tells a client that exceeds its quota how large its next requests should be. */
+  readonly advise?: (response: Response, requestBytesMax: number) => Response;
+}
+
+/** Maximum number of unanswered requests on a stream; a client with more has a bug. */
+const outstandingMax = 100_000;
+/** Responses are small, and count against the broker's memory only when this many bytes of them are unread. */
+const uncountedBytesMax = 16_384;
+
+/**
+ * A stream of requests that are answered in any order, by correlation id. The client is held back while the broker's
+ * budget is used up or the client does not read its responses.
+ */
+export class RequestStream<Request, Response extends object> implements StreamEvents<Request> {
+  readonly #stream: RpcStream<Response, Request>;
+  readonly #service: StreamService<Request, Response>;
+  readonly #budget: RequestBudget;
+  readonly #requests: RequestMetrics;
+  readonly #quotas: QuotaFront | undefined;
+  readonly #client: QuotaClient;
+  readonly #limits: ClientLimits | undefined;
+  readonly #share: ResponseShare | undefined;
+  readonly #brake: StreamBrake;
+  #outstanding = 0;
+  #isEnded = false;
+  #isClosed = false;
+
+  constructor(
+    stream: RpcStream<Response, Request>,
+    service: StreamService<Request, Response>,
+    { budget, requests, quotas, clientLimits }: Front,
+    client: QuotaClient,
+    share?: ResponseShare,
+  ) {
+    this.#stream = stream;
+    this.#service = service;
+    this.#budget = budget;
+    this.#requests = requests;
+    this.#quotas = quotas;
+    this.#client = client;
+    this.#limits = clientLimits;
+    this.#share = share;
+    this.#brake = new StreamBrake(stream);
+  }
+
+  onMessage(request: Request): void {
+    if (this.#isClosed) return;
+    if (this.#outstanding >= outstandingMax) {
+      this.#stream.fail(new RpcError('resource-exhausted', `more than ${outstandingMax} requests without an answer`));
+      return;
+    }
+    const problem = this.#limits?.entriesProblem(this.#service.api, entriesOf(request));
+    if (problem !== undefined) {
+      this.#stream.fail(new RpcError('invalid-argument', problem));
+      return;
+    }
+    const cost = this.#service.cost(request);
+    this.#outstanding++;
+    this.#budget.take(cost, this.#brake);
+    const timer = this.#requests.started(this.#service.api);
+    let requestBytesMax: number | undefined;
+    if (this.#quotas?.isActive) {
+      const { api, bytes } = this.#service;
+      const arrived = { api, client: this.#client, requestBytes: bytes(request) };
+      requestBytesMax = this.#quotas.bookRequest(arrived, timer, this.#brake);
+    }
+    this.#service.serve(request, (response, work) => {
+      timer.answered(response, work);
+      const isAdvised = response !== undefined && requestBytesMax !== undefined;
+      const advised = isAdvised ? this.#service.advise?.(response, requestBytesMax as number) : undefined;
+      this.#answered(cost, timer, advised ?? response);
+    });
+    timer.handled();
+  }
+
+  onDrain(): void {
+    this.#brake.drained();
+  }
+
+  onEnd(): void {
+    this.#isEnded = true;
+    this.#endWhenAnswered();
+  }
+
+  onClose(): void {
+    this.#isClosed = true;
+    this.#brake.close();
+    this.#budget.forget(this.#brake);
+    this.#quotas?.throttles.forget(this.#brake);
+  }
+
+  #answered(cost: number, timer: RequestTimer, response: Response | undefined): void {
+    this.#outstanding--;
+    const quotas = this.#isClosed ? undefined : this.#quotas;
+    if (quotas?.isActive) quotas.bookTime(this.#service.api, this.#client, timer, this.#brake);
+    if (response !== undefined && !this.#isClosed && !this.#stream.send(response)) this.#brake.congested();
+    if (this.#stream.pendingBytes > uncountedBytesMax) this.#share?.memory.add(this.#share.reader, 0);
+    timer.sent();
+    this.#budget.give(cost);
+    this.#endWhenAnswered();
+  }
+
+  #endWhenAnswered(): void {
+    if (this.#isEnded && this.#outstanding === 0 && !this.#isClosed) this.#stream.end();
+  }
+}

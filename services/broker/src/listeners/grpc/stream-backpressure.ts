@@ -1,0 +1,38 @@
+import type { Source } from '../limits/request-budget.ts';
+
+/** Pauses a stream while the broker's budget is used up, and while the client does not read its responses. */
+export class StreamBrake implements Source {
+  readonly #stream: Source;
+  #holds = 0;
+  #isCongested = false;
+  #isClosed = false;
+
+  constructor(stream: Source) {
+    this.#stream = stream;
+  }
+
+  pause(): void {
+    if (this.#holds++ === 0 && !this.#isClosed) this.#stream.pause();
+  }
+
+  resume(): void {
+    if (--this.#holds === 0 && !this.#isClosed) this.#stream.resume();
+  }
+
+  /** Called when a response did not fit into the send buffer; holds until `drained`. */
+  congested(): void {
+    if (this.#isCongested || this.#isClosed) return;
+    this.#isCongested = true;
+    this.pause();
+  }
+
+  drained(): void {
+    if (!this.#isCongested) return;
+    this.#isCongested = false;
+    this.resume();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}

@@ -1,0 +1,167 @@
+import {
+  type Api,
+  encodeResponse,
+  FrameSplitter,
+  ProtocolError,
+  Reader,
+  readClientId,
+  readRequestStart,
+} from '@naru/kafka-protocol';
+import type { Connection, ConnectionHandler } from '@naru/runtime';
+import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
+import type { KafkaAnswer } from '../../requests/kafka/kafka-api.ts';
+import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
+import { isForLogin, saslHandshakeKey } from '../../requests/kafka/sasl.ts';
+import type { ClientSession } from '../../security/caller.ts';
+import type { Login } from '../../security/sasl/login.ts';
+
+export interface KafkaLoginOptions {
+  readonly registry: KafkaRegistry;
+  readonly session: ClientSession;
+  readonly login: Login;
+  /** Called with the bytes that follow the login. */
+  readonly onDone: (rest: readonly Uint8Array[]) => void;
+  /** Called when the connection ends before the login. `reason` is undefined when the peer closed it. */
+  readonly onClose: (reason: string | undefined) => void;
+}
+
+/**
+ * A connection of Kafka's protocol until its client has logged in. It reads three APIs, one request at a time, and
+ * little memory is used: nothing else in the broker sees what an unknown client sends.
+ *
+ * After SaslHandshake 0, the messages of the login have only a length before them.
+ */
+export class KafkaLogin implements ConnectionHandler {
+  readonly #connection: Connection;
+  readonly #options: KafkaLoginOptions;
+  readonly #frames: FrameSplitter;
+  #receivedBytes = 0;
+  #isBusy = false;
+  #isReading = false;
+  #isClosed = false;
+  #areTokensBare = false;
+
+  constructor(connection: Connection, options: KafkaLoginOptions) {
+    this.#connection = connection;
+    this.#options = options;
+    this.#frames = new FrameSplitter(options.login.rules.receivedBytesMax);
+  }
+
+  start(head: readonly Uint8Array[]): void {
+    this.#connection.handle(this);
+    for (const bytes of head) this.onData(bytes);
+  }
+
+  onData(bytes: Uint8Array): void {
+    if (this.#isClosed) return;
+    this.#receivedBytes += bytes.length;
+    this.#frames.push(bytes);
+    const { receivedBytesMax } = this.#options.login.rules;
+    if (this.#receivedBytes > receivedBytesMax) this.close(`sent more than ${receivedBytesMax} bytes before its login`);
+    else this.#read();
+  }
+
+  onClose(): void {
+    this.#closed(undefined);
+  }
+
+  close(reason: string): void {
+    if (this.#isClosed) return;
+    this.#connection.destroy();
+    this.#closed(reason);
+  }
+
+  #closed(reason: string | undefined): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#options.onClose(reason);
+  }
+
+  #read(): void {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    try {
+      while (!this.#isBusy && !this.#isClosed) {
+        const frame = this.#frames.next();
+        if (frame === undefined) return;
+        this.#isBusy = true;
+        if (this.#areTokensBare) this.#respondBare(frame).catch(() => this.close('its login failed unexpectedly'));
+        else this.#serve(frame);
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.close(error.message);
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  #serve(frame: Uint8Array): void {
+    const reader = new Reader(frame);
+    const { apiKey, apiVersion, correlationId } = readRequestStart(reader);
+    const api = this.#options.registry.get(apiKey);
+    if (api === undefined || !isForLogin(apiKey)) {
+      throw new ProtocolError('unsupported', `sent ${api?.api.name ?? `API key ${apiKey}`} without a login`);
+    }
+    const { min, max } = api.versions;
+    if (apiVersion < min || apiVersion > max) {
+      if (apiKey !== apiVersionsKey) throw new ProtocolError('unsupported', `${api.api.name} version ${apiVersion}`);
+      const response = unsupportedApiVersions(this.#options.registry.values()) as never;
+      this.#answered({ api: api.api, version: 0, correlationId }, { kind: 'response', response });
+      return;
+    }
+    const { flexible, request } = api.api;
+    const clientId = readClientId(reader, apiVersion >= flexible.min && apiVersion <= flexible.max) ?? '';
+    const { host, listener, principal, login } = this.#options.session;
+    api.serve({
+      request: request.decode(reader, apiVersion) as never,
+      version: apiVersion,
+      caller: { host, listener, principal, clientId, login },
+      answer: (answer: KafkaAnswer<never>) => {
+        this.#areTokensBare = apiKey === saslHandshakeKey && apiVersion === 0;
+        this.#answered({ api: api.api, version: apiVersion, correlationId }, answer);
+      },
+    });
+  }
+
+  #answered(request: AnsweredRequest, answer: KafkaAnswer<never>): void {
+    if (this.#isClosed) return;
+    if (answer.kind !== 'response') {
+      this.close(answer.kind === 'close' ? answer.reason : 'its request has no response');
+      return;
+    }
+    const { api, version, correlationId } = request;
+    this.#connection.write(encodeResponse(api, version, correlationId, answer.response));
+    this.#continue(answer.closing);
+  }
+
+  async #respondBare(token: Uint8Array): Promise<void> {
+    const answer = await this.#options.login.respond(token);
+    if (this.#isClosed) return;
+    if (answer.kind !== 'refused') {
+      const length = Buffer.alloc(4);
+      length.writeInt32BE(answer.token.length);
+      this.#connection.write([length, answer.token]);
+    }
+    this.#continue(answer.kind === 'refused' ? 'its login was refused' : undefined);
+  }
+
+  #continue(closing: string | undefined): void {
+    this.#isBusy = false;
+    if (closing !== undefined) {
+      this.#connection.end();
+      // The reason of a refusal is logged already.
+      this.#closed(this.#options.login.isRefused ? undefined : closing);
+    } else if (this.#options.login.isDue) this.#read();
+    else {
+      this.#isClosed = true;
+      this.#options.onDone(this.#frames.rest());
+    }
+  }
+}
+
+interface AnsweredRequest {
+  readonly api: Api;
+  readonly version: number;
+  readonly correlationId: number;
+}

@@ -1,0 +1,487 @@
+import {
+  encodeResponseInSteps,
+  FrameSplitter,
+  ProtocolError,
+  Reader,
+  type RequestStart,
+  readClientId,
+  readRequestStart,
+} from '@naru/kafka-protocol';
+import type { Address, Connection, ConnectionHandler } from '@naru/runtime';
+import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
+import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
+import type { KafkaAnswer, KafkaApi, KafkaCaller } from '../../requests/kafka/kafka-api.ts';
+import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
+import { isForLogin } from '../../requests/kafka/sasl.ts';
+import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
+import type { Turns } from '../../requests/limits/turns.ts';
+import type { ClientSession } from '../../security/caller.ts';
+import type { QuotaFront } from '../grpc/grpc-quotas.ts';
+import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
+import type { RequestBudget, Source } from '../limits/request-budget.ts';
+import { guessProtocol } from '../unknown-protocol.ts';
+import type { FrameMemory, Receiver } from './frame-memory.ts';
+
+/** Maximum number of unanswered requests of one connection; beyond it, the connection is not read. */
+const outstandingMax = 1_000;
+/**
+ * The same in bytes: enough for several of the largest batches, but not for one client to use up the broker's budget.
+ */
+const outstandingBytesMax = 32 * 1024 * 1024;
+/** Smaller requests are read without a reservation: the network delivers about this much at once anyway. */
+const unreservedBytesMax = 65_536;
+/** Responses up to this total size are copied into one buffer. */
+const joinedBytesMax = 16_384;
+/** Memory of a request in addition to its bytes. */
+const requestOverheadBytes = 512;
+
+export interface KafkaConnectionOptions {
+  readonly registry: KafkaRegistry;
+  readonly budget: RequestBudget;
+  readonly requests: RequestMetrics;
+  /** Undefined: there are no quotas. */
+  readonly quotas: QuotaFront | undefined;
+  /** `socket.request.max.bytes`. */
+  readonly frameBytesMax: number;
+  readonly nowMs: () => number;
+  readonly session: ClientSession;
+  readonly memory: FrameMemory;
+  readonly turns: Turns;
+  readonly clientLimits: ClientLimits | undefined;
+  /** Called once. `reason` is undefined when the peer closed the connection. */
+  readonly onClose: (reason: string | undefined) => void;
+}
+
+/** A request whose response has not been sent: it is being handled, or the response waits for earlier ones. */
+interface Slot {
+  readonly api: KafkaApi;
+  readonly version: number;
+  readonly correlationId: number;
+  readonly costBytes: number;
+  readonly timer: RequestTimer;
+  readonly frameBytes: number;
+  /** Undefined while the request is not decoded. */
+  caller: KafkaCaller | undefined;
+  /** Undefined until the request is answered; empty when no response is sent. */
+  chunks: readonly Uint8Array[] | undefined;
+  cancel: (() => void) | undefined;
+}
+
+type Hold = 'budget' | 'congested' | 'memory' | 'order' | 'outstanding' | 'quota' | 'turn';
+
+/**
+ * A connection of a client that speaks Kafka's protocol.
+ *
+ * - Responses are sent in the order of the requests. Requests that may overlap (produce, fetch) start while earlier
+ *   ones are running; all others run alone.
+ * - The connection is not read while the broker's budget is used up, the client does not read its responses, or the
+ *   next request has to wait for earlier ones or for the next turn of the event loop. TCP's flow control then holds
+ *   the client back.
+ * - Input that violates the protocol closes the connection, with a reason.
+ */
+export class KafkaConnection implements ConnectionHandler, Source, Receiver, ResponseReader {
+  readonly #connection: Connection;
+  readonly #options: KafkaConnectionOptions;
+  readonly #frames: FrameSplitter;
+  readonly #share: ResponseShare | undefined;
+  readonly #slots: Slot[] = [];
+  readonly #holds = new Set<Hold>();
+  /** Holds the client back when it has exceeded a quota. */
+  readonly #quotaHold: Source = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
+  /** A complete request that waits until all earlier ones are answered. */
+  #next: Uint8Array | undefined;
+  /** When the requests that are being started were read, or when the one in `#next` began to wait. */
+  #receivedMs: number | undefined;
+  #outstandingBytes = 0;
+  #isReserved = false;
+  /** Encoded responses that wait for earlier ones. */
+  #encodedBytes = 0;
+  #isReading = false;
+  #isFlushing = false;
+  #isClosed = false;
+  #isEnding = false;
+  #hasSentRequest = false;
+  #reason: string | undefined;
+  /** Time of the last request or response. */
+  #lastActiveMs: number;
+
+  constructor(connection: Connection, options: KafkaConnectionOptions) {
+    this.#connection = connection;
+    this.#options = options;
+    this.#frames = new FrameSplitter(options.frameBytesMax);
+    this.#share = options.clientLimits && { memory: options.clientLimits.responses, reader: this };
+    this.#lastActiveMs = options.nowMs();
+  }
+
+  get remote(): Address {
+    return this.#connection.remote;
+  }
+
+  get listener(): string {
+    return this.#options.session.listener;
+  }
+
+  /** The client does not read its responses. */
+  get isCongested(): boolean {
+    return this.#holds.has('congested');
+  }
+
+  /**
+   * Milliseconds since the last complete request or response; 0 while the broker is busy with a request, or does not
+   * read the connection because of its limits.
+   */
+  idleMs(nowMs: number): number {
+    const isHeld = this.#holds.has('budget') || this.#holds.has('memory') || this.#holds.has('quota');
+    return this.#slots.length > 0 || isHeld ? 0 : nowMs - this.#lastActiveMs;
+  }
+
+  unreadBytes(): number {
+    return this.#isClosed ? 0 : this.#encodedBytes + this.#connection.pendingBytes;
+  }
+
+  start(head: readonly Uint8Array[]): void {
+    this.#connection.handle(this);
+    for (const bytes of head) this.#frames.push(bytes);
+    this.#read();
+  }
+
+  /** Answers the requests that were read, then closes the connection. */
+  end(): void {
+    if (this.#isClosed) return;
+    this.#isEnding = true;
+    if (this.#slots.length === 0) this.#connection.end();
+  }
+
+  /** Closes the connection at once; `reason` is logged. */
+  close(reason: string): void {
+    if (this.#isClosed) return;
+    this.#reason ??= reason;
+    this.#connection.destroy();
+    this.#closed();
+  }
+
+  onData(bytes: Uint8Array): void {
+    if (this.#isClosed) return;
+    this.#frames.push(bytes);
+    this.#read();
+  }
+
+  onDrain(): void {
+    this.#release('congested');
+  }
+
+  onClose(): void {
+    this.#closed();
+  }
+
+  pause(): void {
+    this.#hold('budget');
+  }
+
+  resume(): void {
+    this.#release('budget');
+  }
+
+  granted(): void {
+    this.#release('memory');
+  }
+
+  #closed(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    const { budget, memory, quotas, onClose } = this.#options;
+    for (const slot of this.#slots) {
+      slot.cancel?.();
+      budget.give(slot.costBytes);
+    }
+    this.#slots.length = 0;
+    budget.forget(this);
+    memory.release(this);
+    quotas?.throttles.forget(this.#quotaHold);
+    onClose(this.#reason);
+  }
+
+  #hold(hold: Hold): void {
+    if (this.#holds.size === 0 && !this.#isClosed) this.#connection.pause();
+    this.#holds.add(hold);
+  }
+
+  #release(hold: Hold): void {
+    if (!this.#holds.delete(hold)) return;
+    if (hold !== 'congested') this.#lastActiveMs = this.#options.nowMs();
+    if (this.#holds.size > 0 || this.#isClosed) return;
+    this.#connection.resume();
+    this.#read();
+  }
+
+  /** Starts all requests that can run now. */
+  #read(): void {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    try {
+      while (!this.#isClosed && !this.#isEnding && this.#holds.size === 0) {
+        const frame = this.#next ?? this.#nextFrame();
+        if (frame === undefined) break;
+        this.#next = undefined;
+        this.#startRequest(frame);
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.close(this.#describe(error));
+    } finally {
+      this.#isReading = false;
+    }
+    if (this.#next === undefined) this.#receivedMs = undefined;
+    this.#flush();
+  }
+
+  /** Returns the next complete frame. A large one is read only when there is memory for it. */
+  #nextFrame(): Uint8Array | undefined {
+    const frame = this.#frames.next();
+    if (frame !== undefined) {
+      if (this.#isReserved) this.#options.memory.release(this);
+      this.#isReserved = false;
+    } else if (!this.#isReserved && this.#frames.announcedBytes > unreservedBytesMax) {
+      this.#isReserved = true;
+      if (!this.#options.memory.reserve(this, this.#frames.announcedBytes)) this.#hold('memory');
+    }
+    return frame;
+  }
+
+  #describe(error: ProtocolError): string {
+    const guess = this.#hasSentRequest ? undefined : guessProtocol(this.#frames.head);
+    return guess === undefined ? error.message : `${guess} on a port for Kafka's protocol and gRPC`;
+  }
+
+  #startRequest(frame: Uint8Array): void {
+    const reader = new Reader(frame);
+    const start = readRequestStart(reader);
+    const api = this.#options.registry.get(start.apiKey);
+    if (api === undefined) throw new ProtocolError('unsupported', `API key ${start.apiKey} is not served`);
+    if (this.#options.session.login?.isDue && !isForLogin(start.apiKey)) {
+      throw new ProtocolError('unsupported', `${api.api.name} after the login had expired`);
+    }
+    const hold = this.#mustWait(api) ? 'order' : this.#needsTurn(api) ? 'turn' : undefined;
+    if (hold !== undefined) {
+      this.#next = frame;
+      this.#receivedMs ??= this.#options.nowMs();
+      this.#hold(hold);
+      if (hold === 'turn') this.#options.turns.later(() => this.#release('turn'));
+      return;
+    }
+    this.#hasSentRequest = true;
+    this.#lastActiveMs = this.#options.nowMs();
+    this.#receivedMs ??= this.#lastActiveMs;
+    const { min, max } = api.versions;
+    if (start.apiVersion >= min && start.apiVersion <= max) this.#serve(api, start, reader, frame.length);
+    else if (start.apiKey === apiVersionsKey) this.#refuseApiVersions(api, start);
+    else throw new ProtocolError('unsupported', `${api.api.name} version ${start.apiVersion} is not served`);
+  }
+
+  #mustWait(api: KafkaApi): boolean {
+    const last = this.#slots.at(-1);
+    if (last === undefined || (last.api.overlappingMax > 0 && this.#mayOverlap(api))) return false;
+    // Sending the finished responses first turns a long run of requests that are answered at once into a loop instead
+    // of a recursion.
+    this.#flush();
+    return this.#slots.length > 0;
+  }
+
+  /** Produce requests do not wait here, because their handler spreads its own work over turns. */
+  #needsTurn({ api }: KafkaApi): boolean {
+    return this.#options.turns.isSpent && api.name !== 'Produce' && !isHeartbeat(api.name);
+  }
+
+  #mayOverlap(api: KafkaApi): boolean {
+    if (!Number.isFinite(api.overlappingMax)) return true;
+    return this.#slots.filter((slot) => slot.api === api).length < api.overlappingMax;
+  }
+
+  #serve(api: KafkaApi, { apiVersion, correlationId }: RequestStart, reader: Reader, frameBytes: number): void {
+    const { flexible, request: message } = api.api;
+    const clientId = readClientId(reader, apiVersion >= flexible.min && apiVersion <= flexible.max) ?? '';
+    // Bytes after the request are ignored, as in Kafka: librdkafka 2.10 to 2.16 sends three after a Metadata request
+    // for all topics.
+    const request = message.decode(reader, apiVersion);
+    const problem = this.#options.clientLimits?.check(api.api.name, request, 'remove');
+    if (problem !== undefined) throw new ProtocolError('too-large', problem);
+    const slot = this.#admit(api, apiVersion, correlationId, frameBytes);
+    const { host, listener, principal, login, connectedMs } = this.#options.session;
+    const caller = { host, listener, principal, clientId, login, connectedMs };
+    this.#bookArrival(slot, caller);
+    let isAnswered = false;
+    const cancel = api.serve({
+      request: request as never,
+      version: apiVersion,
+      share: this.#share,
+      caller,
+      answer: (answer: KafkaAnswer<never>) => {
+        isAnswered = true;
+        slot.cancel = undefined;
+        this.#answered(slot, answer);
+      },
+    });
+    slot.timer.handled();
+    this.#options.turns.spend(slot.timer.busyMs);
+    if (!isAnswered) slot.cancel = cancel;
+  }
+
+  #admit(api: KafkaApi, version: number, correlationId: number, frameBytes: number): Slot {
+    const costBytes = frameBytes + requestOverheadBytes + api.costBytes;
+    const startedMs = this.#lastActiveMs;
+    const start = { version, startedMs, receivedMs: this.#receivedMs ?? startedMs };
+    const timer = this.#options.requests.started(api.api.name, start);
+    const slot: Slot = {
+      api,
+      version,
+      correlationId,
+      costBytes,
+      timer,
+      frameBytes,
+      caller: undefined,
+      chunks: undefined,
+      cancel: undefined,
+    };
+    this.#slots.push(slot);
+    this.#outstandingBytes += costBytes;
+    if (this.#slots.length >= outstandingMax || this.#outstandingBytes >= outstandingBytesMax)
+      this.#hold('outstanding');
+    // Requests that run alone cannot pile up. They are not held back, so that groups keep working while producers are
+    // paused.
+    this.#options.budget.take(costBytes, api.overlappingMax > 0 ? this : undefined);
+    return slot;
+  }
+
+  /** Answers with version 0, which every client can read; the connection stays open. */
+  #refuseApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
+    const slot = this.#admit(api, 0, correlationId, 0);
+    const response = unsupportedApiVersions(this.#options.registry.values());
+    this.#answered(slot, { kind: 'response', response: response as never });
+  }
+
+  #answered(slot: Slot, answer: KafkaAnswer<never>): void {
+    if (this.#isClosed) return;
+    const work = answer.kind === 'close' ? undefined : answer.work;
+    slot.timer.answered(answer.kind === 'response' ? answer.response : undefined, work);
+    switch (answer.kind) {
+      case 'close':
+        this.close(answer.reason);
+        return;
+      case 'none':
+        slot.chunks = [];
+        this.#book(slot, 0);
+        if (!this.#isReading) this.#flushSoon();
+        return;
+      case 'response':
+        this.#options.turns.complete(
+          this.#encode(slot, answer.response),
+          (chunks) => this.#encoded(slot, chunks, answer.closing !== undefined),
+          (error) => {
+            if (!(error instanceof ProtocolError)) throw error;
+            this.close(`the response to ${slot.api.api.name} cannot be encoded: ${error.message}`);
+          },
+        );
+    }
+  }
+
+  #encoded(slot: Slot, chunks: readonly Uint8Array[], isLast: boolean): void {
+    const bytes = sizeOf(chunks);
+    slot.chunks = chunks;
+    this.#encodedBytes += bytes;
+    if (bytes > joinedBytesMax) this.#share?.memory.add(this, bytes);
+    if (isLast) this.#isEnding = true;
+    if (!this.#isReading) this.#flushSoon();
+  }
+
+  /** Encodes a response. A client that has exceeded a quota learns from it how long it has to wait (KIP-219). */
+  *#encode(slot: Slot, response: { readonly throttleTimeMs?: number }): Generator<void, readonly Uint8Array[]> {
+    const { api, version, correlationId, caller } = slot;
+    const throttleTimeMs = this.#book(slot, response.throttleTimeMs ?? 0);
+    const told = throttleTimeMs > 0 ? { ...response, throttleTimeMs } : response;
+    const chunks = yield* encodeResponseInSteps(api.api, version, correlationId, told as never);
+    const { quotas } = this.#options;
+    if (quotas?.isActive && caller !== undefined && throttleTimeMs === 0 && api.api.name === 'Fetch') {
+      quotas.quotas.fetch.use(caller, sizeOf(chunks));
+    }
+    return chunks;
+  }
+
+  /** Books the bytes of a request to the quotas of its client, and reads no more from it while it exceeds them. */
+  #bookArrival(slot: Slot, client: KafkaCaller): void {
+    const { quotas } = this.#options;
+    slot.caller = client;
+    if (!quotas?.isActive) return;
+    slot.timer.throttleMs = quotas.arrived(slot.api.api.name, client, slot.frameBytes);
+    if (slot.timer.throttleMs > 0) quotas.throttles.hold(this.#quotaHold, slot.timer.throttleMs);
+  }
+
+  /** The same for what the request has cost otherwise. Returns for how long the client is held back. */
+  #book({ api, caller, timer }: Slot, givenMs: number): number {
+    const { quotas } = this.#options;
+    if (!quotas?.isActive || caller === undefined) return 0;
+    const waitMs = Math.max(givenMs, quotas.served(api.api.name, caller, timer.busyMs));
+    if (waitMs > 0) quotas.throttles.hold(this.#quotaHold, waitMs);
+    timer.throttleMs = Math.max(timer.throttleMs, waitMs);
+    return timer.throttleMs;
+  }
+
+  /**
+   * Responses to the same event (a high watermark that passes five produce requests) are sent in one write, so that the
+   * client's next requests also arrive together.
+   */
+  #flushSoon(): void {
+    if (this.#isFlushing) return;
+    this.#isFlushing = true;
+    queueMicrotask(() => {
+      this.#isFlushing = false;
+      this.#flush();
+    });
+  }
+
+  /** Sends the finished responses at the head of the queue, in one write. */
+  #flush(): void {
+    let count = 0;
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    for (const slot of this.#slots) {
+      if (slot.chunks === undefined) break;
+      for (const chunk of slot.chunks) chunks.push(chunk);
+      bytes += slot.costBytes;
+      count++;
+    }
+    if (count === 0 || this.#isClosed) return;
+    const answered = this.#slots.splice(0, count);
+    this.#outstandingBytes -= bytes;
+    this.#encodedBytes -= sizeOf(chunks);
+    this.#lastActiveMs = this.#options.nowMs();
+    if (chunks.length > 0 && !this.#connection.write(joined(chunks))) {
+      this.#hold('congested');
+      this.#share?.memory.add(this, 0);
+    }
+    const sentMs = this.#options.nowMs();
+    for (const { timer } of answered) timer.sent(this.#lastActiveMs, sentMs);
+    if (this.#isEnding && this.#slots.length === 0) this.#connection.end();
+    this.#options.budget.give(bytes);
+    this.#continue();
+  }
+
+  /** Reads on when enough requests have been answered. */
+  #continue(): void {
+    if (this.#slots.length < outstandingMax && this.#outstandingBytes < outstandingBytesMax)
+      this.#release('outstanding');
+    if (this.#slots.length === 0) this.#release('order');
+  }
+}
+
+/** Joins small buffers, as one large write is cheaper than many small ones. Large ones (records) are not copied. */
+function joined(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+  if (chunks.length === 1) return chunks;
+  const bytes = sizeOf(chunks);
+  return bytes <= joinedBytesMax ? [Buffer.concat(chunks, bytes)] : chunks;
+}
+
+function sizeOf(chunks: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const chunk of chunks) bytes += chunk.length;
+  return bytes;
+}

@@ -1,0 +1,179 @@
+import type { Logger } from '@naru/observability';
+import type { Clock, Connection, Timer, Timers } from '@naru/runtime';
+import type { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
+import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
+import { Turns } from '../../requests/limits/turns.ts';
+import type { AuditLog } from '../../security/audit-log.ts';
+import type { ClientSession } from '../../security/caller.ts';
+import type { Login } from '../../security/sasl/login.ts';
+import { ClosingLog } from '../closing-log.ts';
+import type { QuotaFront } from '../grpc/grpc-quotas.ts';
+import type { ClientLimits } from '../limits/client-limits.ts';
+import { closeIdleConnections, idleCheckIntervalMs } from '../limits/idle-connections.ts';
+import type { RequestBudget } from '../limits/request-budget.ts';
+import { FrameMemory } from './frame-memory.ts';
+import { KafkaLogin } from './kafka-authentication.ts';
+import { KafkaConnection, type KafkaConnectionOptions } from './kafka-connection.ts';
+
+export interface KafkaLimits {
+  /** `connections.max.idle.ms`. */
+  readonly idleMsMax: number;
+  /** `socket.request.max.bytes`. */
+  readonly frameBytesMax: number;
+  /** Memory for large requests that are being received, over all connections. */
+  readonly receivedBytesMax: number;
+}
+
+export interface KafkaFrontOptions {
+  readonly registry: KafkaRegistry;
+  readonly budget: RequestBudget;
+  readonly requests: RequestMetrics;
+  readonly quotas: QuotaFront | undefined;
+  readonly clientLimits?: ClientLimits | undefined;
+  readonly audit?: Pick<AuditLog, 'connectionRefused'> | undefined;
+  readonly limits: KafkaLimits;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+/** How the connection was accepted. */
+interface Accepted {
+  readonly session: ClientSession;
+  /** Called once, when the connection is closed. */
+  readonly onClose: () => void;
+}
+
+/** Maximum time to receive a large request while others wait for memory. */
+const receiveMsMax = 30_000;
+/** Maximum time in which a stopping broker answers the requests that it has read. */
+const endMsMax = 1_000;
+
+/** All connections of clients that speak Kafka's protocol, with their common limits. */
+export class KafkaFront {
+  readonly #options: KafkaFrontOptions;
+  readonly #connectionOptions: Omit<KafkaConnectionOptions, 'session' | 'onClose'>;
+  readonly #connections = new Set<KafkaConnection>();
+  readonly #logins = new Set<KafkaLogin>();
+  readonly #closingLog: ClosingLog;
+  #checkTimer: Timer | undefined;
+  readonly #memory: FrameMemory;
+  #closing: { readonly done: () => void } | undefined;
+
+  constructor(options: KafkaFrontOptions) {
+    this.#options = options;
+    this.#closingLog = new ClosingLog(options.logger, options.timers);
+    this.#memory = new FrameMemory(options.limits.receivedBytesMax, () => options.clock.monotonicMs());
+    this.#connectionOptions = {
+      registry: options.registry,
+      budget: options.budget,
+      requests: options.requests,
+      quotas: options.quotas,
+      frameBytesMax: options.limits.frameBytesMax,
+      nowMs: () => options.clock.monotonicMs(),
+      memory: this.#memory,
+      clientLimits: options.clientLimits,
+      turns: options.clientLimits?.turns ?? new Turns(options),
+    };
+    this.#checkLater();
+  }
+
+  get connectionsCount(): number {
+    return this.#connections.size;
+  }
+
+  /** Connections whose client does not read its responses. */
+  get congestedCount(): number {
+    let count = 0;
+    for (const connection of this.#connections) if (connection.isCongested) count++;
+    return count;
+  }
+
+  /** Accepts a connection; `head` contains the bytes that were already read. */
+  accept(connection: Connection, head: readonly Uint8Array[], accepted: Accepted): void {
+    const { login } = accepted.session;
+    if (login === undefined) this.#serve(connection, head, accepted);
+    else this.#logIn(connection, head, accepted, login);
+  }
+
+  #logIn(connection: Connection, head: readonly Uint8Array[], accepted: Accepted, login: Login): void {
+    const { session, onClose } = accepted;
+    const pending = new KafkaLogin(connection, {
+      registry: this.#options.registry,
+      session,
+      login,
+      onDone: (rest) => {
+        this.#logins.delete(pending);
+        this.#serve(connection, rest, accepted);
+      },
+      onClose: (reason) => {
+        this.#logins.delete(pending);
+        onClose();
+        if (reason === undefined || this.#closing !== undefined) return;
+        const { host, listener } = session;
+        this.#options.audit?.connectionRefused({ host, listener, reason });
+        this.#closingLog.add({ remote: connection.remote, listener, reason });
+      },
+    });
+    this.#logins.add(pending);
+    if (this.#closing === undefined) pending.start(head);
+    else pending.close('the broker is stopping');
+  }
+
+  #serve(connection: Connection, head: readonly Uint8Array[], { session, onClose }: Accepted): void {
+    const accepted: KafkaConnection = new KafkaConnection(connection, {
+      ...this.#connectionOptions,
+      session,
+      onClose: (reason) => {
+        onClose();
+        this.#closed(accepted, reason);
+      },
+    });
+    this.#connections.add(accepted);
+    if (this.#closing === undefined) accepted.start(head);
+    else accepted.close('the broker is stopping');
+  }
+
+  /** Answers the requests that were read, then closes all connections. */
+  async close(): Promise<void> {
+    this.#checkTimer?.cancel();
+    this.#closingLog.close();
+    for (const login of [...this.#logins]) login.close('the broker is stopping');
+    if (this.#connections.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.#options.timers.after(endMsMax, resolve);
+      this.#closing = {
+        done: () => {
+          timer.cancel();
+          resolve();
+        },
+      };
+      for (const connection of [...this.#connections]) connection.end();
+    });
+    for (const connection of [...this.#connections]) connection.close('the broker is stopping');
+  }
+
+  #closed(connection: KafkaConnection, reason: string | undefined): void {
+    this.#connections.delete(connection);
+    if (reason !== undefined && this.#closing === undefined) {
+      this.#closingLog.add({ remote: connection.remote, listener: connection.listener, reason });
+    }
+    if (this.#connections.size === 0) this.#closing?.done();
+  }
+
+  #checkLater(): void {
+    const delayMs = idleCheckIntervalMs(this.#options.limits.idleMsMax);
+    this.#checkTimer = this.#options.timers.after(delayMs, () => {
+      this.#checkConnections();
+      this.#checkLater();
+    });
+  }
+
+  /** Closes slow and idle connections. */
+  #checkConnections(): void {
+    for (const connection of this.#memory.slow(receiveMsMax) as readonly KafkaConnection[]) {
+      connection.close(`its request is incomplete after ${receiveMsMax} ms, and others wait for memory`);
+    }
+    closeIdleConnections(this.#connections, this.#options.limits.idleMsMax, this.#options.clock.monotonicMs());
+  }
+}

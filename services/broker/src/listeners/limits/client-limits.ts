@@ -1,0 +1,53 @@
+import { answersRepeats, entriesOf, removeRepeats, repeatsMax } from '../../requests/limits/request-lists.ts';
+import type { ResponseMemory } from '../../requests/limits/response-memory.ts';
+import type { Turns } from '../../requests/limits/turns.ts';
+
+export interface ClientLimitsOptions {
+  readonly turns: Turns;
+  readonly responses: ResponseMemory;
+  /** `request.max.entries`. */
+  readonly entriesMax: number;
+  /** The number of topics and partitions in the cluster. */
+  readonly clusterEntries: () => number;
+  /** Logs that a gRPC connection was closed. */
+  readonly onClosed: (remoteHost: string, reason: string) => void;
+}
+
+/** What keeps the requests of clients from using up the event loop and the memory, on both protocols. */
+export class ClientLimits {
+  readonly turns: Turns;
+  readonly responses: ResponseMemory;
+  readonly onClosed: ClientLimitsOptions['onClosed'];
+  readonly #options: ClientLimitsOptions;
+
+  constructor(options: ClientLimitsOptions) {
+    this.turns = options.turns;
+    this.responses = options.responses;
+    this.onClosed = options.onClosed;
+    this.#options = options;
+  }
+
+  /** Returns why so many entries are refused. A client can always name everything that exists. */
+  entriesProblem(api: string, count: number): string | undefined {
+    const { entriesMax, clusterEntries } = this.#options;
+    if (count <= entriesMax || count <= 2 * clusterEntries()) return undefined;
+    return `${api} lists more than request.max.entries (${entriesMax}) entries; split the request`;
+  }
+
+  /**
+   * Returns why a request is refused. Clients of Kafka's protocol find results by name, so their excess repeats are
+   * removed. In our own protocol results have the positions of their entries, so such a request is refused.
+   */
+  check(api: string, request: object, repeats: 'remove' | 'refuse'): string | undefined {
+    const count = entriesOf(request);
+    const problem = this.entriesProblem(api, count);
+    if (problem !== undefined || count <= repeatsMax || !answersRepeats(api)) return problem;
+    if (removeRepeats(request) === 0 || repeats === 'remove') return undefined;
+    return `${api} names the same thing more than ${repeatsMax} times; remove the repeated entries`;
+  }
+}
+
+/** Heartbeats never wait for other requests: a member whose heartbeat is late is removed from its group. */
+export function isHeartbeat(api: string): boolean {
+  return api.endsWith('Heartbeat');
+}

@@ -1,0 +1,100 @@
+import type { DescriptorBudget } from '@naru/runtime';
+import type { Probation } from '../probation.ts';
+
+export interface ConnectionLimits {
+  /** `max.connections`: over all listeners. */
+  readonly connectionsMax: number;
+  /** `max.connections.per.ip`. */
+  readonly perAddressMax: number;
+  /** `max.connections.per.ip.overrides`, by address. */
+  readonly perAddressOverrides: ReadonlyMap<string, number>;
+  /** `listener.name.<name>.max.connections`; undefined: no limit of its own. */
+  readonly ofListener: (name: string) => number | undefined;
+}
+
+/** The listener at which a connection arrives. */
+export interface Entrance {
+  readonly name: string;
+  /** Brokers only: clients have other listeners. */
+  readonly isForBrokers: boolean;
+}
+
+/**
+ * Counts the open connections of all listeners and protocols, and decides whether another one is accepted (KIP-308,
+ * KIP-402).
+ */
+export class ConnectionQuota {
+  readonly #limits: ConnectionLimits;
+  readonly #perAddress = new Map<string, number>();
+  readonly #perListener = new Map<string, number>();
+  readonly #descriptors: DescriptorBudget | undefined;
+  /** The oldest first. */
+  readonly #probations = new Set<Probation>();
+  #count = 0;
+
+  constructor(limits: ConnectionLimits, descriptors?: DescriptorBudget) {
+    this.#limits = limits;
+    this.#descriptors = descriptors;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /**
+   * Counts a connection from `host`, or returns the reason why it is refused. `max.connections` does not apply to a
+   * listener for brokers only: otherwise clients with enough connections could stop the replication.
+   */
+  open(host: string, { name, isForBrokers }: Entrance): string | undefined {
+    const { connectionsMax, perAddressMax, perAddressOverrides, ofListener } = this.#limits;
+    const ofHost = this.#perAddress.get(host) ?? 0;
+    const ofHostMax = perAddressOverrides.get(host) ?? perAddressMax;
+    const ofListenerMax = ofListener(name) ?? Number.POSITIVE_INFINITY;
+    if (!isForBrokers && this.#count >= connectionsMax) return `max.connections (${connectionsMax}) are open`;
+    if ((this.#perListener.get(name) ?? 0) >= ofListenerMax) {
+      return `listener.name.${name.toLowerCase()}.max.connections (${ofListenerMax}) are open`;
+    }
+    if (ofHost >= ofHostMax) return `max.connections.per.ip (${ofHostMax}) are open from this address`;
+    this.#count++;
+    change(this.#perAddress, host, 1);
+    change(this.#perListener, name, 1);
+    return undefined;
+  }
+
+  /**
+   * Why there is no file descriptor for the connection that was counted last, unless it comes from a broker; undefined
+   * if there is one.
+   */
+  shortageAt({ isForBrokers }: Entrance): string | undefined {
+    if (isForBrokers || this.#descriptors === undefined) return undefined;
+    const { limit, shares } = this.#descriptors;
+    if (this.#count <= shares.clients) return undefined;
+    return `the broker's limit of ${limit} open files allows ${shares.clients} connections, and they are open`;
+  }
+
+  /** Clients that keep reconnecting must not occupy the descriptors for brokers, so the oldest probation fails. */
+  addProbation(probation: Probation): void {
+    for (const other of this.#probations) if (other.isOver) this.#probations.delete(other);
+    const [oldest] = this.#probations;
+    if (this.#probations.size >= (this.#descriptors?.shares.peers ?? 0) / 2) oldest?.fail();
+    this.#probations.add(probation);
+  }
+
+  /** Called when a connection is refused for the reason of `shortageAt`. */
+  refusedForShortage(): void {
+    this.#descriptors?.noteRefusal();
+  }
+
+  /** Called when a counted connection is closed. */
+  closed(host: string, { name }: Entrance): void {
+    this.#count--;
+    change(this.#perAddress, host, -1);
+    change(this.#perListener, name, -1);
+  }
+}
+
+function change(counts: Map<string, number>, key: string, by: number): void {
+  const count = (counts.get(key) ?? 0) + by;
+  if (count > 0) counts.set(key, count);
+  else counts.delete(key);
+}

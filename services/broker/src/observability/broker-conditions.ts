@@ -1,0 +1,219 @@
+import type { CoordinatorReach } from '@naru/coordinator-client';
+import { Conditions, type ConditionsOptions, type ConditionTable, durationText } from '@naru/observability';
+import type { Clock } from '@naru/runtime';
+import type { Controller } from '../controller/controller.ts';
+import { compareLogs } from '../controller/core/log-comparison.ts';
+import type { ClusterMembership } from '../metadata/membership.ts';
+import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { noLeader } from '../metadata/partition-state.ts';
+import { replicaKey } from '../metadata/znode-codecs.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { TruncationGuard } from '../replication/truncation-guard.ts';
+import type { WatchedDisk } from './watched-disk.ts';
+
+/**
+ * Everything that can block a broker without an error, and every problem that it continues with. A fatal error is
+ * reported in the last line of the log instead.
+ */
+const brokerConditions = {
+  'coordinators-unreachable': { severity: 'error', over: 'connected to a coordinator' },
+  'not-registered': { severity: 'error', over: 'this broker is registered' },
+  'start-slow': { severity: 'error', over: 'this broker has started' },
+  'stop-slow': { severity: 'error', over: 'this broker has stopped' },
+  'disk-full': { severity: 'error', over: 'the disk has room again' },
+  'disk-hangs': { severity: 'error', over: 'the disk answers again' },
+  impaired: { severity: 'warning', over: 'this broker replicates normally again' },
+  'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
+  'leader-unreachable': { severity: 'warning', over: 'all leaders can be reached' },
+  'log-damaged': { severity: 'warning', over: 'all damaged logs were repaired' },
+  'repair-postponed': { severity: 'warning', over: 'no corrupt segment waits for its repair' },
+  'truncation-refused': { severity: 'error', over: 'all replicas follow their leaders' },
+  'controller-missing': { severity: 'warning', over: 'there is a controller' },
+  'partitions-without-leader': { severity: 'warning', over: 'every partition has a leader' },
+  maintenance: { severity: 'warning', over: 'maintenance mode has ended' },
+  'under-min-isr': { severity: 'warning', over: 'enough replicas are in sync' },
+} as const satisfies ConditionTable<string>;
+
+type BrokerConditionName = keyof typeof brokerConditions;
+
+/** Partitions that a message names; the others are counted. */
+const shownMax = 3;
+/** A start or stop that takes longer than this is reported, milliseconds. */
+const stepMsMax = 5_000;
+
+/** Kafka's BrokerState. `leaving`: other brokers are taking over the partitions that this one leads. */
+export type BrokerPhase = 'starting' | 'recovery' | 'running' | 'leaving' | 'stopping';
+
+/** What a broker is doing while it starts or stops. */
+interface Step {
+  readonly name: 'start-slow' | 'stop-slow';
+  readonly text: string;
+  readonly sinceMs: number;
+}
+
+/**
+ * Reports the conditions of a broker. Each part is watched as soon as it exists, because a broker mostly waits before
+ * the last one is created.
+ */
+export class BrokerHealth {
+  readonly conditions: Conditions<BrokerConditionName>;
+  readonly #clock: Clock;
+  #step: Step | undefined;
+  phase: BrokerPhase = 'starting';
+
+  constructor(options: ConditionsOptions & { readonly clock: Clock }) {
+    this.conditions = new Conditions<BrokerConditionName>(brokerConditions, options);
+    this.#clock = options.clock;
+    for (const name of ['start-slow', 'stop-slow'] as const) {
+      this.conditions.watch(name, { trouble: () => this.#slowStep(name) });
+    }
+  }
+
+  /** `text` says what the broker is doing. Undefined: the step is complete. */
+  begin(name: Step['name'], text: string | undefined): void {
+    this.#step = text === undefined ? undefined : { name, text, sinceMs: this.#clock.monotonicMs() };
+  }
+
+  watchCoordinators(reach: CoordinatorReach): void {
+    this.conditions.watch('coordinators-unreachable', { trouble: () => reach.trouble });
+  }
+
+  watchDisk(disk: WatchedDisk): void {
+    this.conditions.watch('disk-full', {
+      trouble: () => disk.fullness,
+      over: () => `the disk has room again: ${disk.room}`,
+    });
+    this.conditions.watch('disk-hangs', { trouble: () => disk.slowness });
+  }
+
+  watchMembership(membership: ClusterMembership): void {
+    this.conditions.watch('maintenance', {
+      trouble: () => (membership.inMaintenance ? inMaintenance : undefined),
+    });
+    this.conditions.watch('not-registered', {
+      trouble: () =>
+        membership.registrationError && `cannot register: ${membership.registrationError.message}; trying on`,
+    });
+  }
+
+  watchReplicas(replicas: ReplicaManager, publisher: MetadataPublisher): void {
+    this.conditions.watch('leader-unreachable', { trouble: () => unreachableLeaders(replicas) });
+    this.conditions.watch('log-damaged', { trouble: () => damagedLogs(replicas) });
+    this.conditions.watch('under-min-isr', { trouble: () => underMinIsr(replicas, publisher.image) });
+  }
+
+  watchTruncations(guard: TruncationGuard): void {
+    this.conditions.watch('truncation-refused', { trouble: () => refusedTruncations(guard) });
+  }
+
+  watchCluster(membership: ClusterMembership, publisher: MetadataPublisher, controller: Controller): void {
+    this.conditions.watch('controller-missing', {
+      trouble: () => (membership.self === undefined ? undefined : missingController(publisher.image)),
+    });
+    // Only the controller reports this, for the whole cluster.
+    const leaderless = lastOf(leaderlessPartitions);
+    this.conditions.watch('partitions-without-leader', {
+      trouble: () => (controller.term === undefined ? undefined : leaderless(publisher.image)),
+    });
+  }
+
+  #slowStep(name: Step['name']): string | undefined {
+    const step = this.#step;
+    if (step?.name !== name) return undefined;
+    const tookMs = this.#clock.monotonicMs() - step.sinceMs;
+    return tookMs < stepMsMax ? undefined : `${step.text}, for ${durationText(tookMs)} so far`;
+  }
+}
+
+const inMaintenance =
+  'this broker is in maintenance mode, and others lead its partitions; DELETE /v1/maintenance or a restart ends it';
+
+function unreachableLeaders(replicas: ReplicaManager): string | undefined {
+  const leaders = [...replicas.unreachableLeaders].map(([id, { address, error }]) => {
+    return `broker ${id} at ${address.host}:${address.port} (its advertised address): ${error.message}`;
+  });
+  return leaders.length === 0 ? undefined : `cannot fetch from ${leaders.join('; ')}`;
+}
+
+function damagedLogs({ hosted }: ReplicaManager): string | undefined {
+  const damaged = hosted
+    .filter((each) => each.isDamaged)
+    .map(({ identity }) => `${identity.topic}-${identity.partition}`);
+  if (damaged.length === 0) return undefined;
+  return `the log of ${shown(damaged)} is damaged; it will be fetched again once an intact replica is the leader`;
+}
+
+function refusedTruncations({ refusing }: TruncationGuard): string | undefined {
+  if (refusing.length === 0) return undefined;
+  const names = shown(refusing.map(({ topic, partition }) => `${topic}-${partition}`));
+  return `the leader of ${names} lacks committed records; this broker keeps them until the controller replaces the leader`;
+}
+
+function underMinIsr({ hosted }: ReplicaManager, image: MetadataImage): string | undefined {
+  const under: string[] = [];
+  for (const { partition, identity } of hosted) {
+    if (!partition?.state.leader?.isUnderMinInSync) continue;
+    const known = image.topics.get(identity.topic)?.partitions[identity.partition];
+    const inSync = known?.state?.isr.map((member) => member.brokerId) ?? [];
+    const missing = known?.replicas.filter((id) => !inSync.includes(id)) ?? [];
+    under.push(`${identity.topic}-${identity.partition} (not in sync: ${list('broker', missing)})`);
+  }
+  if (under.length === 0) return undefined;
+  return `writes with acks=all are refused, because fewer than min.insync.replicas replicas are in sync: ${shown(under)}`;
+}
+
+function missingController({ controllerId, brokers }: MetadataImage): string | undefined {
+  if (brokers.has(controllerId)) return undefined;
+  return 'there is no controller: until one is elected, no topic is created and no leader replaced';
+}
+
+function leaderlessPartitions(image: MetadataImage): string | undefined {
+  const leaderless: string[] = [];
+  for (const [, topic] of image.topics) {
+    for (const [index, { state }] of topic.partitions.entries()) {
+      if (state?.leader === noLeader) leaderless.push(`${topic.name}-${index} ${causeOf(image, topic, index)}`);
+    }
+  }
+  if (leaderless.length === 0) return undefined;
+  return `${leaderless.length === 1 ? 'a partition has' : `${leaderless.length} partitions have`} no leader and cannot be used: ${shown(leaderless)}; ${electionOverride}`;
+}
+
+const electionOverride =
+  'if a broker will not return, kafka-leader-election.sh --election-type unclean elects the best available replica, which may lack acknowledged records';
+
+/** The brokers that must return before a leader can be elected. */
+function causeOf(image: MetadataImage, topic: TopicImage, index: number): string {
+  const { state, replicas } = topic.partitions[index] ?? { state: undefined, replicas: [] };
+  const { brokers } = image;
+  const members = [...(state?.isr ?? []), ...(state?.elr ?? [])];
+  const { best, absent } = compareLogs(image, { topicId: topic.id, partition: index, members, minIsr: 1 });
+  const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
+  if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
+  const key = replicaKey(topic.id, index);
+  const damaged = replicas.filter((id) => brokers.get(id)?.damaged.has(key));
+  return damaged.length > 0
+    ? `(the log is damaged on ${list('broker', damaged)})`
+    : `(replicas on ${list('broker', replicas)})`;
+}
+
+function list(what: string, ids: readonly number[]): string {
+  if (ids.length === 0) return 'none';
+  return `${what}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
+}
+
+function shown(names: readonly string[]): string {
+  const more = names.length - shownMax;
+  return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}
+
+/** Images are immutable, so the answer for the same one is the same. */
+function lastOf(look: (image: MetadataImage) => string | undefined): (image: MetadataImage) => string | undefined {
+  let seen: MetadataImage | undefined;
+  let answer: string | undefined;
+  return (image) => {
+    if (image !== seen) answer = look(image);
+    seen = image;
+    return answer;
+  };
+}

@@ -1,0 +1,95 @@
+import { apis, errorCodes, type KafkaErrorName, type ResponseOf } from '@naru/kafka-protocol';
+import type { coordinator } from '@naru/rpc';
+import { clusterRefusal } from '../../authorization/access.ts';
+import { need } from '../../authorization/needs.ts';
+import { errorFields } from '../../authorization/rule.ts';
+import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import type { CoordinatorAccess, KafkaDependencies } from '../kafka-dependencies.ts';
+import { unexpected } from '../unexpected.ts';
+
+/** Tools ask for the log of Kafka's own quorum; the coordinators' log is described under that name. */
+const quorumTopic = '__cluster_metadata';
+/** The name that tools show for the coordinators' listener. */
+const listenerName = 'COORDINATOR';
+const describeCluster = [need('describe', 'cluster')];
+
+type Quorum = ResponseOf<typeof apis.describeQuorum>;
+type QuorumPartition = Quorum['topics'][number]['partitions'][number];
+type QuorumReplica = QuorumPartition['currentVoters'][number];
+type Status = coordinator.StatusResponse;
+
+/** DescribeQuorum 0–2: describes the coordinators. The log end offset of a node that does not answer is -1. */
+export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
+  const options = { versions: [0, 2], needs: describeCluster, onError: unexpected(deps.logger) } as const;
+  return answeredApi(apis.describeQuorum, options, async ({ topics }, _, caller) => {
+    const refusal = clusterRefusal(deps, describeCluster, caller);
+    if (refusal !== undefined) return { ...errorFields(refusal), topics: [], nodes: [] };
+    const isAsked = topics.some(({ topicName }) => topicName === quorumTopic);
+    const statuses = isAsked ? await statusesOf(deps.coordinators) : [];
+    const leader = statuses.find(({ role }) => role === 'leader');
+    return {
+      errorCode: errorCodes.NONE,
+      topics: topics.map(({ topicName, partitions }) => ({
+        topicName,
+        partitions: partitions.map(({ partitionIndex }) => {
+          if (topicName !== quorumTopic || partitionIndex !== 0) {
+            return refused(partitionIndex, 'UNKNOWN_TOPIC_OR_PARTITION', `Only ${quorumTopic}-0 has a quorum.`);
+          }
+          if (leader === undefined) {
+            return refused(partitionIndex, 'LEADER_NOT_AVAILABLE', 'No coordinator reports that it is the leader.');
+          }
+          return described(leader, statuses);
+        }),
+      })),
+      nodes: (leader?.members ?? []).map(({ id, clientAddress }) => ({
+        nodeId: id,
+        listeners: listenersOf(clientAddress),
+      })),
+    };
+  });
+}
+
+/** The status of all coordinators that answer: the configured ones, then others that these know. */
+async function statusesOf({ servers, status }: CoordinatorAccess): Promise<readonly Status[]> {
+  const ask = async (addresses: Iterable<string>): Promise<Status[]> => {
+    const asked = [...new Set(addresses)].map((address) => status(address).catch(() => undefined));
+    return (await Promise.all(asked)).filter((one) => one !== undefined);
+  };
+  const first = await ask(servers);
+  const known = new Set(first.map(({ nodeId }) => nodeId));
+  const others = first.flatMap(({ members }) => members).filter(({ id }) => !known.has(id));
+  const all = [...first, ...(await ask(others.map(({ clientAddress }) => clientAddress)))];
+  // Two nodes may consider themselves leader for a moment: the one with the higher term is.
+  return all.sort((a, b) => b.term - a.term);
+}
+
+function described(leader: Status, statuses: readonly Status[]): QuorumPartition {
+  const replicaOf = ({ id }: coordinator.Member): QuorumReplica => {
+    const found = statuses.find(({ nodeId }) => nodeId === id);
+    return { replicaId: id, logEndOffset: found === undefined ? -1 : endOf(found) };
+  };
+  return {
+    partitionIndex: 0,
+    errorCode: errorCodes.NONE,
+    leaderId: leader.nodeId,
+    leaderEpoch: leader.term,
+    highWatermark: endOf(leader),
+    currentVoters: leader.members.filter(({ voter }) => voter).map(replicaOf),
+    observers: leader.members.filter(({ voter }) => !voter).map(replicaOf),
+  };
+}
+
+/** The offset after the last entry that the node knows to be committed. */
+function endOf({ commitIndex }: Status): number {
+  return commitIndex + 1;
+}
+
+function refused(partitionIndex: number, error: KafkaErrorName, errorMessage: string): QuorumPartition {
+  const nothing = { leaderId: -1, leaderEpoch: -1, highWatermark: -1, currentVoters: [], observers: [] };
+  return { partitionIndex, errorCode: errorCodes[error], errorMessage, ...nothing };
+}
+
+function listenersOf(address: string): { readonly name: string; readonly host: string; readonly port: number }[] {
+  const at = address.lastIndexOf(':');
+  return [{ name: listenerName, host: address.slice(0, at), port: Number(address.slice(at + 1)) }];
+}

@@ -1,0 +1,173 @@
+import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import type { broker } from '@naru/rpc';
+import type { SingleFetch } from '../../fetch/fetch.ts';
+import { fetchNeeds } from '../../fetch/fetch-stream-session.ts';
+import { type KafkaApi, type KafkaCall, kafkaApi } from '../kafka-api.ts';
+import type { KafkaDependencies } from '../kafka-dependencies.ts';
+import { type LeaderHint, nodeEndpointsOf } from '../wire-values.ts';
+import { type FetchPlan, KafkaFetchSessions, type PartitionStatus } from './fetch-sessions.ts';
+
+type Response = ResponseOf<typeof apis.fetch>;
+type Call = KafkaCall<RequestOf<typeof apis.fetch>, Response>;
+type Answer = Response['topics'][number]['partitions'][number];
+
+/** Since this version, topics are identified by id (KIP-516). */
+const topicIdVersion = 13;
+const noSession = 0;
+/**
+ * Maximum number of fetches that run at once on a connection: each response can have `fetch.max.bytes`, whether the
+ * client reads it or not.
+ */
+const overlappingMax = 4;
+
+/** Fetch 4–18, with fetch sessions (KIP-227) for clients that request one. */
+export function fetchApi(deps: KafkaDependencies): KafkaApi {
+  const options = { versions: [4, 18], overlappingMax, needs: fetchNeeds } as const;
+  const sessions = new KafkaFetchSessions(
+    () => deps.admin.clock.monotonicMs(),
+    (maxExclusive) => deps.admin.random.nextInt(maxExclusive),
+  );
+  return kafkaApi(apis.fetch, options, (call) => {
+    const throttleTimeMs = deps.quotas.isActive ? deps.quotas.fetchWaitMs(call.caller) : 0;
+    // A new session would be lost, because the client only believes a response with partitions.
+    if (throttleTimeMs > 0 && call.request.sessionEpoch <= 0) {
+      call.answer({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
+      return undefined;
+    }
+    const plan = sessions.plan(call.request, call.version >= topicIdVersion);
+    if (plan.kind === 'fetch' && throttleTimeMs > 0) {
+      const sessionId = plan.session?.id ?? noSession;
+      call.answer({
+        kind: 'response',
+        response: { throttleTimeMs, errorCode: errorCodes.NONE, sessionId, topics: [] },
+      });
+      return undefined;
+    }
+    if (plan.kind === 'fetch') return new KafkaFetch(deps, call, plan).run();
+    call.answer({ kind: 'response', response: { errorCode: plan.errorCode, topics: [] } });
+    return undefined;
+  });
+}
+
+class KafkaFetch {
+  readonly #deps: KafkaDependencies;
+  readonly #call: Call;
+  readonly #plan: FetchPlan;
+  /** For each partition of the plan, the error code with which it was refused before it reached the handler. */
+  readonly #earlyErrors: number[] = [];
+
+  constructor(deps: KafkaDependencies, call: Call, plan: FetchPlan) {
+    this.#deps = deps;
+    this.#call = call;
+    this.#plan = plan;
+  }
+
+  run(): (() => void) | undefined {
+    const { request, caller, answer, share } = this.#call;
+    const { quotas } = this.#deps;
+    const quotaBytesMax = quotas.isActive ? quotas.fetch.windowOf(caller) : Number.POSITIVE_INFINITY;
+    const maxBytes = Math.min(request.maxBytes, quotaBytesMax);
+    const asked = this.#asked();
+    const isRefused = asked.length < this.#plan.partitions.length;
+    const fetch: SingleFetch = {
+      // Errors are returned at once, as in Kafka; so is the response to a fetch without partitions.
+      maxWaitMs: isRefused || asked.length === 0 ? 0 : request.maxWaitMs,
+      minBytes: Math.min(request.minBytes, maxBytes),
+      maxBytes,
+      isolationLevel: request.isolationLevel,
+      partitions: asked,
+    };
+    const done = (answers: broker.PartitionFetched[]): void =>
+      answer({ kind: 'response', response: this.#response(answers) });
+    return this.#deps.fetch.handle(fetch, caller, done, share);
+  }
+
+  #asked(): broker.PartitionFetch[] {
+    const { request } = this.#call;
+    const asked: broker.PartitionFetch[] = [];
+    // Followers fetch through the listener for brokers. A client that claims to be a replica must not get into the ISR
+    // (CVE-2018-1288).
+    const replicaId = request.replicaState?.replicaId ?? request.replicaId;
+    const replicaError = replicaId >= 0 ? errorCodes.CLUSTER_AUTHORIZATION_FAILED : errorCodes.NONE;
+    for (const { topic, topicId, partitionMaxBytes, ...position } of this.#plan.partitions) {
+      const name = this.#nameOf(topic, topicId);
+      const code = name === undefined ? errorCodes.UNKNOWN_TOPIC_ID : replicaError;
+      this.#earlyErrors.push(code);
+      if (name === undefined || code !== errorCodes.NONE) continue;
+      const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = position;
+      asked.push({
+        topic: name,
+        topicId: '',
+        partition,
+        fetchOffset,
+        currentLeaderEpoch,
+        lastFetchedEpoch,
+        maxBytes: partitionMaxBytes,
+      });
+    }
+    return asked;
+  }
+
+  #nameOf(name: string, topicId: string): string | undefined {
+    return this.#call.version >= topicIdVersion ? this.#deps.admin.publisher.image.topicNames.get(topicId) : name;
+  }
+
+  #response(fetched: readonly broker.PartitionFetched[]): Response {
+    const { session, isIncremental, partitions } = this.#plan;
+    const { isolationLevel } = this.#call.request;
+    const topics = new Map<string, { topic: string; topicId: string; partitions: Answer[] }>();
+    const hints: LeaderHint[] = [];
+    const byName = new Map(fetched.map((one) => [`${one.topic}\n${one.partition}`, one]));
+    for (const [i, asked] of partitions.entries()) {
+      const earlyError = this.#earlyErrors[i] as number;
+      const name = this.#nameOf(asked.topic, asked.topicId);
+      const one = earlyError === errorCodes.NONE ? byName.get(`${name}\n${asked.partition}`) : undefined;
+      const answer = one === undefined ? refused(asked.partition, earlyError) : answerOf(one, isolationLevel);
+      const isNews = session?.update(asked, statusOf(answer)) ?? true;
+      if (isIncremental && !isNews) continue;
+      if (answer.currentLeader) hints.push(answer.currentLeader as LeaderHint);
+      const { topic, topicId } = asked;
+      const key = `${topic}\n${topicId}`;
+      const group = topics.get(key) ?? { topic, topicId, partitions: [] };
+      topics.set(key, group);
+      group.partitions.push(answer);
+    }
+    return {
+      sessionId: session?.id ?? noSession,
+      topics: [...topics.values()],
+      nodeEndpoints: nodeEndpointsOf(this.#deps.admin.publisher.image, hints, this.#call.caller.listener),
+    };
+  }
+}
+
+function statusOf({ errorCode, highWatermark, logStartOffset, divergingEpoch, records }: Answer): PartitionStatus {
+  return {
+    errorCode,
+    highWatermark,
+    logStartOffset: logStartOffset ?? -1,
+    hasRecords: records !== null && records.length > 0,
+    isDiverging: divergingEpoch !== undefined && divergingEpoch !== null,
+  };
+}
+
+const noBytes = new Uint8Array(0);
+
+function refused(partition: number, errorCode: number): Answer {
+  return { partition, errorCode, highWatermark: -1, records: noBytes };
+}
+
+function answerOf(fetched: broker.PartitionFetched, isolationLevel: number): Answer {
+  const { partition, errorCode, highWatermark, lastStableOffset, logStartOffset, leaderId, leaderEpoch } = fetched;
+  const { diverging, abortedTransactions } = fetched;
+  return {
+    partition,
+    errorCode,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    divergingEpoch: diverging ?? null,
+    currentLeader: errorCode !== errorCodes.NONE && leaderId >= 0 ? { leaderId, leaderEpoch } : null,
+    abortedTransactions: isolationLevel === 0 ? null : abortedTransactions,
+    records: fetched.records,
+  };
+}

@@ -1,0 +1,63 @@
+import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
+import { codeOf } from '../../../replication/error-codes.ts';
+import { Access, theCluster } from '../../authorization/access.ts';
+import { need } from '../../authorization/needs.ts';
+import { eachItem, type Rule } from '../../authorization/rule.ts';
+import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import type { KafkaDependencies } from '../kafka-dependencies.ts';
+import { unexpected } from '../unexpected.ts';
+
+interface Asked {
+  readonly partition: number;
+  readonly currentLeaderEpoch: number;
+  readonly leaderEpoch: number;
+}
+
+const rule: Rule<RequestOf<typeof apis.offsetForLeaderEpoch>, ResponseOf<typeof apis.offsetForLeaderEpoch>> = eachItem(
+  [{ oneOf: [...need('describe', 'topic').oneOf, ...need('cluster-action', 'cluster').oneOf] }],
+  {
+    of: ['topics', 'topics'],
+    resources: ({ topic }) => ({ topic, ...theCluster }),
+    refused: ({ topic, partitions }, { error }) => ({
+      topic,
+      partitions: partitions.map(({ partition }) => refused(partition, errorCodes[error])),
+    }),
+    rest: {},
+  },
+);
+
+/**
+ * OffsetForLeaderEpoch 2–4: returns the end of the largest epoch that is not above the requested one (KIP-320). With
+ * it, consumers detect that the log was truncated.
+ */
+export function offsetForLeaderEpochApi(deps: KafkaDependencies): KafkaApi {
+  const options = { versions: [2, 4], needs: rule.needs, onError: unexpected(deps.logger) } as const;
+  return answeredApi(apis.offsetForLeaderEpoch, options, (request, _, caller) =>
+    rule.apply(new Access(deps.authorizer, caller), request, async ({ topics }) => ({
+      topics: await Promise.all(
+        topics.map(async ({ topic, partitions }) => ({
+          topic,
+          partitions: await deps.turns.map(partitions, (asked) => endOf(deps, topic, asked)),
+        })),
+      ),
+    })),
+  );
+}
+
+function refused(partition: number, errorCode: number) {
+  return { errorCode, partition, leaderEpoch: -1, endOffset: -1 };
+}
+
+async function endOf(deps: KafkaDependencies, topic: string, { partition, currentLeaderEpoch, leaderEpoch }: Asked) {
+  await deps.replicas.leadership.settled(topic, partition);
+  const found = deps.replicas.find(topic, '', partition);
+  const outcome = found.kind === 'partition' ? found.partition.checkLeader(currentLeaderEpoch) : found.kind;
+  if (found.kind !== 'partition' || outcome !== 'leader') {
+    return refused(partition, codeOf[outcome as Exclude<typeof outcome, 'leader' | 'partition'>]);
+  }
+  // A replaced leader would call the records of its successor truncated (row 65).
+  if (!(await deps.leaders.confirm(found.partition))) return refused(partition, codeOf['not-leader']);
+  const { log } = found.partition;
+  const { epoch, endOffset } = log.leaderEpochs.endOffsetFor(leaderEpoch, log.logEndOffset);
+  return { errorCode: errorCodes.NONE, partition, leaderEpoch: epoch, endOffset };
+}

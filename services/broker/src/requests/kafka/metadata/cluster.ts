@@ -1,0 +1,33 @@
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { Access } from '../../authorization/access.ts';
+import { nothing } from '../../authorization/needs.ts';
+import { clusterOperations } from '../authorized-operations.ts';
+import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import type { KafkaDependencies } from '../kafka-dependencies.ts';
+import { unexpected } from '../unexpected.ts';
+import { controllerOf } from './metadata.ts';
+
+const brokersEndpoint = 1;
+/** UNSUPPORTED_ENDPOINT_TYPE. It is not in the table of error codes, as only clients of Kafka's protocol can get it. */
+const unsupportedEndpointType = 115;
+
+/** DescribeCluster 0–2. Describes only brokers: the controller is one of them. */
+export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
+  const options = { versions: [0, 2], needs: nothing, onError: unexpected(deps.logger) } as const;
+  return answeredApi(apis.describeCluster, options, async (request, _, caller) => {
+    if (request.endpointType !== brokersEndpoint) {
+      const message = 'This cluster has only broker endpoints, no controller endpoints.';
+      return { errorCode: unsupportedEndpointType, errorMessage: message, clusterId: '', brokers: [] };
+    }
+    const found = await deps.calls.metadata({ topics: [], allTopics: false }, caller);
+    return {
+      errorCode: errorCodes.NONE,
+      clusterId: found.clusterId,
+      controllerId: controllerOf(found),
+      brokers: found.brokers.map(({ id, host, port, rack }) => ({ brokerId: id, host, port, rack: rack || null })),
+      ...(request.includeClusterAuthorizedOperations
+        ? { clusterAuthorizedOperations: clusterOperations(new Access(deps.authorizer, caller)) }
+        : {}),
+    };
+  });
+}

@@ -1,0 +1,33 @@
+// A row's value on disk: the store's value, its timestamp as a double, and a checksum of the key and both. SQLite has
+// no checksums, and a flipped bit in an aggregate would reach the changelog with the next update.
+import type { Row } from '../rows.ts';
+import { ChecksumError } from './sqlite.ts';
+
+export const trailerBytes = 12;
+
+const basis = 0x811c9dc5 | 0;
+
+/** Writes the checksum of a row that has its key right before its value. */
+export function seal(bytes: Buffer, start: number, end: number): void {
+  bytes.writeInt32LE(checksum(basis, bytes, start, end - 4), end - 4);
+}
+
+export function readRow(key: Buffer, column: unknown): Row<Buffer> {
+  const bytes = blobOf(column);
+  const end = bytes.length - trailerBytes;
+  if (end < 0 || bytes.readInt32LE(end + 8) !== checksum(checksum(basis, key, 0, key.length), bytes, 0, end + 8))
+    throw new ChecksumError('a row does not match its checksum');
+  return { value: bytes.subarray(0, end), timestamp: bytes.readDoubleLE(end) };
+}
+
+export function blobOf(column: unknown): Buffer {
+  if (!(column instanceof Uint8Array)) throw new ChecksumError('a row has no bytes');
+  return Buffer.from(column.buffer, column.byteOffset, column.length);
+}
+
+/** FNV-1a: for short rows it is faster than a call into native code. */
+function checksum(before: number, bytes: Buffer, start: number, end: number): number {
+  let hash = before;
+  for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+  return hash;
+}

@@ -1,0 +1,132 @@
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import type { Row } from '../rows.ts';
+import type { CommittedTable, Entry } from './database.ts';
+import type { Walk } from './key-order.ts';
+import { ReadCache, type ReadCacheBudget } from './read-cache.ts';
+import { blobOf, readRow } from './row-format.ts';
+import type { RowMap } from './row-map.ts';
+
+/** What the tables of a file share. */
+export interface TableFile {
+  readonly connection: DatabaseSync;
+  readonly budget: ReadCacheBudget;
+  /** Takes note of an error and throws it with its cure. */
+  fail(error: unknown): never;
+}
+
+/** A statement with this many rows takes half the time for each. */
+const rowsPerStatement = 64;
+
+/** One table of a task's file. Its name is a number, so the name of a store never reaches SQL. */
+export class SqliteTable implements CommittedTable {
+  readonly #file: TableFile;
+  readonly #name: string;
+  readonly #cache: ReadCache;
+  readonly #get: StatementSync;
+  readonly #delete: StatementSync;
+  readonly #putOne: StatementSync;
+  readonly #putMany: StatementSync;
+  readonly #pages = new Map<number, StatementSync>();
+
+  static create(file: TableFile, id: number): SqliteTable {
+    file.connection.exec(`CREATE TABLE rows_${id} (k BLOB PRIMARY KEY, v BLOB) WITHOUT ROWID`);
+    return new SqliteTable(file, id);
+  }
+
+  constructor(file: TableFile, id: number) {
+    const { connection } = file;
+    const name = `rows_${Number(id)}`;
+    this.#file = file;
+    this.#name = name;
+    this.#get = select(connection, `SELECT v AS "0" FROM ${name} WHERE k = ?`);
+    this.#delete = connection.prepare(`DELETE FROM ${name} WHERE k = ?`);
+    this.#putOne = connection.prepare(upsert(name, 1));
+    this.#putMany = connection.prepare(upsert(name, rowsPerStatement));
+    this.#cache = new ReadCache(file.budget);
+  }
+
+  get(key: Buffer): Row<Buffer> | undefined {
+    return this.#cache.get(key, this.#load);
+  }
+
+  page(walk: Walk, limit: number): Entry[] {
+    const bounds: Buffer[] = [];
+    if (walk.start !== undefined) bounds.push(bindable(walk.start));
+    if (walk.end !== undefined) bounds.push(bindable(walk.end));
+    try {
+      const found = this.#pageStatement(walk, limit).all(...bounds);
+      return found.map(({ 0: k, 1: v }) => {
+        const key = blobOf(k);
+        return [key, readRow(key, v)];
+      });
+    } catch (error) {
+      return this.#file.fail(error);
+    }
+  }
+
+  /** Called in a transaction. Sorted rows touch each page once. */
+  write(changes: RowMap): void {
+    let columns: Uint8Array[] = [];
+    for (const id of changes.sorted()) {
+      if (changes.valueLength(id) < 0) this.#delete.run(bindable(changes.key(id)));
+      else changes.pushColumns(id, columns);
+      if (columns.length < 2 * rowsPerStatement) continue;
+      this.#putMany.run(...columns);
+      columns = [];
+    }
+    for (let i = 0; i < columns.length; i += 2) this.#putOne.run(columns[i]!, columns[i + 1]!);
+    this.#cache.update(changes);
+  }
+
+  drop(): void {
+    this.#file.connection.exec(`DROP TABLE ${this.#name}`);
+    this.close();
+  }
+
+  close(): void {
+    this.#cache.close();
+  }
+
+  readonly #load = (key: Buffer): Row<Buffer> | undefined => {
+    try {
+      const found = this.#get.get(bindable(key));
+      return found && readRow(key, found[0]);
+    } catch (error) {
+      return this.#file.fail(error);
+    }
+  };
+
+  #pageStatement({ start, includesStart, end, reverse }: Walk, limit: number): StatementSync {
+    const shape =
+      limit * 16 + (start === undefined ? 8 : 0) + (end === undefined ? 4 : 0) + +includesStart * 2 + +reverse;
+    const known = this.#pages.get(shape);
+    if (known !== undefined) return known;
+    const [after, before, order] = reverse ? ['<', '>', 'DESC'] : ['>', '<', 'ASC'];
+    const first = start === undefined ? 'TRUE' : `k ${after}${includesStart ? '=' : ''} ?`;
+    const last = end === undefined ? 'TRUE' : `k ${before}= ?`;
+    // The limit is no parameter: that would double the time of a short range.
+    const sql = `FROM ${this.#name} WHERE ${first} AND ${last} ORDER BY k ${order} LIMIT ${limit}`;
+    const statement = select(this.#file.connection, `SELECT k AS "0", v AS "1" ${sql}`);
+    this.#pages.set(shape, statement);
+    return statement;
+  }
+}
+
+/** With OR FAIL, SQLite keeps no journal to undo the statement alone. A failure ends the transaction anyway. */
+function upsert(table: string, rows: number): string {
+  return `INSERT OR FAIL INTO ${table} VALUES ${Array(rows).fill('(?, ?)')} ON CONFLICT DO UPDATE SET v = excluded.v`;
+}
+
+/** An empty Buffer may have no address, which SQLite takes for NULL. This one has. */
+const emptyKey = Buffer.alloc(1).subarray(0, 0);
+
+function bindable(key: Buffer): Buffer {
+  return key.length === 0 ? emptyKey : key;
+}
+
+/** Rows are cheaper as arrays. Early releases of Node 22 only return objects, so columns are named by their places. */
+function select(connection: DatabaseSync, sql: string): StatementSync {
+  const statement = connection.prepare(sql);
+  statement.setReturnArrays?.(true);
+  return statement;
+}

@@ -1,0 +1,115 @@
+import type { StoreStorage } from '../rows.ts';
+import type { ChangelogPosition, Checkpoint, Database, TableName } from './database.ts';
+import { LayeredRows } from './layered-rows.ts';
+
+interface OpenTable {
+  readonly name: TableName;
+  readonly rows: LayeredRows;
+}
+
+/** The stores of a task. Changes stay in memory until `commit`, and only then reach the database. */
+export class TaskStorage {
+  /** About what the changes since the last commit take in memory. */
+  uncommittedBytes = 0;
+  /** Set if the task's file was damaged and has been deleted: what was wrong with it. */
+  readonly discarded: string | undefined;
+  readonly #database: Database;
+  readonly #tables = new Set<OpenTable>();
+  readonly #numbers: Map<string, Map<string, number>>;
+  #positions: readonly ChangelogPosition[];
+  #nextId: number;
+
+  constructor(database: Database, discarded?: string) {
+    const { tables, numbers, positions } = database.checkpoint;
+    this.#database = database;
+    this.discarded = discarded;
+    this.#positions = positions;
+    this.#numbers = new Map(numbers.map(([store, values]) => [store, new Map(values)]));
+    this.#nextId = Math.max(0, ...tables.map(({ id }) => id)) + 1;
+    for (const name of tables) this.#open(name);
+  }
+
+  /** For the hashes of keys in memory. */
+  get seed(): number {
+    return this.#database.seed;
+  }
+
+  get positions(): readonly ChangelogPosition[] {
+    return this.#positions;
+  }
+
+  of(store: string): StoreStorage {
+    const numbers = this.#numbers.get(store) ?? new Map<string, number>();
+    this.#numbers.set(store, numbers);
+    const tables = (): OpenTable[] => [...this.#tables].filter(({ name }) => name.store === store);
+    const find = (part: number | null): OpenTable | undefined => tables().find(({ name }) => name.part === part);
+    return {
+      numbers,
+      parts: () => tables().flatMap(({ name }) => name.part ?? []),
+      openRows: (part) => (find(part ?? null) ?? this.#open({ id: this.#nextId++, store, part: part ?? null })).rows,
+      dropRows: (part) => this.#drop((name) => name.store === store && name.part === part),
+    };
+  }
+
+  /** A store as of the last commit, to be read before the next one. */
+  committed(store: string): StoreStorage {
+    return new TaskStorage(this.#database).of(store);
+  }
+
+  /** Writes the changes and these positions, all or nothing. Other positions stay as they are. */
+  commit(positions: readonly ChangelogPosition[]): void {
+    const merged = new Map<string, ChangelogPosition>();
+    for (const { store, partition, offset, topicId } of [...this.#positions, ...positions])
+      merged.set(`${partition} ${store}`, { store, partition, offset, topicId });
+    const tables = [...this.#tables];
+    const checkpoint: Checkpoint = {
+      positions: [...merged.values()],
+      tables: tables.map(({ name }) => name),
+      numbers: Array.from(this.#numbers, ([store, values]) => [store, [...values]]),
+    };
+    const changed = tables.filter(({ rows }) => rows.changes.size > 0);
+    this.#database.write(checkpoint, new Map(changed.map(({ name, rows }) => [name.id, rows.changes])));
+    for (const { name, rows } of changed) rows.reset(this.#database.table(name.id));
+    this.#positions = checkpoint.positions;
+  }
+
+  /** Drops the rows, numbers and positions of a store, for good with the next commit. */
+  forget(store: string): void {
+    this.#drop((name) => name.store === store);
+    this.#numbers.delete(store);
+    this.#positions = this.#positions.filter((position) => position.store !== store);
+  }
+
+  /** Deletes everything, also what was committed. */
+  wipe(): void {
+    this.#drop(() => true);
+    this.#numbers.clear();
+    this.#positions = [];
+    this.commit([]);
+  }
+
+  /** Throws if a read or write has failed, even if a processor caught that error. */
+  check(): void {
+    this.#database.check();
+  }
+
+  /** Drops what is not committed. */
+  close(): void {
+    this.uncommittedBytes = 0;
+    this.#database.close();
+  }
+
+  #open(name: TableName): OpenTable {
+    const table = { name, rows: new LayeredRows(this.#database.table(name.id), this) };
+    this.#tables.add(table);
+    return table;
+  }
+
+  #drop(matches: (name: TableName) => boolean): void {
+    for (const table of this.#tables) {
+      if (!matches(table.name)) continue;
+      table.rows.reset(undefined);
+      this.#tables.delete(table);
+    }
+  }
+}

@@ -1,0 +1,158 @@
+import type { ChangelogPosition } from './engine/database.ts';
+import type { TaskStorage } from './engine/task-storage.ts';
+import type { StoreStorage } from './rows.ts';
+import type {
+  CurrentRecord,
+  RestorableStore,
+  RestoredChange,
+  StoreChange,
+  StoreDefinition,
+} from './store-definition.ts';
+
+export type { ChangelogPosition };
+
+/** A store of a task. */
+export interface TaskStore {
+  readonly definition: StoreDefinition;
+  /** Serdes are told this name, so a store that is not logged has one, too. */
+  readonly changelogTopic: string;
+}
+
+export interface TaskStateOptions {
+  /** In topological order. */
+  readonly stores: readonly TaskStore[];
+  readonly storage: TaskStorage;
+  /** False switches the record cache off for all stores. */
+  readonly isCaching: boolean;
+}
+
+/** What the stores of an active task need from it. */
+export interface ActiveHost {
+  current(): CurrentRecord;
+  /** Not called for stores with `isLogged: false`. */
+  logChange(store: string, change: StoreChange): void;
+  /** Makes an earlier record the current one during a call, in which a cache forwards what that record has changed. */
+  as(record: CurrentRecord, call: () => void): void;
+}
+
+type OpenStore = RestorableStore & { flush?(): void };
+
+/** All stores of one active, standby or global task. */
+export class TaskState {
+  readonly #options: TaskStateOptions;
+  readonly #stores = new Map<string, OpenStore>();
+  readonly #committedStores = new Map<string, unknown>();
+  readonly #cache = { bytes: 0 };
+  #host: ActiveHost | undefined;
+
+  constructor(options: TaskStateOptions) {
+    this.#options = options;
+    const { storage } = options;
+    // Stores that have left the topology would take room and count as progress. Their changelogs still have them.
+    for (const { store } of storage.positions) if (this.describe(store) === undefined) storage.forget(store);
+    this.#openAll();
+  }
+
+  /** The size of the updates that wait for `flush`. */
+  get cacheBytes(): number {
+    return this.#cache.bytes;
+  }
+
+  /** The size of the changes that wait for `commit`. */
+  get uncommittedBytes(): number {
+    return this.#options.storage.uncommittedBytes;
+  }
+
+  /** Makes the task active: from now on its stores can be written. */
+  attach(host: ActiveHost): void {
+    this.#host = host;
+  }
+
+  describe(name: string): TaskStore | undefined {
+    return this.#options.stores.find(({ definition }) => definition.name === name);
+  }
+
+  /** Undefined if the task has no such store. */
+  store(name: string): unknown {
+    return this.#stores.get(name);
+  }
+
+  /** A store as of the last commit, to be read at once. */
+  committedStore(name: string): unknown {
+    const store = this.describe(name);
+    if (store !== undefined && !this.#committedStores.has(name))
+      this.#committedStores.set(name, this.#open(store, this.#options.storage.committed(name)));
+    return this.#committedStores.get(name);
+  }
+
+  /** Applies a record of the changelog. The bytes are copied. */
+  restore(store: string, change: RestoredChange): void {
+    const opened = this.#stores.get(store);
+    if (opened === undefined) throw new RangeError(`the task has no store ${store}`);
+    opened.restore(change);
+  }
+
+  /** Sends cached updates to the changelogs and to the children of their tables. */
+  flush(): void {
+    // The last round finds all caches empty, so it also logs what a cache has sent to a store that comes earlier.
+    for (let isLast = false; !isLast; ) {
+      isLast = this.#cache.bytes === 0;
+      for (const store of this.#stores.values()) store.flush?.();
+    }
+    this.#options.storage.check();
+  }
+
+  /** The next offset of the changelog, as committed. */
+  position(store: string, partition = 0): { readonly offset: number; readonly topicId: string } | undefined {
+    const found = this.#options.storage.positions.find((one) => one.store === store && one.partition === partition);
+    return found && { offset: found.offset, topicId: found.topicId };
+  }
+
+  /**
+   * Keeps all changes together with these positions; other positions stay. Call it after the offsets were committed,
+   * and process no record between `flush` and this call.
+   */
+  commit(positions: readonly ChangelogPosition[]): void {
+    if (this.#cache.bytes > 0) throw new Error('the state of a task must be flushed before it is committed');
+    this.#committedStores.clear();
+    this.#options.storage.commit(positions);
+  }
+
+  /** Deletes all rows and positions. What `store` has returned before must not be used any more. */
+  wipe(): void {
+    this.#options.storage.wipe();
+    this.#committedStores.clear();
+    this.#cache.bytes = 0;
+    this.#openAll();
+  }
+
+  /** Drops what is not committed and closes the storage. */
+  close(): void {
+    this.#host = undefined;
+    this.#cache.bytes = 0;
+    this.#options.storage.close();
+  }
+
+  #openAll(): void {
+    const { stores, storage } = this.#options;
+    for (const store of stores)
+      this.#stores.set(store.definition.name, this.#open(store, storage.of(store.definition.name)));
+  }
+
+  #open({ definition, changelogTopic }: TaskStore, storage: StoreStorage): OpenStore {
+    const { name, isLogged = true, isCached = false } = definition;
+    const active = (): ActiveHost => {
+      if (this.#host === undefined) throw new TypeError(`the store ${name} is read-only here: its task is not active`);
+      return this.#host;
+    };
+    const as: ActiveHost['as'] = (record, call) => active().as(record, call);
+    return definition.open({
+      ...storage,
+      changelogTopic,
+      cache:
+        isCached && this.#options.isCaching ? { total: this.#cache, seed: this.#options.storage.seed, as } : undefined,
+      current: () => active().current(),
+      logChange: isLogged ? (change) => active().logChange(name, change) : () => {},
+    }) as OpenStore;
+  }
+}

@@ -1,0 +1,32 @@
+import { copyInto } from './engine/bytes.ts';
+
+/** A span of times, both included. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The bytes after the key: a time, and a number that tells records of the same time apart. */
+export const timeBytes = 12;
+
+/** The key in a window that begins at `time`, or of a record with that time. */
+export function timedKey(key: Buffer, time: number, number = 0): Buffer {
+  const bytes = keyWithTime(key, time, timeBytes);
+  bytes.writeUInt32BE(number, key.length + 8);
+  return bytes;
+}
+
+/** A key and a suffix that begins with a time. The caller writes the rest of the suffix. */
+export function keyWithTime(key: Buffer, time: number, suffixBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(key.length + suffixBytes);
+  copyInto(key, bytes, 0);
+  writeTime(time, bytes, key.length);
+  return bytes;
+}
+
+export function writeTime(time: number, target: Buffer, offset: number): void {
+  if (!(time >= 0 && time <= Number.MAX_SAFE_INTEGER))
+    throw new RangeError(`${time} is not a time in milliseconds since the epoch`);
+  target.writeUInt32BE(Math.floor(time / 2 ** 32), offset);
+  target.writeUInt32BE(time >>> 0, offset + 4);
+}

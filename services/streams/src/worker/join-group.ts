@@ -1,0 +1,30 @@
+import type { Client } from '@naru/client';
+import { joinApplication, type Membership, type MembershipOptions } from '../assignment/membership.ts';
+import type { Surroundings } from './thread-context.ts';
+
+/** Makes a thread a member of its application's group, with the application's settings. */
+export function join(
+  { topology, settings, thread, directory, runtime }: Surroundings,
+  client: Client,
+  tasks: Pick<MembershipOptions, 'offsetSums' | 'listener'>,
+): Membership {
+  const { instanceId, isExactlyOnce } = settings;
+  return joinApplication({
+    ...settings,
+    ...tasks,
+    client,
+    topology,
+    runtime,
+    processId: directory.processId,
+    endpoint: settings.applicationServer,
+    probingRebalanceIntervalMs: settings.probingRebalanceInterval,
+    consumer: {
+      autoOffsetReset: 'earliest',
+      isolationLevel: 'read_uncommitted',
+      maxPollRecords: 1_000,
+      ...settings.consumer,
+      ...(isExactlyOnce ? { isolationLevel: 'read_committed' } : {}),
+      groupInstanceId: instanceId === undefined || thread === 1 ? instanceId : `${instanceId}-thread-${thread}`,
+    },
+  });
+}

@@ -1,0 +1,174 @@
+// Row 65: a leader that has been replaced, and does not know it yet, still reaches its clients.
+import { type Api, apis, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
+import { offsets, TransactionStage, topic } from '../transactions/transaction-stage.ts';
+
+const groupId = 'copiers';
+const [latest, earliest, maxTimestamp] = [-1, -2, -3];
+const refused = {
+  end: { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, offset: -1 },
+  committed: { errorCode: errorCodes.NOT_COORDINATOR, offset: undefined },
+  beyond: errorCodes.NOT_LEADER_OR_FOLLOWER,
+};
+const told = (offset: number) => {
+  const answer = { errorCode: errorCodes.NONE, offset };
+  return { end: answer, committed: answer, beyond: errorCodes.OFFSET_OUT_OF_RANGE };
+};
+
+let stage: TransactionStage;
+
+beforeEach(async () => {
+  stage = await TransactionStage.start();
+  for (const name of [topic, offsets]) await stage.move(name, [stage.one, stage.other, stage.controller]);
+  await advanceTo(1);
+});
+
+/** Writes the record before this offset, and commits the offset. */
+async function advanceTo(offset: number): Promise<void> {
+  const { sim } = stage.cluster;
+  await sim.complete(stage.client.producer().send({ topic, value: 'a' }));
+  await sim.complete(
+    stage.admin.alterGroupOffsets(groupId, [{ topic, partition: 0, offset: BigInt(offset) }]).orThrow(),
+  );
+}
+
+async function call<Request extends Fields, Response extends Fields>(
+  brokerId: number,
+  api: Api<Request, Response>,
+  version: number,
+  request: Encodable<Request>,
+) {
+  const { cluster } = stage;
+  const { sim } = cluster;
+  const peer = await sim.complete(KafkaPeer.connect(cluster.client.runtime.network, cluster.addressOf(brokerId)));
+  const id = peer.send(api, version, request);
+  await sim.runUntil(() => peer.answered.includes(id));
+  return peer.response(api, version, id) as Decoded<Response>;
+}
+
+async function listOffset(brokerId: number, timestamp: number) {
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }] }];
+  const response = await call(brokerId, apis.listOffsets, 7, { replicaId: -1, isolationLevel: 0, topics });
+  const { errorCode, offset } = response.topics[0]?.partitions[0] ?? {};
+  return { errorCode, offset };
+}
+
+/** The first partition of each topic, from the same position. */
+async function fetchFrom(brokerId: number, fetchOffset: number, lastFetchedEpoch = -1, names = [topic]) {
+  const partitions = [{ partition: 0, fetchOffset, lastFetchedEpoch, partitionMaxBytes: 1_000 }];
+  const request = { maxWaitMs: 0, minBytes: 1, topics: names.map((name) => ({ topic: name, partitions })) };
+  const { topics } = await call(brokerId, apis.fetch, 12, request);
+  return topics.flatMap((one) => one.partitions);
+}
+
+async function answersOf(brokerId: number) {
+  const end = await listOffset(brokerId, latest);
+  const request = { groupId, topics: [{ name: topic, partitionIndexes: [0] }], requireStable: true };
+  const { errorCode, topics } = await call(brokerId, apis.offsetFetch, 7, request);
+  const [fetched] = await fetchFrom(brokerId, 3);
+  return {
+    end,
+    committed: { errorCode, offset: topics[0]?.partitions[0]?.committedOffset },
+    beyond: fetched?.errorCode,
+  };
+}
+
+function cut(brokerId: number, ...nodes: string[]): void {
+  for (const node of nodes) stage.cluster.sim.network.cut(`b${brokerId}`, node);
+}
+
+describe('a replaced leader refuses reads', () => {
+  async function replaceFirst(): Promise<void> {
+    for (const name of [topic, offsets]) await stage.move(name, [stage.other, stage.controller]);
+    await advanceTo(2);
+    expect(stage.replica(topic, stage.one).isLeader, 'in its own view').toBe(true);
+    expect(await answersOf(stage.other)).toEqual(told(2));
+  }
+
+  test('if it reaches only the other brokers', async () => {
+    cut(stage.one, 'c1');
+    await replaceFirst();
+    expect(await answersOf(stage.one)).toEqual(refused);
+  });
+
+  test('if it reaches only its clients', async () => {
+    cut(stage.one, 'c1', `b${stage.other}`, `b${stage.controller}`);
+    await replaceFirst();
+    expect(await answersOf(stage.one)).toEqual(refused);
+    for (const timestamp of [maxTimestamp, Number.MAX_SAFE_INTEGER]) {
+      expect(await listOffset(stage.one, timestamp)).toEqual(refused.end);
+    }
+    expect(await listOffset(stage.one, earliest)).toEqual({ errorCode: errorCodes.NONE, offset: 0 });
+  });
+
+  test('if it reaches only a follower that has not heard of the successor either', async () => {
+    const { one, other, controller, cluster } = stage;
+    for (const id of [one, other]) cut(id, 'c1');
+    cut(one, `b${controller}`);
+    for (const name of [topic, offsets]) await stage.move(name, [controller]);
+    await advanceTo(2);
+    expect(cluster.broker(other).replicas.leaderOf(topic, 0).leaderId).toBe(one);
+    expect(await answersOf(one)).toEqual(refused);
+  });
+
+  test('if it is alone in the ISR, and an eligible replica may have been elected', async () => {
+    const { one, other, admin, cluster } = stage;
+    await stage.move(topic, [one, other]);
+    const alteration = { resource: { type: 'topic', name: topic }, set: { 'min.insync.replicas': 2 } } as const;
+    await cluster.sim.complete(admin.incrementalAlterConfigs([alteration]).orThrow());
+    cut(other, 'c1', `b${one}`);
+    await cluster.sim.runUntil(() => stage.replica(topic, one).state.leader?.inSync.eligible.length === 1);
+    cut(one, 'c1');
+    cluster.sim.network.heal(`b${other}`, 'c1');
+    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) === other);
+    expect(await listOffset(one, latest)).toEqual(refused.end);
+  });
+
+  test('if it is asked about the records of its successor', async () => {
+    const { one, other } = stage;
+    cut(one, 'c1');
+    await replaceFirst();
+    const { leaderEpoch } = stage.replica(topic, other);
+    expect(await fetchFrom(one, 2, leaderEpoch)).toMatchObject([{ errorCode: refused.beyond }]);
+    const topics = [{ topic, partitions: [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch }] }];
+    const response = await call(one, apis.offsetForLeaderEpoch, 4, { replicaId: -1, topics });
+    expect(response.topics[0]?.partitions).toMatchObject([{ errorCode: refused.beyond }]);
+  });
+
+  test('if it hears of its successor while it asks', async () => {
+    stage.cluster.sim.network.clog('c1', `b${stage.one}`, 800);
+    await stage.move(topic, [stage.other, stage.controller]);
+    expect(stage.replica(topic, stage.one).isLeader, 'in its own view').toBe(true);
+    expect(await listOffset(stage.one, latest)).toEqual(refused.end);
+  });
+});
+
+describe('the current leader answers', () => {
+  test('that a position is beyond the end, also beside a partition with records', async () => {
+    await advanceTo(2);
+    await stage.cluster.createTopic('empty', 1, 1);
+    await stage.move('empty', [stage.one, stage.other]);
+    const [full, empty] = await fetchFrom(stage.one, 1, -1, [topic, 'empty']);
+    expect([full?.errorCode, empty?.errorCode]).toEqual([errorCodes.NONE, errorCodes.OFFSET_OUT_OF_RANGE]);
+    expect(full?.records?.length).toBeGreaterThan(0);
+  });
+
+  test('without the coordinators', async () => {
+    for (const id of stage.cluster.brokerIds) cut(id, 'c1');
+    expect(await answersOf(stage.one)).toEqual(told(1));
+    await advanceTo(2);
+    expect(await answersOf(stage.one)).toEqual(told(2));
+  });
+
+  test('without its followers', async () => {
+    cut(stage.one, `b${stage.other}`, `b${stage.controller}`);
+    expect(await answersOf(stage.one)).toEqual(told(1));
+  });
+
+  test('without both, if no other broker could be elected', async () => {
+    for (const name of [topic, offsets]) await stage.move(name, [stage.one]);
+    cut(stage.one, 'c1', `b${stage.other}`, `b${stage.controller}`);
+    expect(await answersOf(stage.one)).toEqual(told(1));
+  });
+});

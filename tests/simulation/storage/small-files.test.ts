@@ -1,0 +1,214 @@
+import { Client } from '@naru/client';
+import type { SimulatedDisk } from '@naru/runtime/simulated';
+import { describe, expect, test } from 'vitest';
+import { SimulatedCluster } from '../simulated-cluster.ts';
+import { replicaBytes } from '../workload.ts';
+
+const topic = 'events';
+const records = 5_200;
+const deleted = 1_000;
+const logStartFile = '/data/log-start-offset-checkpoint';
+const epochFile = `/data/${topic}-0/leader-epoch-checkpoint`;
+
+/** Replaces digits in a file on the disk by as many others. */
+function change(disk: SimulatedDisk, path: string, from: string, to: string): void {
+  expect(to).toHaveLength(from.length);
+  const at = Buffer.from(disk.contentOf(path)).indexOf(from);
+  expect(at, `${path} contains ${from}`).toBeGreaterThanOrEqual(0);
+  for (let i = 0; i < from.length; i++) {
+    const bits = from.charCodeAt(i) ^ to.charCodeAt(i);
+    for (let bit = 0; bit < 8; bit++) if (bits & (1 << bit)) disk.flipBit(path, 8 * (at + i) + bit);
+  }
+}
+
+/**
+ * Several segments of 1 KB records. The first thousand were deleted, so the log starts inside the first remaining
+ * segment.
+ */
+async function written(seed: string, brokers: number) {
+  const cluster = await SimulatedCluster.start({ seed, brokers });
+  const { sim } = cluster;
+  await cluster.createTopic(topic, 1, brokers, { 'segment.bytes': String(1_048_576) });
+  const bootstrapServers = cluster.brokerIds.map((id) => `b${id}:9092`).join(',');
+  const client = new Client({ bootstrapServers, runtime: cluster.client.runtime });
+  const producer = client.producer();
+  const value = Buffer.alloc(1_000, 'v');
+  const sent = Array.from({ length: records }, () => producer.send({ topic, partition: 0, value }));
+  await sim.complete(Promise.all(sent));
+  await sim.complete(producer.close());
+  const admin = client.admin();
+  const [outcome] = await sim.complete(admin.deleteRecords([{ topic, partition: 0, beforeOffset: deleted }]));
+  expect(outcome?.error).toBeUndefined();
+  const earliest = async (): Promise<bigint | undefined> => {
+    const [found] = await sim.complete(admin.listOffsets([{ topic, partition: 0, spec: 'earliest' }]));
+    return found?.offset;
+  };
+  /** Waits until this broker, the preferred leader, leads again. */
+  const lead = async (id: number): Promise<void> => {
+    while (cluster.leaderOf(topic, 0) !== id) {
+      await sim.runFor(1_000);
+      await sim.complete(admin.electLeaders('preferred', [{ topic, partition: 0 }]));
+    }
+  };
+  return { cluster, earliest, lead };
+}
+
+async function stop(cluster: SimulatedCluster, id: number, how = 'stop'): Promise<void> {
+  if (how === 'stop') await cluster.sim.complete(cluster.closeBroker(id));
+  cluster.crashBroker(id);
+}
+
+type Written = Awaited<ReturnType<typeof written>>;
+
+/**
+ * Checks on all replicas, for longer than delayed deletions take, that the log starts and ends at the right offsets.
+ */
+async function expectWhole({ cluster, earliest }: Written, from = deleted): Promise<void> {
+  expect(await earliest()).toBe(BigInt(from));
+  await cluster.sim.runFor(90_000);
+  expect(await earliest()).toBe(BigInt(from));
+  for (const { replicas } of cluster.brokers) {
+    const found = replicas.find(topic, '', 0);
+    const log = found.kind === 'partition' ? found.partition.log : undefined;
+    expect([log?.logStartOffset, log?.logEndOffset, log?.state.kind]).toEqual([from, records, 'open']);
+  }
+  expect(new Set((await cluster.sim.complete(replicaBytes(cluster, topic, 0))).values()).size, 'L7').toBe(1);
+}
+
+describe('row 64: a wrong number in a small file deletes nothing', () => {
+  const preferred = async (run: Written): Promise<number> => {
+    const image = run.cluster.broker(1).publisher.image;
+    return image.topics.get(topic)?.partitions[0]?.replicas[0] as number;
+  };
+
+  test.each([
+    ['1000', 'stop'],
+    ['3000', 'stop'],
+    ['9000', 'stop'],
+    ['1001', 'stop'],
+    ['0000', 'stop'],
+    ['5200', 'stop'],
+    ['3000', 'kill'],
+    ['9000', 'kill'],
+  ])(
+    'log start %s in the checkpoint of one broker after a %s, which follows first and leads later',
+    async (wrong, how) => {
+      const run = await written(`log start ${wrong} ${how}`, 3);
+      const { cluster } = run;
+      const id = await preferred(run);
+      await stop(cluster, id, how);
+      await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
+      change(cluster.node(`b${id}`).disk, logStartFile, `${topic} 0 1000`, `${topic} 0 ${wrong}`);
+      await cluster.restartBroker(id);
+      await run.lead(id);
+      await expectWhole(run);
+    },
+  );
+
+  test.each([1, 3])('a wrong log start on all of %i brokers, in both files that contain it', async (brokers) => {
+    const run = await written(`all of ${brokers}`, brokers);
+    const { cluster } = run;
+    for (const id of cluster.brokerIds) await stop(cluster, id);
+    for (const id of cluster.brokerIds) {
+      const { disk } = cluster.node(`b${id}`);
+      change(disk, logStartFile, `${topic} 0 1000`, `${topic} 0 3000`);
+      change(disk, epochFile, '0 1000', '0 3000');
+    }
+    for (const id of cluster.brokerIds) cluster.restartLater(id);
+    await cluster.sim.runUntil(() => cluster.isrOf(topic, 0).length === brokers && cluster.brokers.length === brokers);
+    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
+    await expectWhole(run);
+  });
+
+  const metadataFile = `/data/${topic}-0/partition.metadata`;
+  const lastDigit = (text: string): number => text.search(/\d\D*$/);
+  const brokenLater = (text: string): number => text.length - 3;
+
+  test.each([
+    ['/data/recovery-point-offset-checkpoint', 'a wrong digit', lastDigit],
+    ['/data/replication-offset-checkpoint', 'a wrong digit', lastDigit],
+    [logStartFile, 'a wrong digit', lastDigit],
+    ['/data/.kafka_cleanshutdown', 'a wrong digit', lastDigit],
+    [epochFile, 'a wrong digit', lastDigit],
+    [metadataFile, 'a wrong character', brokenLater],
+    ['/data/meta.properties', 'a wrong character', brokenLater],
+    ['/data/recovery-point-offset-checkpoint', 'no end', undefined],
+    ['/data/replication-offset-checkpoint', 'no end', undefined],
+    [logStartFile, 'no end', undefined],
+    ['/data/.kafka_cleanshutdown', 'no end', undefined],
+    [epochFile, 'no end', undefined],
+    [metadataFile, 'no end', undefined],
+  ])('%s has %s on all brokers after an orderly stop', async (path, _, wrongAt) => {
+    const run = await written(`${path} ${wrongAt?.name}`, 3);
+    const { cluster } = run;
+    for (const id of cluster.brokerIds) await stop(cluster, id);
+    for (const id of cluster.brokerIds) {
+      const { disk } = cluster.node(`b${id}`);
+      const text = Buffer.from(disk.contentOf(path)).toString();
+      if (wrongAt === undefined) disk.truncateFile(path, text.length - 4);
+      else disk.flipBit(path, 8 * wrongAt(text) + 1);
+    }
+    for (const id of cluster.brokerIds) cluster.restartLater(id);
+    await cluster.sim.runUntil(() => cluster.brokers.length === 3 && cluster.isrOf(topic, 0).length === 3);
+    await expectWhole(run);
+  });
+});
+
+/** Converts a data directory to the format of release 994ec99, without markers and checksums. */
+function toFormat1(disk: SimulatedDisk): void {
+  for (const path of disk.files().keys()) {
+    if (/(\.(logstart|topicid|directoryid|epochcrc)|\/log-manifest)$/.test(path)) disk.loseFile(path);
+    if (!path.endsWith('-offset-checkpoint')) continue;
+    const lines = Buffer.from(disk.contentOf(path)).toString().split('\n').slice(2, -2);
+    disk.writeAtRest(path, Buffer.from(['0', lines.length, ...lines, ''].join('\n')));
+  }
+}
+
+describe('row 64: a data directory without markers and checksums', () => {
+  test.each([
+    ['right', [], 'kept', 1],
+    ['right', [], 'kept', 3],
+    ['wrong in the checkpoint', [logStartFile], 'first segment', 1],
+    ['wrong in the checkpoint', [logStartFile], 'first segment', 3],
+    ['wrong in both files', [logStartFile, epochFile], 'first segment', 1],
+    ['wrong in both files', [logStartFile, epochFile], 'first segment', 3],
+  ])('opens whole when its log start is %s', async (_, wrong, begins, brokers) => {
+    const run = await written(`format 1 ${wrong.length} ${brokers}`, brokers);
+    const { cluster } = run;
+    for (const id of cluster.brokerIds) await stop(cluster, id);
+    let first = 0;
+    for (const id of cluster.brokerIds) {
+      const { disk } = cluster.node(`b${id}`);
+      toFormat1(disk);
+      for (const path of wrong) change(disk, path, ' 1000', ' 3000');
+      const segments = [...disk.files().keys()].filter(
+        (path) => path.endsWith('.log') && path.includes(`/${topic}-0/`),
+      );
+      first = Math.max(first, Number(segments[0]?.match(/(\d{20})\.log$/)?.[1]));
+    }
+    for (const id of cluster.brokerIds) cluster.restartLater(id);
+    await cluster.sim.runUntil(() => cluster.brokers.length === brokers && cluster.isrOf(topic, 0).length === brokers);
+    await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== undefined);
+    expect(first).toBeLessThan(deleted);
+    await expectWhole(run, begins === 'kept' ? deleted : first);
+  });
+
+  test('if the last in-sync broker has lost a topic id, nothing is deleted on the others', async () => {
+    const run = await written('format 1 without a topic id', 3);
+    const { cluster } = run;
+    const last = cluster.brokerIds.at(-1) as number;
+    for (const id of cluster.brokerIds) await stop(cluster, id);
+    const { disk } = cluster.node(`b${last}`);
+    toFormat1(disk);
+    disk.truncateFile(`/data/${topic}-0/partition.metadata`, 9);
+    for (const id of cluster.brokerIds) cluster.restartLater(id);
+    await cluster.sim.runUntil(() => cluster.brokers.length === 3);
+    await cluster.sim.runFor(90_000);
+    for (const id of cluster.brokerIds.slice(0, -1)) {
+      const found = cluster.broker(id).replicas.find(topic, '', 0);
+      const log = found.kind === 'partition' ? found.partition.log : undefined;
+      expect([log?.logStartOffset, log?.logEndOffset]).toEqual([deleted, records]);
+    }
+    expect(cluster.leaderOf(topic, 0), 'no leader is better than an empty one').toBeUndefined();
+  });
+});

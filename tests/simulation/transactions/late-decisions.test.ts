@@ -1,0 +1,62 @@
+// Row 44 in Kafka's first transaction protocol: an EndTxn is delayed, while its coordinator leaves and returns.
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { beforeEach, expect, test } from 'vitest';
+import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
+import { states, TransactionStage, topic, transactionalId } from './transaction-stage.ts';
+
+let stage: TransactionStage;
+/** A broker that has not led the partition of the transaction. */
+let newcomer: number;
+
+beforeEach(async () => {
+  stage = await TransactionStage.start();
+  newcomer = stage.cluster.leaderOf(states, 0) === stage.other ? stage.controller : stage.other;
+  await stage.move(states, [stage.one, stage.other]);
+});
+
+async function connect(brokerId: number): Promise<KafkaPeer> {
+  const { sim, client } = stage.cluster;
+  const peer = await sim.complete(KafkaPeer.connect(client.runtime.network, stage.cluster.addressOf(brokerId)));
+  await sim.runFor(10);
+  return peer;
+}
+
+async function commit(peer: KafkaPeer): Promise<number | 'closed'> {
+  const { id: producerId, epoch: producerEpoch } = stage.producer;
+  const id = peer.send(apis.endTxn, 3, { transactionalId, producerId, producerEpoch, committed: true });
+  await stage.cluster.sim.runUntil(() => peer.isClosed || peer.answered.includes(id));
+  return peer.response(apis.endTxn, 3, id)?.errorCode ?? 'closed';
+}
+
+/** On a new connection to the coordinator. */
+async function begin(): Promise<void> {
+  const added = stage.calls('first').addPartitions(stage.producer, topic, [0]);
+  expect(await stage.cluster.sim.complete(added)).toBe(errorCodes.NONE);
+}
+
+function status(brokerId: number): string {
+  const described = stage.cluster.broker(brokerId).transactions.describe(transactionalId);
+  return 'error' in described ? described.error : described.status;
+}
+
+test('a coordinator that returns does not end the transaction that its successor has begun', async () => {
+  const { one, other } = stage;
+  await begin();
+  const abandoned = await connect(one);
+  await stage.move(states, [other, one]);
+  expect(await commit(await connect(other))).toBe(errorCodes.NONE);
+  await begin();
+  await stage.move(states, [one, other]);
+
+  expect(await commit(abandoned)).toBe('closed');
+  expect(status(one)).toBe('ongoing');
+  expect(await commit(await connect(one)), 'a client that still waits asks again').toBe(errorCodes.NONE);
+});
+
+// KafkaJS gives up its transaction when the connection of an EndTxn is closed.
+test('a broker that has never been the coordinator serves a connection from before its election', async () => {
+  await begin();
+  const existing = await connect(newcomer);
+  await stage.move(states, [newcomer, stage.one]);
+  expect(await commit(existing)).toBe(errorCodes.NONE);
+});
