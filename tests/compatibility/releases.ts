@@ -1,0 +1,7 @@
+/** Every published release, oldest first: the commit that it was built from, and the data format that it writes. */
+export const releases = {
+  '0.1.0': { version: '0.1.0', commit: '994ec994e9c2c090860307f5f1f48b5ea23bf1d3', dataFormat: 1 },
+  '0.2.0': { version: '0.2.0', commit: '0f6ea45c0b8088f1509ff47f1aae4ded263ee80a', dataFormat: 2 },
+} as const;
+
+export type Release = (typeof releases)[keyof typeof releases];
