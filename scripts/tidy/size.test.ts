@@ -46,9 +46,11 @@ test('a function has at most 5 parameters', () => {
   );
 });
 
-test('a file has at most 600 lines', () => {
-  expect(fileSize(sourceOf('a.ts', '\n'.repeat(599)))).toEqual([]);
-  expect(fileSize(sourceOf('a.ts', '\n'.repeat(600)))).toMatchObject([{ subject: 'a.ts', measure: 601 }]);
+test('a file has at most 600 lines of code; comments and blank lines do not count', () => {
+  const comments = '/**\n * 나루\n */\n\n// line\n'.repeat(50);
+  expect(fileSize(sourceOf('a.ts', comments + lines(600)))).toEqual([]);
+  const longer = `${comments}${lines(598)}f(); // trailing\nconst a = \`\n// in a string\`;\n`;
+  expect(fileSize(sourceOf('a.ts', longer))).toMatchObject([{ subject: 'a.ts', measure: 601 }]);
 });
 
 test('a comment fits 120 columns, code is left to the formatter', () => {

@@ -9,10 +9,23 @@ const columnsMax = 120;
 
 type FunctionNode = ESTree.Function | ESTree.ArrowFunctionExpression;
 
-export function fileSize({ path, lines }: Source): Finding[] {
-  if (lines.length <= fileLinesMax) return [];
-  const message = `${path}: ${lines.length} lines, more than ${fileLinesMax}: give each subject a file of its own`;
-  return [{ rule: 'file lines', subject: path, measure: lines.length, message }];
+/** Comments and blank lines do not count, so that the limit never discourages documentation. */
+export function fileSize(source: Source): Finding[] {
+  const { path, lines } = source;
+  const count = lines.length <= fileLinesMax ? lines.length : countCodeLines(source);
+  if (count <= fileLinesMax) return [];
+  const message = `${path}: ${count} lines of code, more than ${fileLinesMax}: split the file by subject`;
+  return [{ rule: 'file lines', subject: path, measure: count, message }];
+}
+
+function countCodeLines({ path, text }: Source): number {
+  let code = '';
+  let position = 0;
+  for (const { start, end } of parseSync(path, text).comments) {
+    code += text.slice(position, start) + text.slice(start, end).replaceAll(/[^\n]/g, '');
+    position = end;
+  }
+  return (code + text.slice(position)).split('\n').filter((line) => line.trim() !== '').length;
 }
 
 /**
