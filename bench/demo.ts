@@ -7,8 +7,8 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
-import { startLocalCluster } from './local-cluster.ts';
-import { createTopic, partitionsOf } from './topics.ts';
+import { startLocalCluster } from '../tests/harness/local-cluster.ts';
+import { createTopic, partitionsOf } from '../tests/harness/topics.ts';
 
 const topic = 'demo';
 const linesMax = 200_000;

@@ -1,7 +1,7 @@
 // Workloads that use the SDK like an application. `worker.ts` runs each in its own process.
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, Producer, RecordMetadata } from '@naru/client';
-import { partitionsOf } from './topics.ts';
+import { partitionsOf } from '../tests/harness/topics.ts';
 
 export interface Throughput {
   readonly records: number;

@@ -1,7 +1,7 @@
 // Workloads that write in transactions. `worker.ts` runs each in its own process.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Producer } from '@naru/client';
-import { partitionsOf } from './topics.ts';
+import { partitionsOf } from '../tests/harness/topics.ts';
 
 export interface Commits {
   readonly kind: 'commits';

@@ -5,6 +5,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
+import { partitionsOf } from '../tests/harness/topics.ts';
 import { quantile } from './report.ts';
 import {
   type ForAwait,
@@ -21,7 +22,6 @@ import {
   sendEach,
   type Throughput,
 } from './sdk-workloads.ts';
-import { partitionsOf } from './topics.ts';
 import {
   type CommitEvery,
   type CommitRate,

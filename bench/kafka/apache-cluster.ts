@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { KafkaRelease } from '../../tests/conformance/java-client.ts';
-import { freePort, lastLine } from '../../tests/conformance/processes.ts';
+import type { KafkaRelease } from '../../tests/harness/kafka-release.ts';
+import { freePort } from '../../tests/harness/ports.ts';
+import { lastLine } from '../../tests/harness/processes.ts';
 
 export interface ApacheCluster extends AsyncDisposable {
   readonly bootstrapServers: string;

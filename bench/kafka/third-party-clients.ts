@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { run } from '../../tests/conformance/processes.ts';
+import { run } from '../../tests/harness/processes.ts';
 import type { Figure } from '../report.ts';
 
 /** Runs a third-party client. Returns records per second, or undefined if the client is not installed. */

@@ -1,5 +1,5 @@
 /** Runs a part of `npm run bench -- --only streams`, for tuning. */
-import { parseOptions, positiveNumber, runCommand, UsageError } from '../../tests/command-line.ts';
+import { parseOptions, positiveNumber, runCommand, UsageError } from '../../tests/harness/command-line.ts';
 import { formatTable } from '../report.ts';
 import { benchStreams } from '../workloads/streams.ts';
 import { type StreamsWorkload, streamsWorkloads } from './workloads.ts';

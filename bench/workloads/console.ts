@@ -1,7 +1,7 @@
 import { consoleUrl } from '@naru/cli';
 import { Client } from '@naru/client';
 import { findChromium, launchChromium } from '../../tests/console/chromium.ts';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { type Figure, quantile } from '../report.ts';
 
 const topics = 1_000;

@@ -1,8 +1,8 @@
 import { coordinatorAddresses } from '@naru/cli';
 import { openSession } from '@naru/coordinator-client';
 import { createNodeRuntime } from '@naru/runtime/node';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import type { MachineLimits } from '../limits/machine.ts';
-import { startLocalCluster } from '../local-cluster.ts';
 import { type Figure, quantile } from '../report.ts';
 
 const warmUp = 2_000;

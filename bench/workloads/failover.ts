@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
-import { createTopic, partitionsOf } from '../topics.ts';
 
 const rounds = 3;
 

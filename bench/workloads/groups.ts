@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, type Consumer } from '@naru/client';
-import { type LocalCluster, startLocalCluster } from '../local-cluster.ts';
+import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
-import { createTopic } from '../topics.ts';
 
 const membersCount = 100;
 const partitionsCount = 300;

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { apis } from '@naru/kafka-protocol';
 import { createNodeRuntime } from '@naru/runtime/node';
+import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic, partitionsOf } from '../../tests/harness/topics.ts';
 import { type Latency, type Load, type Rate, runLoad, type Target } from '../kafka/load.ts';
 import { shareOf } from '../kafka/profile.ts';
 import { frameOf, RawClient } from '../kafka/raw-client.ts';
 import { thirdPartyConsumers, thirdPartyProducers } from '../kafka/third-party-clients.ts';
 import type { MachineLimits } from '../limits/machine.ts';
 import { withDiskBaseline } from '../limits/synced-appends.ts';
-import { type LocalCluster, startLocalCluster } from '../local-cluster.ts';
 import type { Figure } from '../report.ts';
-import { createTopic, partitionsOf } from '../topics.ts';
 
 const { network } = createNodeRuntime();
 const seconds = 5;

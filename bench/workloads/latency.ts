@@ -1,9 +1,9 @@
 import { Client } from '@naru/client';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { MachineLimits } from '../limits/machine.ts';
 import { type DiskDelay, withDiskBaseline } from '../limits/synced-appends.ts';
-import { startLocalCluster } from '../local-cluster.ts';
 import { type Figure, quantile } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { type Latency, runWorkload } from '../worker.ts';
 
 const perSecond = 1_000;

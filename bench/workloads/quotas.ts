@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { type LocalCluster, startLocalCluster } from '../local-cluster.ts';
+import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import { type Figure, quantile } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { runWorkload } from '../worker.ts';
 
 /** Bytes per second. */

@@ -5,8 +5,8 @@ import { Client } from '@naru/client';
 import { apis, encodeRequest } from '@naru/kafka-protocol';
 import { brokerMethods } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
-import { ExpensiveRequests, mebibyte, range, zerosBatch } from '../kafka/expensive-requests.ts';
-import { startLocalCluster } from '../local-cluster.ts';
+import { ExpensiveRequests, mebibyte, range, zerosBatch } from '../../tests/harness/expensive-requests.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import type { Figure } from '../report.ts';
 
 const topicsCount = 1_000;

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Supervisor } from '@naru/cli';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import { type Figure, quantile } from '../report.ts';
-import { createTopic } from '../topics.ts';
 
 const topic = 'kept';
 const partitions = 30;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { runWorkload } from '../worker.ts';
 
 const records = 1_000_000;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, orThrow } from '@naru/client';
-import { type LocalCluster, startLocalCluster } from '../local-cluster.ts';
+import { type LocalCluster, startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import { type Figure, quantile } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { runWorkload } from '../worker.ts';
 
 const recordBytes = 1_024;

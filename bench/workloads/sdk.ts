@@ -1,8 +1,8 @@
 import { Client } from '@naru/client';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { MachineLimits } from '../limits/machine.ts';
-import { startLocalCluster } from '../local-cluster.ts';
 import type { Figure } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { runWorkload } from '../worker.ts';
 
 const inFlight = 64;

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
-import { createTopic } from '../topics.ts';
 
 /**
  * Measures the time from the start of three brokers and three coordinators to the first acknowledged record, and their

@@ -1,14 +1,14 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
-import { KafkaRelease } from '../../tests/conformance/java-client.ts';
-import { run } from '../../tests/conformance/processes.ts';
-import { Unavailable } from '../../tests/conformance/third-party-client.ts';
-import { startLocalCluster } from '../local-cluster.ts';
+import { Unavailable } from '../../tests/harness/installed.ts';
+import { KafkaRelease } from '../../tests/harness/kafka-release.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { run } from '../../tests/harness/processes.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
 import type { Load, Measured } from '../streams/load.ts';
 import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads } from '../streams/workloads.ts';
-import { createTopic } from '../topics.ts';
 
 export interface StreamsBenchOptions {
   readonly workloads?: readonly StreamsWorkload[];

@@ -1,14 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { Client } from '@naru/client';
 import { TestAuthority } from '@naru/runtime/certificates';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { freePort } from '../../tests/harness/ports.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import type { Figure } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import { runWorkload } from '../worker.ts';
 
 const records = 150_000;
@@ -136,15 +137,4 @@ async function memoryOf(broker: number, open: () => Socket): Promise<number> {
 
 function residentKib(pid: number): number {
   return Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }));
-}
-
-/** A port that is free now. */
-function freePort(): Promise<number> {
-  const server = createServer();
-  return new Promise((resolve) => {
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
 }

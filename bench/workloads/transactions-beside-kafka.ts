@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { KafkaRelease } from '../../tests/conformance/java-client.ts';
-import { run } from '../../tests/conformance/processes.ts';
-import { Unavailable } from '../../tests/conformance/third-party-client.ts';
+import { Unavailable } from '../../tests/harness/installed.ts';
+import { KafkaRelease } from '../../tests/harness/kafka-release.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { run } from '../../tests/harness/processes.ts';
 import { startApacheCluster } from '../kafka/apache-cluster.ts';
-import { startLocalCluster } from '../local-cluster.ts';
 import type { Figure } from '../report.ts';
 
 /** What `TransactionLoad.java` prints. */

@@ -1,7 +1,7 @@
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../local-cluster.ts';
+import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
+import { createTopic } from '../../tests/harness/topics.ts';
 import { type Figure, quantile } from '../report.ts';
-import { createTopic } from '../topics.ts';
 import type { Commits } from '../transactional-workloads.ts';
 import { runWorkload } from '../worker.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { UsageError } from '../command-line.ts';
+import { UsageError } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments } from './arguments.ts';
 import { cells, smokeCells } from './cells.ts';
 

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../command-line.ts';
+import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../harness/command-line.ts';
 import type { Mutant } from '../simulation/mutants/mutant.ts';
 import { mutantNamed } from '../simulation/mutants/mutants.ts';
 import { type Cell, cells, smokeCells } from './cells.ts';

@@ -1,5 +1,5 @@
 /** `npm run chaos -- [--minutes N] [--cell NAME] [--list] …`: see docs/internals/testing.md. */
-import { interruptedStatus, interruption, runCommand } from '../command-line.ts';
+import { interruptedStatus, interruption, runCommand } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments, usage } from './arguments.ts';
 import type { Cell } from './cells.ts';
 import { ChaosRun } from './run/chaos-run.ts';

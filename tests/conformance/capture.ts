@@ -9,11 +9,13 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { allApis, FrameSplitter, Reader, readRequestStart } from '@naru/kafka-protocol';
-import { startLocalCluster } from '../../bench/local-cluster.ts';
-import { javaClient, KafkaRelease } from './java-client.ts';
+import { Unavailable } from '../harness/installed.ts';
+import { KafkaRelease } from '../harness/kafka-release.ts';
+import { startLocalCluster } from '../harness/local-cluster.ts';
+import { javaClient } from './java-client.ts';
 import { kcat } from './kcat.ts';
 import { scriptClients } from './script-clients.ts';
-import { type Command, codecs, type ThirdPartyClient, Unavailable } from './third-party-client.ts';
+import { type Command, codecs, type ThirdPartyClient } from './third-party-client.ts';
 
 interface Exchange {
   readonly api: string;

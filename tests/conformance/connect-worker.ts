@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { mavenClassPath } from './installed.ts';
-import { freePort, run } from './processes.ts';
-import { Unavailable } from './third-party-client.ts';
+import { mavenClassPath, Unavailable } from '../harness/installed.ts';
+import { freePort } from '../harness/ports.ts';
+import { run } from '../harness/processes.ts';
 
 /** A worker needs both cores for several seconds until it is ready. */
 const startMsMax = 90_000;

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { KafkaRelease } from './java-client.ts';
-import { type Output, run } from './processes.ts';
+import type { KafkaRelease } from '../harness/kafka-release.ts';
+import { type Output, run } from '../harness/processes.ts';
 import { continueInStreamsGroup } from './streams-group-checks.ts';
 import type { Suite, World } from './suite.ts';
 import { codecs } from './third-party-client.ts';
@@ -195,7 +195,7 @@ async function wordCount(suite: JavaSuite): Promise<void> {
   const lines = ['the ferry puts across', 'the landing where the ferry puts', 'across the river'];
   await using producer = world.sdk.producer({ acks: 'all' });
   await producer.sendMany(lines.map((value) => ({ topic: input, value })));
-  const classes = await release.compile('WordCount.java');
+  const classes = await release.compile(join(import.meta.dirname, 'drivers/WordCount.java'));
   const application = `${topic}.app`;
   const child = spawn('java', [
     '-Xmx256m',

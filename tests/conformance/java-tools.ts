@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { formatProperties } from '@naru/config';
-import type { KafkaRelease } from './java-client.ts';
-import type { Output } from './processes.ts';
+import type { KafkaRelease } from '../harness/kafka-release.ts';
+import type { Output } from '../harness/processes.ts';
 import { javaSettings } from './security/access.ts';
 import type { Command, ConsumedRecord, Result, ThirdPartyClient } from './third-party-client.ts';
 

@@ -1,7 +1,7 @@
-import { type Output, run } from './processes.ts';
+import { Unavailable } from '../harness/installed.ts';
+import { type Output, run } from '../harness/processes.ts';
 import { librdkafkaSettings } from './security/access.ts';
 import type { Command, Connect, ConsumedRecord, Result, ThirdPartyClient } from './third-party-client.ts';
-import { Unavailable } from './third-party-client.ts';
 
 const cannot: Result = { unsupported: 'it has no admin commands' };
 /** The arguments with the servers, and how to connect. */

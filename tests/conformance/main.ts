@@ -5,12 +5,15 @@
  *  is no time left, is reported as skipped, never as passed. The exit status is 1 if a check failed. Writes its counts
  *  to $NARU_TEST_REPORT (scripts/ci.ts).
  */
-import { writeFileSync } from 'node:fs';
-import { parseOptions, positiveNumber, runCommand, UsageError } from '../command-line.ts';
+
+import { parseOptions, positiveNumber, runCommand, UsageError } from '../harness/command-line.ts';
+import { Unavailable } from '../harness/installed.ts';
+import { KafkaRelease } from '../harness/kafka-release.ts';
+import { type TestResult, writeReport } from '../harness/report.ts';
 import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
-import { javaClient, KafkaRelease } from './java-client.ts';
+import { javaClient } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
 import { javaTools } from './java-tools.ts';
 import { kcat } from './kcat.ts';
@@ -21,7 +24,7 @@ import { sdkClient } from './security/sdk-client.ts';
 import { securityTools } from './security/tools.ts';
 import { SharedWorld } from './shared-world.ts';
 import type { OwnSuite, Suite } from './suite.ts';
-import { type ThirdPartyClient, Unavailable } from './third-party-client.ts';
+import type { ThirdPartyClient } from './third-party-client.ts';
 import {
   transactionalConfluent,
   transactionalFranzGo,
@@ -165,24 +168,14 @@ function summarize(reports: readonly Report[]): boolean {
   }
   const skipped = reports.filter((report) => 'skipped' in report).length;
   console.log(`${total.passed} passed, ${total.failed} failed, ${skipped} of ${reports.length} skipped`);
-  const failures = reports.flatMap((report) =>
-    'skipped' in report
-      ? []
-      : report.checks.flatMap(({ name, outcome }) =>
-          outcome.kind === 'failed' ? [`${report.name}: ${name}: ${outcome.detail}`] : [],
-        ),
-  );
-  const counts = { numPassedTests: total.passed, numFailedTests: total.failed, numPendingTests: skipped };
-  const { NARU_TEST_REPORT: file } = process.env;
-  if (file !== undefined) writeFileSync(file, JSON.stringify({ ...counts, failures, skips: skipsOf(reports) }));
+  writeReport('conformance', reports.flatMap(resultsOf));
   return total.failed === 0;
 }
 
-/** One line for each reason. */
-function skipsOf(reports: readonly Report[]): string[] {
-  const names = new Map<string, string[]>();
-  for (const report of reports) {
-    if ('skipped' in report) names.set(report.skipped, [...(names.get(report.skipped) ?? []), report.name]);
-  }
-  return [...names].map(([reason, skipped]) => `${skipped.join(', ')}: ${reason}`);
+/** A feature that a client does not support is not a test result. */
+function resultsOf(report: Report): TestResult[] {
+  if ('skipped' in report) return [{ name: report.name, outcome: 'skipped', detail: report.skipped }];
+  return report.checks.flatMap(({ name, outcome: { kind, detail } }) =>
+    kind === 'unsupported' ? [] : [{ suite: report.name, name, outcome: kind, detail }],
+  );
 }

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, lastLine, type Output, run } from './processes.ts';
-import { Unavailable } from './third-party-client.ts';
+import { Unavailable } from '../harness/installed.ts';
+import { freePort } from '../harness/ports.ts';
+import { lastLine, type Output, run } from '../harness/processes.ts';
 
 const host = '127.0.0.1';
 const user = 'naru';

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { builtAddon, npmPackages, pythonPackages } from './installed.ts';
-import { run } from './processes.ts';
+import { builtAddon, npmPackages, pythonPackages } from '../harness/installed.ts';
+import { run } from '../harness/processes.ts';
 import type { Command, PreparedClient, Result, ThirdPartyClient } from './third-party-client.ts';
 
 const drivers = join(dirname(fileURLToPath(import.meta.url)), 'drivers');

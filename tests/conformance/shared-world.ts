@@ -1,5 +1,5 @@
 import { Client } from '@naru/client';
-import { type LocalCluster, startLocalCluster } from '../../bench/local-cluster.ts';
+import { type LocalCluster, startLocalCluster } from '../harness/local-cluster.ts';
 import type { World } from './suite.ts';
 
 /** The cluster of most suites. It starts with the first one that needs it. */

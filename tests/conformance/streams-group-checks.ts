@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Consumer, StreamsGroupDescription } from '@naru/client';
-import type { KafkaRelease } from './java-client.ts';
-import { run } from './processes.ts';
+import type { KafkaRelease } from '../harness/kafka-release.ts';
+import { run } from '../harness/processes.ts';
 import type { World } from './suite.ts';
 
 /** A `WordCount.java` that has run in a classic group, has counted "ferry" twice, and has stopped. */

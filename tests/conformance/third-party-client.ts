@@ -112,8 +112,3 @@ export interface ThirdPartyClient {
 export interface PreparedClient {
   run(servers: string, commands: readonly Command[]): Promise<readonly Result[]>;
 }
-
-/** The client or its registry is not available. The client is skipped, which does not count as passed. */
-export class Unavailable extends Error {
-  override readonly name = 'Unavailable';
-}

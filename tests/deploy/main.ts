@@ -3,9 +3,10 @@
  * machine does not allow is reported as skipped, with the reason. The exit status is 1 if a check failed. Writes its
  * counts to $NARU_TEST_REPORT (scripts/ci.ts).
  */
-import { writeFileSync } from 'node:fs';
+
 import { parseArgs } from 'node:util';
-import { interruptedStatus, runCommand, UsageError } from '../command-line.ts';
+import { interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
+import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
 import { part as checks } from './checks/part.ts';
 import { part as hosts, upgradePart as upgrade } from './hosts/part.ts';
 import { part as kubernetes, changePart as kubernetesToTls } from './kubernetes/part.ts';
@@ -35,8 +36,8 @@ await runCommand(async () => {
   const unknown = positionals.filter((name) => !parts.some((part) => part.name === name));
   if (unknown.length > 0) throw new UsageError(`unknown part: ${unknown.join(', ')}`);
   const chosen = parts.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
-  const all: Results[] = [];
-  for (const part of chosen) all.push(await run(part, values.short ? 'short' : 'whole'));
+  const all: TestResult[] = [];
+  for (const part of chosen) all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
   return summarize(all) ? 0 : 1;
 });
 
@@ -50,23 +51,12 @@ async function run(part: Part, form: Form): Promise<Results> {
   return results;
 }
 
-/** Returns whether nothing failed. */
-function summarize(all: readonly Results[]): boolean {
-  const lines = (key: 'passed' | 'failed' | 'skipped'): string[] => {
-    return all.flatMap((results) => results[key].map((line) => `${results.part}: ${line}`));
-  };
-  const [passed, failures, skipped] = [lines('passed'), lines('failed'), lines('skipped')];
-  console.log(`\n${passed.length} passed, ${failures.length} failed, ${skipped.length} skipped`);
-  for (const line of skipped) console.log(`skipped ${line}`);
+/** Prints the summary and writes the reports. Returns whether no check failed. */
+function summarize(results: readonly TestResult[]): boolean {
+  const { numPassedTests, numPendingTests, failures, skips } = countsOf(results);
+  console.log(`\n${numPassedTests} passed, ${failures.length} failed, ${numPendingTests} skipped`);
+  for (const line of skips) console.log(`skipped ${line}`);
   for (const line of failures) console.log(`failed  ${line}`);
-  const report = process.env.NARU_TEST_REPORT;
-  const counts = {
-    numPassedTests: passed.length,
-    numFailedTests: failures.length,
-    numPendingTests: skipped.length,
-    failures,
-    skips: skipped,
-  };
-  if (report !== undefined) writeFileSync(report, JSON.stringify(counts));
+  writeReport('deploy', results);
   return failures.length === 0;
 }

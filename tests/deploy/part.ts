@@ -1,3 +1,5 @@
+import type { TestResult } from '../harness/report.ts';
+
 /** `short`: what CI has time for. */
 export type Form = 'short' | 'whole';
 
@@ -10,9 +12,7 @@ export interface Part {
 /** What a part has shown. */
 export class Results {
   readonly part: string;
-  readonly passed: string[] = [];
-  readonly failed: string[] = [];
-  readonly skipped: string[] = [];
+  readonly all: TestResult[] = [];
   /** What was printed last. */
   last = '';
 
@@ -28,13 +28,13 @@ export class Results {
 
   /** `detail` says what was seen instead. */
   check(what: string, isGood: boolean, detail = ''): void {
-    (isGood ? this.passed : this.failed).push(isGood ? what : `${what}: ${detail}`);
+    this.all.push({ suite: this.part, name: what, outcome: isGood ? 'passed' : 'failed', detail });
     this.say(isGood ? `ok      ${what}` : `FAILED  ${what}: ${detail}`);
   }
 
   /** What this machine does not allow. It is counted and printed, never passed over in silence. */
   skip(what: string, reason: string): void {
-    this.skipped.push(`${what}: ${reason}`);
+    this.all.push({ suite: this.part, name: what, outcome: 'skipped', detail: reason });
     this.say(`SKIPPED ${what}: ${reason}`);
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { Client, type CommonConfigInput, TopicAuthorizationError } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { type Lines, RollingNodes } from './rolling-nodes.ts';
 
 const nodes = new RollingNodes();

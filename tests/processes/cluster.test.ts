@@ -3,8 +3,8 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
-import { createTopic, partitionsOf } from '../../bench/topics.ts';
+import { freePortOffset } from '../harness/ports.ts';
+import { createTopic, partitionsOf } from '../harness/topics.ts';
 import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { createTopic } from '../../bench/topics.ts';
+import { createTopic } from '../harness/topics.ts';
 import { type Finished, launcher, run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { serdes } from '@naru/client';
 import { expect, test } from 'vitest';
-import { createTopic } from '../../bench/topics.ts';
+import { createTopic } from '../harness/topics.ts';
 import { type Finished, launcher } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { createTopic } from '../../bench/topics.ts';
+import { createTopic } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const example = fileURLToPath(new URL('../../examples/exactly-once.ts', import.meta.url));

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { createTopic, partitionsOf } from '../../bench/topics.ts';
+import { createTopic, partitionsOf } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const examples = fileURLToPath(new URL('../../examples', import.meta.url));

@@ -1,6 +1,6 @@
 import type { Consumer } from '@naru/client';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { createTopic } from '../../bench/topics.ts';
+import { createTopic } from '../harness/topics.ts';
 import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { createTopic } from '../../bench/topics.ts';
+import { createTopic } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const topic = 'orders';

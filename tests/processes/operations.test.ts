@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { httpAddress, nodesOf } from '@naru/cli';
 import { beforeAll, expect, test } from 'vitest';
-import { createTopic, partitionsOf } from '../../bench/topics.ts';
+import { createTopic, partitionsOf } from '../harness/topics.ts';
 import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { brokerMethods } from '@naru/rpc';
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { ExpensiveRequests, mebibyte, range, zerosBatch } from '../../bench/kafka/expensive-requests.ts';
+import { ExpensiveRequests, mebibyte, range, zerosBatch } from '../harness/expensive-requests.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const responseBytesMax = 32 * mebibyte;

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { bootstrapServers, type ClusterLayout, httpAddress, nodesOf } from '@naru/cli';
 import { Client } from '@naru/client';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
-import { createTopic, partitionsOf } from '../../bench/topics.ts';
+import { freePortOffset } from '../harness/ports.ts';
+import { createTopic, partitionsOf } from '../harness/topics.ts';
 import { launcher, run } from './commands.ts';
 
 const openFilesMax = 256;

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { type Lines, RollingNodes } from './rolling-nodes.ts';
 
 const release = '0f6ea45';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client, type ClientOptions } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { type Finished, run } from './commands.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-secure-'));

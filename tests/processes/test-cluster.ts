@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterAll, beforeAll } from 'vitest';
-import { type LocalCluster, type LocalClusterOptions, startLocalCluster } from '../../bench/local-cluster.ts';
+import { type LocalCluster, type LocalClusterOptions, startLocalCluster } from '../harness/local-cluster.ts';
 import { type Finished, run } from './commands.ts';
 
 /**

@@ -6,7 +6,7 @@ import { encryptedRuntime, type Runtime } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { launcher, run } from './commands.ts';
 import { type Lines, RollingNodes } from './rolling-nodes.ts';
 

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePortOffset, type LocalCluster, startLocalCluster } from '../../bench/local-cluster.ts';
+import { type LocalCluster, startLocalCluster } from '../harness/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { launcher, run } from './commands.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-waiting-'));

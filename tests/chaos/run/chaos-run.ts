@@ -1,4 +1,5 @@
 import { rmSync, writeFileSync } from 'node:fs';
+import { type TestResult, writeReport } from '../../harness/report.ts';
 import type { ChaosOptions } from '../arguments.ts';
 import type { Cell } from '../cells.ts';
 import { reportHtml } from '../report/report.ts';
@@ -63,21 +64,21 @@ export class ChaosRun {
     if (this.#current !== undefined) rmSync(this.#current.directory, { recursive: true, force: true });
   }
 
-  /** Prints the summary, and writes the report and the counts for `scripts/ci.ts`. */
+  /** Prints the summary, and writes the HTML report and the reports for CI. */
   summarize(): void {
     if (this.#isInterrupted) console.log('interrupted');
     for (const line of totalLines(this.#results, this.#skipped.size)) console.log(line);
     console.log(`report: ${this.#writeReport()}`);
-    const failed = this.#results.filter((result) => result.violations.length > 0);
-    const counts = {
-      numPassedTests: this.#results.length - failed.length,
-      numFailedTests: failed.length,
-      numPendingTests: this.#skipped.size,
-      failures: failed.map(
-        ({ cell, violations }) => `${cell}: ${violations.map(({ rule, message }) => `${rule} ${message}`).join('; ')}`,
-      ),
-    };
-    if (process.env.NARU_TEST_REPORT) writeFileSync(process.env.NARU_TEST_REPORT, JSON.stringify(counts));
+    const results = this.#results.map(
+      ({ cell, seed, violations }): TestResult => ({
+        name: `${cell}, seed ${seed}`,
+        outcome: violations.length === 0 ? 'passed' : 'failed',
+        detail: violations.map(({ rule, message }) => `${rule} ${message}`).join('; '),
+      }),
+    );
+    for (const { cell, reason } of this.#skipped.values())
+      results.push({ name: cell, outcome: 'skipped', detail: reason });
+    writeReport('chaos', results);
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
 import type { Cell } from '../cells.ts';
 import { endpoints, proxiedPorts } from '../cluster/chaos-cluster.ts';
 import { compileShim } from '../cluster/preload-shim.ts';

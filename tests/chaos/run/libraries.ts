@@ -1,5 +1,4 @@
-import { mavenClassPath, npmPackages } from '../../conformance/installed.ts';
-import { Unavailable } from '../../conformance/third-party-client.ts';
+import { mavenClassPath, npmPackages, Unavailable } from '../../harness/installed.ts';
 import type { ClientLibrary } from '../workload/workloads.ts';
 
 const kafkaClients = ['org.apache.kafka:kafka-clients:4.3.0', 'org.slf4j:slf4j-nop:1.7.36'];

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
 import { OutDirectory } from './out-directory.ts';
 
 describe('the output directory', () => {

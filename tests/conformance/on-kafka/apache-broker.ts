@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { TestAuthority } from '@naru/runtime/certificates';
-import { mavenClassPath } from '../installed.ts';
-import { freePort, lastLine, run } from '../processes.ts';
+import { mavenClassPath } from '../../harness/installed.ts';
+import { freePort } from '../../harness/ports.ts';
+import { lastLine, run } from '../../harness/processes.ts';
 
 export const user = { username: 'alice', password: 'secret-of-the-test' };
 /** The broker ends a login after this time. */

@@ -1,7 +1,8 @@
 import type { Client } from '@naru/client';
+import { Unavailable } from '../../harness/installed.ts';
 import type { CheckList } from '../check-list.ts';
 import type { OwnSuite } from '../suite.ts';
-import { type Command, type PreparedClient, type ThirdPartyClient, Unavailable } from '../third-party-client.ts';
+import type { Command, PreparedClient, ThirdPartyClient } from '../third-party-client.ts';
 import type { Access } from './access.ts';
 import { checkRefusals } from './refusals.ts';
 import { type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';

@@ -5,9 +5,9 @@ import { pathToFileURL } from 'node:url';
 import { Client, type NewAcl } from '@naru/client';
 import { parseProperties } from '@naru/config';
 import { TestAuthority } from '@naru/runtime/certificates';
-import { startLocalCluster } from '../../../bench/local-cluster.ts';
 import { TokenIssuer } from '../../../services/broker/src/security/sasl/testing/token-issuer.ts';
-import { freePort } from '../processes.ts';
+import { startLocalCluster } from '../../harness/local-cluster.ts';
+import { freePort } from '../../harness/ports.ts';
 import type { Access } from './access.ts';
 
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import type { KafkaRelease } from '../java-client.ts';
-import { type Output, run } from '../processes.ts';
+import type { KafkaRelease } from '../../harness/kafka-release.ts';
+import { type Output, run } from '../../harness/processes.ts';
 import type { OwnSuite } from '../suite.ts';
 import { type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';
 

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { ConsumerRecord } from '@naru/client';
+import { goProgram, npmPackages, pythonPackages } from '../../harness/installed.ts';
+import type { KafkaRelease } from '../../harness/kafka-release.ts';
 import type { CheckList } from '../check-list.ts';
-import { goProgram, npmPackages, pythonPackages } from '../installed.ts';
-import type { KafkaRelease } from '../java-client.ts';
 import type { OwnSuite } from '../suite.ts';
 import type { CopierProgram } from './copier.ts';
 import { type CopyRun, copyThroughFaults } from './copy-run.ts';
@@ -51,7 +51,7 @@ function suite(client: string, run: Omit<CopyRun, 'program'>, prepare: () => Pro
 }
 
 async function javaProgram(release: KafkaRelease, mainClass: string): Promise<CopierProgram> {
-  const classes = await release.compile(`${mainClass}.java`);
+  const classes = await release.compile(join(drivers, `${mainClass}.java`));
   return { command: ['java', ...javaOptions, '-cp', `${classes}:${await release.classPath()}`, mainClass] };
 }
 

@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Output, run } from '../../conformance/processes.ts';
+import { type Output, run } from '../../harness/processes.ts';
 import type { Part, Results } from '../part.ts';
 import { verifyUnits } from './units.ts';
 

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { run } from '../../conformance/processes.ts';
+import { run } from '../../harness/processes.ts';
 
 /** Where systemd's own units are, to which the others refer. */
 const systemUnits = '/usr/lib/systemd/system';

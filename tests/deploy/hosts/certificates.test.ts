@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, stat
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Output, run } from '../../conformance/processes.ts';
+import { type Output, run } from '../../harness/processes.ts';
 
 const script = join(import.meta.dirname, '..', '..', '..', 'deploy', 'certificates.sh');
 const folder = mkdtempSync(join(tmpdir(), 'naru-certificates-'));

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { lastLine } from '../../conformance/processes.ts';
+import { lastLine } from '../../harness/processes.ts';
 import type { Results } from '../part.ts';
 import { Host, type Site } from './host.ts';
 import { type Inventory, logs, Playbooks, type Played } from './playbooks.ts';

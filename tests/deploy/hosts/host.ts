@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { lastLine, type Output } from '../../conformance/processes.ts';
+import { lastLine, type Output } from '../../harness/processes.ts';
 import { controlAddress, type Running, type World } from './world.ts';
 
 const starter = join(import.meta.dirname, 'start-host.sh');

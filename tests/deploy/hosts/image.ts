@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { lastLine, run } from '../../conformance/processes.ts';
+import { lastLine, run } from '../../harness/processes.ts';
 
 /** What takes long to make is kept here for the next run, outside the project. */
 export const cache = process.env.NARU_DEPLOY_CACHE ?? join(tmpdir(), 'naru-deploy');

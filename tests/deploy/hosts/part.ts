@@ -3,7 +3,7 @@
  * clients write and read, hosts are restarted, upgraded, cut off and replaced.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { run } from '../../conformance/processes.ts';
+import { run } from '../../harness/processes.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
 import { openSite } from './host.ts';

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Output } from '../../conformance/processes.ts';
+import type { Output } from '../../harness/processes.ts';
 import { type Host, type Site, sshOptions } from './host.ts';
 import { cache } from './image.ts';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { lastLine, run } from '../../conformance/processes.ts';
+import { lastLine, run } from '../../harness/processes.ts';
 import { cache } from './image.ts';
 
 const project = join(import.meta.dirname, '..', '..', '..');

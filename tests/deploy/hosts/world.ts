@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { lastLine, type Output, run } from '../../conformance/processes.ts';
+import { lastLine, type Output, run } from '../../harness/processes.ts';
 
 /** The bridge to which the hosts are connected, and the address of the machine from which Ansible runs. */
 export const bridge = 'hosts';

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { freePort } from '../../conformance/processes.ts';
+import { freePort } from '../../harness/ports.ts';
 
 export const shippedFolder = join(import.meta.dirname, '../../../deploy/monitoring');
 

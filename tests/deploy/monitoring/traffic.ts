@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '@naru/client';
-import { createTopic } from '../../../bench/topics.ts';
+import { createTopic } from '../../harness/topics.ts';
 
 const topic = 'orders';
 const recordsPerTurn = 20;

@@ -2,10 +2,10 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../../../harness/ports.ts';
 import { ApiClient } from './api-client.ts';
 
 const startLimitMs = 120_000;
@@ -50,7 +50,7 @@ export class ControlPlane {
 
   /** Resolves when the API server is ready. */
   static async start(program: string): Promise<ControlPlane> {
-    const [store = 0, peers = 0, port = 0] = await freePorts(3);
+    const [store, peers, port] = [await freePort(), await freePort(), await freePort()];
     const plane = new ControlPlane(program, port, randomBytes(16).toString('hex'));
     process.once('exit', () => plane.#kill());
     try {
@@ -156,12 +156,4 @@ function kubeconfigOf(port: number, token: string): string {
     contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
     'current-context': 'test',
   });
-}
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as { readonly port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))));
-  return ports;
 }

@@ -3,7 +3,11 @@ import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { lastLine, run } from './processes.ts';
-import { Unavailable } from './third-party-client.ts';
+
+/** A program or its registry is not available. Tests that need the program are skipped and do not count as passed. */
+export class Unavailable extends Error {
+  override readonly name = 'Unavailable';
+}
 
 /** Third-party clients are installed here, outside the project, and reused by the next run. */
 const cacheDirectory = process.env.NARU_CONFORMANCE_CACHE ?? join(tmpdir(), 'naru-conformance');

@@ -13,7 +13,7 @@ import { BatchBuilder, type Compression } from '@naru/record';
 import { createRpc, type RpcChannel } from '@naru/rpc';
 import type { Address, Connection } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
-import type { LocalCluster } from '../local-cluster.ts';
+import type { LocalCluster } from './local-cluster.ts';
 
 export const mebibyte = 1_048_576;
 
