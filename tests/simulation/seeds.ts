@@ -115,4 +115,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 323, showed: 'a damaged log that was deleted at the start stayed in the registration (liveness)' },
   { seed: 498, showed: 'indexes that were rebuilt up to a corrupt batch moved the end of the active segment (crash)' },
   { seed: 1, showed: 'a replaced coordinator had an earlier state than the log (the check of T19 was too strict)' },
+  { seed: 190, showed: 'a coordinator sent markers for a decision that a resurrected record had completed (T11)' },
 ];

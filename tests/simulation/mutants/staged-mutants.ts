@@ -164,10 +164,18 @@ export const stagedMutants: readonly Mutant[] = [
   {
     name: 'forget-the-transaction-before-the-open-one',
     file: `${transactions}coordinator/transaction-coordinator.ts`,
-    line: 'this.#continue(shard, id, transaction.ending ?? transaction);',
-    wrong: 'this.#continue(shard, id, transaction);',
+    line: 'if (!isPrepared(loaded.ending ?? loaded)) return;',
+    wrong: 'if (!isPrepared(loaded)) return;',
     guard: 'row 45: T14',
     test: tests.races,
+  },
+  {
+    name: 'send-markers-before-a-record-of-the-new-epoch',
+    file: `${transactions}coordinator/transaction-coordinator.ts`,
+    line: 'await this.#replace(shard, transactionalId, loaded, () => ({ ...loaded }));',
+    wrong: 'this.#continue(shard, transactionalId, loaded);',
+    guard: 'row 44: T11',
+    test: 'tests/simulation/transactions/late-decisions.test.ts',
   },
   {
     name: 'write-a-marker-again',

@@ -80,8 +80,8 @@ export const transactionMutants: readonly Mutant[] = [
   {
     name: 'forget-decided-transactions',
     file: coordinator,
-    line: 'this.#continue(shard, id, transaction.ending ?? transaction);',
-    wrong: '',
+    line: 'if (!isPrepared(loaded.ending ?? loaded)) return;',
+    wrong: 'return;',
     guard: 'row 45: T18, by liveness',
     needsTransactions: true,
     known: { seed: 10, taken: 2 },

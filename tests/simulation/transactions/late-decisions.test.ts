@@ -2,7 +2,7 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
-import { states, TransactionStage, topic, transactionalId } from './transaction-stage.ts';
+import { firstBatch, states, TransactionStage, topic, transactionalId } from './transaction-stage.ts';
 
 let stage: TransactionStage;
 /** A broker that has not led the partition of the transaction. */
@@ -59,4 +59,27 @@ test('a broker that has never been the coordinator serves a connection from befo
   const existing = await connect(newcomer);
   await stage.move(states, [newcomer, stage.one]);
   expect(await commit(existing)).toBe(errorCodes.NONE);
+});
+
+test('a new coordinator sends no marker until it has replicated a record in its own epoch', async () => {
+  const { one, other, controller, cluster } = stage;
+  const { sim } = cluster;
+  await stage.move(topic, [other]);
+  await stage.move(states, [one, controller]);
+  await begin();
+  await sim.complete(stage.calls('first').produce(firstBatch(stage.producer)));
+  const data = stage.replica(topic, other);
+  sim.network.cut(`b${one}`, `b${other}`);
+  expect(await commit(await connect(one))).toBe(errorCodes.NONE);
+  await sim.runFor(1_000);
+
+  sim.network.cut(`b${one}`, `b${controller}`);
+  await stage.move(states, [controller, one]);
+  await sim.runFor(500);
+  expect(status(controller)).toBe('prepare-commit');
+  expect(data.highWatermark, 'only the record').toBe(1);
+
+  sim.network.heal(`b${one}`, `b${controller}`);
+  await sim.runUntil(() => status(controller) === 'complete-commit');
+  expect(data.highWatermark, 'the record and one marker').toBe(2);
 });

@@ -112,9 +112,7 @@ export class TransactionCoordinator {
       writeTimeoutMs,
       onActive: (shard) => {
         this.#closing.set(shard, new AbortController());
-        for (const [id, transaction] of shard.transactions) {
-          this.#continue(shard, id, transaction.ending ?? transaction);
-        }
+        for (const [id, transaction] of shard.transactions) void this.#resume(shard, id, transaction);
       },
       onChanged: (shard, id, transaction) => {
         if (transaction !== null) this.#continue(shard, id, transaction);
@@ -241,7 +239,20 @@ export class TransactionCoordinator {
 
   // What no request causes.
 
-  /** Completes a decided transaction: also one that another broker has decided before it lost the partition (X9). */
+  /**
+   * Completes a transaction that an earlier coordinator decided (row 44). The state is replicated again before any
+   * marker is sent. Until a record of this leader epoch is committed, a replica with a longer log of the previous epoch
+   * can still be elected, and that log may say that the transaction is complete. A delayed marker of this coordinator
+   * would then end the next transaction of the producer.
+   */
+  async #resume(shard: TransactionShard, transactionalId: string, loaded: Transaction): Promise<void> {
+    if (!isPrepared(loaded.ending ?? loaded)) return;
+    await this.#replace(shard, transactionalId, loaded, () => ({ ...loaded }));
+    // The replicated record has already started the markers of a transaction that is itself prepared.
+    if (loaded.ending !== undefined) this.#continue(shard, transactionalId, loaded.ending);
+  }
+
+  /** Starts to write the markers of a decided transaction. */
   #continue(shard: TransactionShard, transactionalId: string, transaction: Transaction): void {
     const signal = this.#closing.get(shard)?.signal;
     if (!isPrepared(transaction) || signal === undefined) return;
@@ -259,12 +270,14 @@ export class TransactionCoordinator {
     shard.markersWritten(transactionalId, transaction);
     if (shard.transactions.get(transactionalId) !== transaction) return;
     await shard.nextState(transactionalId, completeDelayMs);
-    // Below min.insync.replicas the record is refused.
-    while (shard.isActive && shard.transactions.get(transactionalId) === transaction) {
-      const isWritten =
-        !shard.isChanging(transactionalId) &&
-        (await shard.write(transactionalId, completed(transaction, this.#nowMs))) === 'committed';
-      if (!isWritten) await shard.nextState(transactionalId, waitMsMax);
+    await this.#replace(shard, transactionalId, transaction, () => completed(transaction, this.#nowMs));
+  }
+
+  /** Retries until a replicated record has replaced `current`, because writes fail below `min.insync.replicas`. */
+  async #replace(shard: TransactionShard, id: string, current: Transaction, next: () => Transaction): Promise<void> {
+    while (shard.isActive && shard.transactions.get(id) === current) {
+      const isWritten = !shard.isChanging(id) && (await shard.write(id, next())) === 'committed';
+      if (!isWritten) await shard.nextState(id, waitMsMax);
     }
   }
 
