@@ -22,6 +22,14 @@ export const readMutants: readonly Mutant[] = [
     ...replaced,
   },
   {
+    name: 'accept-heartbeats-without-confirmation',
+    file: `${requests}groups/replaced-coordinator.ts`,
+    line: 'if (!leaders.mayMissElections) return false;',
+    wrong: 'return false;',
+    ...replaced,
+    guard: 'row 65: G1',
+  },
+  {
     name: 'refuse-a-position-without-confirmation',
     file: `${requests}fetch/fetch-stream-session.ts`,
     line: "if (!isInLog && asked.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {",

@@ -1,6 +1,8 @@
 // Row 65: a leader that has been replaced, and does not know it yet, still reaches its clients.
 import { type Api, apis, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { taskLists } from '../../../services/broker/src/groups/streams/task-set.ts';
+import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
 import { offsets, TransactionStage, topic } from '../transactions/transaction-stage.ts';
 
@@ -170,5 +172,56 @@ describe('the current leader answers', () => {
     for (const name of [topic, offsets]) await stage.move(name, [stage.one]);
     cut(stage.one, 'c1', `b${stage.other}`, `b${stage.controller}`);
     expect(await answersOf(stage.one)).toEqual(told(1));
+  });
+});
+
+/** Each function joins a group on a broker, and returns a function that sends a heartbeat of the new member. */
+const members = {
+  async classic(brokerId: number) {
+    const group = { groupId: 'members', protocolType: 'other' };
+    const protocols = [{ name: 'any', metadata: new Uint8Array() }];
+    const joining = { ...group, memberId: '', sessionTimeoutMs: 45_000, rebalanceTimeoutMs: 10_000, protocols };
+    const { memberId, generationId } = await call(brokerId, apis.joinGroup, 3, joining);
+    await call(brokerId, apis.syncGroup, 3, { ...group, memberId, generationId, assignments: [] });
+    return () => call(brokerId, apis.heartbeat, 3, { ...group, memberId, generationId });
+  },
+  async consumer(brokerId: number) {
+    const member = { groupId: 'members', memberId: 'a' };
+    const joining = { memberEpoch: 0, rebalanceTimeoutMs: 10_000, subscribedTopicNames: [topic], topicPartitions: [] };
+    const { memberEpoch } = await call(brokerId, apis.consumerGroupHeartbeat, 1, { ...member, ...joining });
+    return () => call(brokerId, apis.consumerGroupHeartbeat, 1, { ...member, memberEpoch });
+  },
+  async streams(brokerId: number) {
+    const member = { groupId: 'members', memberId: 'a' };
+    const topology = topologyOf({ sourceTopics: [topic] });
+    const joining = { memberEpoch: 0, rebalanceTimeoutMs: 10_000, processId: 'a', topology, ...taskLists(new Set()) };
+    const joined = await call(brokerId, apis.streamsGroupHeartbeat, 0, { ...member, ...joining });
+    // The first assignment follows the initial rebalance delay.
+    await stage.cluster.sim.runFor(5_000);
+    const { memberEpoch } = await call(brokerId, apis.streamsGroupHeartbeat, 0, {
+      ...member,
+      memberEpoch: joined.memberEpoch,
+    });
+    return () => call(brokerId, apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch });
+  },
+};
+
+describe.each(['classic', 'consumer', 'streams'] as const)('the heartbeat of a %s group (G1)', (protocol) => {
+  test('is rejected by a replaced coordinator that reaches only its clients', async () => {
+    const { one, other, controller, cluster } = stage;
+    const heartbeat = await members[protocol](one);
+    expect(await heartbeat()).toMatchObject({ errorCode: errorCodes.NONE });
+    cut(one, 'c1', `b${other}`, `b${controller}`);
+    await cluster.sim.runUntil(() => cluster.leaderOf(offsets, 0) === other);
+    expect(stage.replica(offsets, one).isLeader, 'in its own view').toBe(true);
+    expect(await heartbeat()).toMatchObject({ errorCode: errorCodes.NOT_COORDINATOR });
+  });
+
+  test('succeeds while all brokers are disconnected from the coordinators', async () => {
+    const { one, cluster } = stage;
+    const heartbeat = await members[protocol](one);
+    for (const id of cluster.brokerIds) cut(id, 'c1');
+    await cluster.sim.runFor(20_000);
+    expect(await heartbeat()).toMatchObject({ errorCode: errorCodes.NONE });
   });
 });

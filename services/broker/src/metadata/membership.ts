@@ -181,6 +181,11 @@ export class ClusterMembership {
     });
   }
 
+  /** Whether the session is attached to a coordinator that responds. */
+  get isConnected(): boolean {
+    return this.#session?.state === 'connected';
+  }
+
   /**
    * Resolves with true when the metadata has every change from before the call: the watch gets them before the answer
    * to a read. With false if the session has ended. Waits as long as no coordinator answers.

@@ -23,6 +23,11 @@ export class LeaderConfirmation {
     this.#publisher = publisher;
   }
 
+  /** Whether this broker could be replaced as a leader without being notified, for an unlimited time. */
+  get mayMissElections(): boolean {
+    return !this.#sync.isConnected;
+  }
+
   /** Resolves with true if no other broker had led the partition in a later epoch at the call. */
   async confirm(partition: Partition): Promise<boolean> {
     const { leader, leaderEpoch } = partition.state;

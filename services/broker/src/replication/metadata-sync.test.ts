@@ -25,7 +25,7 @@ beforeEach(() => {
     return { zxid: 1 };
   };
   sync = new MetadataSync({
-    membership: { catchUp: () => new Promise((answer) => reads.push(answer)) },
+    membership: { isConnected: true, catchUp: () => new Promise((answer) => reads.push(answer)) },
     publisher: { waitFor: async () => {} } as unknown as MetadataPublisher,
     peers: { call } as unknown as PeerChannels,
     timers: world.node.runtime.timers,

@@ -5,7 +5,7 @@ import { type MetadataPublisher, MetadataTimeoutError } from '../metadata/metada
 import type { PeerChannels } from './peer-channels.ts';
 
 export interface MetadataSyncOptions {
-  readonly membership: Pick<ClusterMembership, 'catchUp'>;
+  readonly membership: Pick<ClusterMembership, 'catchUp' | 'isConnected'>;
   readonly publisher: MetadataPublisher;
   readonly peers: PeerChannels;
   readonly timers: Timers;
@@ -41,6 +41,11 @@ export class MetadataSync {
 
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
+  }
+
+  /** Whether the coordinators currently send this broker every change of the metadata. */
+  get isConnected(): boolean {
+    return this.#options.membership.isConnected;
   }
 
   /** Resolves with true when this broker knows all that these brokers knew at the call; with false after a timeout. */

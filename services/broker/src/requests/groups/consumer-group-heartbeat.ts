@@ -12,6 +12,7 @@ import { errorFields, type Rule } from '../authorization/rule.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
 import { memberPartitions } from './member-partitions.ts';
+import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 
 const joinEpoch = 0;
 const leaveEpoch = -1;
@@ -103,16 +104,17 @@ export async function consumerGroupHeartbeat(
 
 /** Shared by both protocols. Undefined fields of the heartbeat are unchanged. */
 export async function heartbeatOrLeave(
-  { coordinator }: GroupDependencies,
+  deps: GroupDependencies,
   groupId: string,
   heartbeat: MemberHeartbeat,
   maxWaitMs: number,
 ): Promise<HeartbeatResult> {
   if (isMalformed(heartbeat)) return { ok: false, error: 'INVALID_REQUEST' };
   const { memberId, instanceId, memberEpoch } = heartbeat;
-  const { serverAssignedGroups } = coordinator;
+  const { serverAssignedGroups } = deps.coordinator;
   if (memberEpoch < 0) return serverAssignedGroups.leave(groupId, memberId, instanceId, memberEpoch);
-  return serverAssignedGroups.heartbeat(groupId, heartbeat, maxWaitMs);
+  const result = await serverAssignedGroups.heartbeat(groupId, heartbeat, maxWaitMs);
+  return result.ok && (await mayBeReplaced(deps, groupId)) ? notCoordinator : result;
 }
 
 function isMalformed(heartbeat: MemberHeartbeat): boolean {

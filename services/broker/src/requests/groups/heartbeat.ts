@@ -2,6 +2,7 @@ import type { groups } from '@naru/rpc';
 import { need } from '../authorization/needs.ts';
 import { type Rule, wholeRequest } from '../authorization/rule.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
+import { mayBeReplaced } from './replaced-coordinator.ts';
 
 export const heartbeatWaitMsMax = 60_000;
 
@@ -16,10 +17,12 @@ export const heartbeatRule: Rule<groups.HeartbeatRequest, groups.HeartbeatRespon
  * a rebalance starts.
  */
 export async function heartbeat(
-  { coordinator }: GroupDependencies,
+  deps: GroupDependencies,
   request: groups.HeartbeatRequest,
 ): Promise<groups.HeartbeatResponse> {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, maxWaitMs } = request;
   const claim = { memberId, instanceId, generation };
-  return wireError(await coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax)));
+  const error = await deps.coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax));
+  const keepsMembership = error === undefined || error === 'REBALANCE_IN_PROGRESS';
+  return wireError(keepsMembership && (await mayBeReplaced(deps, groupId)) ? 'NOT_COORDINATOR' : error);
 }

@@ -14,6 +14,7 @@ import { type Need, need } from '../authorization/needs.ts';
 import { errorFields, type Rule } from '../authorization/rule.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
 import { heartbeatWaitMsMax } from './heartbeat.ts';
+import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
 
 type Request = groups.StreamsGroupHeartbeatRequest;
@@ -96,15 +97,16 @@ export function withTopicCreation(
 
 /** Shared by both protocols. */
 export async function serveStreamsHeartbeat(
-  { coordinator }: GroupDependencies,
+  deps: GroupDependencies,
   groupId: string,
   heartbeat: StreamsHeartbeat,
   maxWaitMs: number,
   createTopics: CreateTopics,
 ): Promise<StreamsResult> {
-  return (
-    invalidHeartbeat(heartbeat) ?? coordinator.streamsGroups.heartbeat(groupId, heartbeat, maxWaitMs, createTopics)
-  );
+  const result =
+    invalidHeartbeat(heartbeat) ??
+    (await deps.coordinator.streamsGroups.heartbeat(groupId, heartbeat, maxWaitMs, createTopics));
+  return result.ok && (await mayBeReplaced(deps, groupId)) ? notCoordinator : result;
 }
 
 export function creatingAs(caller: Caller, createTopics: CreateTopicsCall): CreateTopics {
