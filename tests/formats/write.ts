@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../../bench/local-cluster.ts';
+import { startLocalCluster } from '../harness/local-cluster.ts';
 import { brokerSettings, size, write } from './stored-data.ts';
 
 const [file] = process.argv.slice(2);

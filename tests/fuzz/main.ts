@@ -6,7 +6,8 @@ import {
   runCommand,
   UsageError,
   wholeNumber,
-} from '../command-line.ts';
+} from '../harness/command-line.ts';
+import { type TestResult, writeReport } from '../harness/report.ts';
 import { runTarget } from './engine/run-target.ts';
 import type { Progress } from './engine/worker.ts';
 import { keepFinding, keepInputs, targetNames } from './inputs.ts';
@@ -54,7 +55,7 @@ interface SearchOptions {
 
 /** Returns whether no target has a fault. */
 async function searchAll({ names, seed, ms, signal, keeps }: SearchOptions): Promise<boolean> {
-  let faults = 0;
+  const results: TestResult[] = [];
   for (const name of names) {
     const onProgress = (progress: Progress): void => {
       if (process.stdout.isTTY) process.stdout.write(`\r${statusLine(name, progress)}`);
@@ -62,15 +63,16 @@ async function searchAll({ names, seed, ms, signal, keeps }: SearchOptions): Pro
     const result = await runTarget({ name, seed, ms: ms / names.length, signal, onProgress });
     console.log(`${process.stdout.isTTY ? '\r' : ''}${statusLine(name, result)}`);
     if (signal.aborted) break;
+    results.push({ name, outcome: result.finding === undefined ? 'passed' : 'failed', detail: result.finding?.fault });
     if (result.finding !== undefined) {
-      faults++;
       reportFinding(name, result.finding);
     } else if (keeps) {
       const inputs = result.furtherInputs.map((input) => Buffer.from(input));
       keepInputs(name, inputs);
     }
   }
-  return faults === 0;
+  writeReport('fuzz', results);
+  return results.every(({ outcome }) => outcome === 'passed');
 }
 
 /** Returns whether the search finds all mutants of these targets. */

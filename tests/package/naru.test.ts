@@ -3,8 +3,8 @@ import { cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
 import { bundleName, publishedEntries, readManifest } from '../../scripts/package/manifest.ts';
+import { freePortOffset } from '../harness/ports.ts';
 import { copyRepository, emptyProject, install, nodes, packNaru, root, run, runOrThrow } from './packed.ts';
 
 let project: string;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Client, type ConsumerRecord, type ProducerRecord } from '@naru/client';
 import { startCluster, type TestCluster } from '@naru/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { freePort } from '../conformance/processes.ts';
+import { freePort } from '../harness/ports.ts';
 
 const root = join(import.meta.dirname, '../..');
 const patiently = { timeout: 50_000, interval: 100 };

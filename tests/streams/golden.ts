@@ -9,8 +9,8 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { mavenClassPath } from '../conformance/installed.ts';
-import { run } from '../conformance/processes.ts';
+import { mavenClassPath } from '../harness/installed.ts';
+import { run } from '../harness/processes.ts';
 import { runsOf } from './golden-file.ts';
 import { randomRuns } from './random-runs.ts';
 import { topologyNamed, topologyNames } from './topologies.ts';

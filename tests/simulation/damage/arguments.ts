@@ -1,4 +1,4 @@
-import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../../command-line.ts';
+import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import { type Case, orders, outages, roles } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 

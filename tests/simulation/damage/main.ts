@@ -1,5 +1,5 @@
 import { enableCompileCache } from 'node:module';
-import { interruptedStatus, interruption, runCommand } from '../../command-line.ts';
+import { interruptedStatus, interruption, runCommand } from '../../harness/command-line.ts';
 import { compiledPath } from '../sweep/pool.ts';
 import { parseArguments, usage } from './arguments.ts';
 

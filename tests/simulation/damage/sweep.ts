@@ -1,7 +1,7 @@
-import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { SeededRandom } from '@naru/runtime/simulated';
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
+import { writeReport } from '../../harness/report.ts';
 import { RunLog } from '../swarm/run-log.ts';
 import { seedOfCode } from '../sweep/code-seed.ts';
 import { runInWorkers } from '../sweep/pool.ts';
@@ -32,7 +32,14 @@ export async function sweepDamage(options: Options, signal: AbortSignal): Promis
     (reports.reduce((sum, report) => sum + of(report), 0) / Math.max(1, reports.length)).toFixed(0);
   console.log(`played ${reports.length} of ${cases.length} cases, ${failed.length} failed`);
   console.log(`a case took ${mean((r) => r.events)} events and ${mean((r) => r.cpuMs)} ms of CPU time on average`);
-  writeCounts(reports.length, failed);
+  writeReport(
+    'damage',
+    reports.map(({ case: played, failure }) => ({
+      name: argumentsOf(played),
+      outcome: failure === undefined ? 'passed' : 'failed',
+      detail: failure?.message,
+    })),
+  );
   return failed.length === 0 && reports.length > 0;
 }
 
@@ -91,13 +98,4 @@ function printFailures(failed: readonly CaseReport[], { mutant, verbose }: Optio
       console.log(`    npm run sim:damage -- ${argumentsOf(report.case)}${suffix} --trace`);
     }
   }
-}
-
-/** For `scripts/ci.ts`. */
-function writeCounts(played: number, failed: readonly CaseReport[]): void {
-  const { NARU_TEST_REPORT: path } = process.env;
-  if (path === undefined) return;
-  const failures = failed.map((report) => `${argumentsOf(report.case)}: ${report.failure?.message}`);
-  const counts = { numPassedTests: played - failed.length, numFailedTests: failed.length, numPendingTests: 0 };
-  writeFileSync(path, JSON.stringify({ ...counts, failures }));
 }

@@ -8,7 +8,7 @@ import {
   positiveNumber,
   runCommand,
   wholeNumber,
-} from '../../command-line.ts';
+} from '../../harness/command-line.ts';
 import { drawParameters } from '../swarm/parameters.ts';
 import type { RunReport } from '../swarm/run.ts';
 import { playInWorkers } from '../sweep/workers.ts';

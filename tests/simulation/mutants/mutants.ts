@@ -1,4 +1,4 @@
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
 import { parseArguments } from './arguments.ts';
 
 const parse = (line: string) => parseArguments(line.split(' ').filter(Boolean));

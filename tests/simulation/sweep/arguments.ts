@@ -1,4 +1,4 @@
-import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../../command-line.ts';
+import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../../harness/command-line.ts';
 import type { RunsWithTransactions } from '../swarm/parameters.ts';
 
 export const usage = `npm run sim -- --seeds 1000 [--from 1|code] [--minutes 10] [--workers 2]   play many seeds

@@ -1,4 +1,4 @@
-import { interruptedStatus, interruption, runCommand } from '../../command-line.ts';
+import { interruptedStatus, interruption, runCommand } from '../../harness/command-line.ts';
 import { type OneSeed, parseArguments, usage } from './arguments.ts';
 
 /** The mutant must be injected before any module loads its file, so the other modules are imported later. */

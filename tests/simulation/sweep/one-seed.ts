@@ -1,4 +1,4 @@
-import { UsageError } from '../../command-line.ts';
+import { UsageError } from '../../harness/command-line.ts';
 import { drawParameters, type Parameters } from '../swarm/parameters.ts';
 import { runSeed } from '../swarm/run.ts';
 import { RunLog } from '../swarm/run-log.ts';

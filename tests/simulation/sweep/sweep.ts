@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { type TestResult, writeReport } from '../../harness/report.ts';
 import type { RunReport } from '../swarm/run.ts';
 import type { Sweep } from './arguments.ts';
 import { seedOfCode } from './code-seed.ts';
@@ -50,15 +50,11 @@ function printFailure({ seed, violation }: RunReport, { transactions }: Sweep): 
   console.log(`  npm run sim -- --seed ${seed} --transactions ${transactions} --trace`);
 }
 
-/** For `scripts/ci.ts`. */
 function writeCounts({ seeds, failures, vacuity }: Summary): void {
-  const { NARU_TEST_REPORT: report } = process.env;
-  if (report === undefined) return;
-  const lines = failures.map(({ seed, violation }) => `seed ${seed}: ${violation?.message ?? ''}`);
-  if (vacuity !== undefined) lines.push(vacuity);
-  const numPassedTests = seeds - failures.length;
-  writeFileSync(
-    report,
-    JSON.stringify({ numPassedTests, numFailedTests: lines.length, numPendingTests: 0, failures: lines }),
-  );
+  const count = seeds - failures.length;
+  const results: TestResult[] = [{ name: `${count} seeds`, outcome: 'passed', count }];
+  for (const { seed, violation } of failures)
+    results.push({ name: `seed ${seed}`, outcome: 'failed', detail: violation?.message });
+  if (vacuity !== undefined) results.push({ name: 'coverage of the sweep', outcome: 'failed', detail: vacuity });
+  writeReport('simulation', results);
 }
