@@ -31,7 +31,7 @@ export class LogCleanup {
     this.#checkpoints = checkpoints;
   }
 
-  /** See `PartitionLog.deleteRecordsBefore`. The files are removed after `delayMs`. */
+  /** See `SegmentLifecycle.deleteRecordsBefore`. The files are removed after `delayMs`. */
   async deleteBefore(offset: number, delayMs: number): Promise<void> {
     const { bounds, health, tail, leaderEpochs, producers, segments, aborted } = this.#parts;
     health.assertReadable();
@@ -52,7 +52,7 @@ export class LogCleanup {
     await aborted.removeBelow(baseOffset);
   }
 
-  /** See `PartitionLog.replaceSegments`. */
+  /** See `SegmentLifecycle.replaceSegments`. */
   async replace(
     old: readonly Segment[],
     cleaned: CleanedSegment,

@@ -175,7 +175,7 @@ test('row 64: a wrong log start offset is logged with the one that is used inste
   const log = await world.open();
   await world.complete(log.leaderEpochs.assign(0, 0));
   for (let i = 0; i < 60; i++) log.appendAsLeader(batch(3), 0, 0);
-  await world.complete(log.deleteRecordsBefore(50));
+  await world.complete(log.lifecycle.deleteRecordsBefore(50));
   await world.complete(world.manager.close(1));
   world.node.crash();
   const file = `${dataDirectory}/log-start-offset-checkpoint`;

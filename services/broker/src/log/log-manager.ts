@@ -1,20 +1,19 @@
 import type { Logger } from '@naru/observability';
-import { assert, type Disk, isDiskError, type Runtime, type Timer } from '@naru/runtime';
+import { assert, isDiskError, type Runtime, type Timer } from '@naru/runtime';
 import { type CleanerCounts, type CleanerSettings, LogCleaner } from './compaction/cleaner.ts';
 import type { MissingLog } from './expected-logs.ts';
-import { ignoreFullDisk } from './files/checkpoint-file.ts';
-import { classifyName, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
-import { correctTopicId, findTopicId, isCorruptCopy, writeNewTopicId } from './files/topic-identity.ts';
+import { partitionDirectoryName } from './files/partition-directory.ts';
+import { isCorruptCopy } from './files/topic-identity.ts';
 import type { LogConfig } from './log-config.ts';
 import { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
-import { TailBudget } from './log-tail.ts';
+import { LogLifecycle, succeeds } from './log-lifecycle.ts';
+import { loadLogs } from './log-loader.ts';
+import { keyOf, LogRegistry } from './log-registry.ts';
 import type { IntactPart, LogDamage } from './log-types.ts';
-import { PartitionLog } from './partition-log.ts';
-import { assertRoom, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';
+import type { PartitionLog } from './partition-log.ts';
+import { ignoreShortage, isShortage } from './shortage.ts';
 
-/** Logs that are recovered concurrently. */
-const recoveriesMax = 4;
 /** Time after a new segment was started until the recovery points are written, so that many logs share one write. */
 const earlyCheckpointDelayMs = 1_000;
 const producerIdExpirationDefaultMs = 86_400_000;
@@ -67,13 +66,13 @@ export interface NewLog {
 export class LogManager {
   readonly #options: LogManagerOptions;
   readonly #directories: readonly LogDirectory[];
-  readonly #logs = new Map<string, PartitionLog>();
-  readonly #tailBudget: TailBudget;
-  readonly #dataDirectoryOf = new Map<PartitionLog, LogDirectory>();
+  readonly #registry: LogRegistry;
+  readonly #lifecycle: LogLifecycle;
   /** The last creation or deletion of each partition. The next one waits for it. */
   readonly #changes = new Map<string, Promise<unknown>>();
   readonly #cleaner: LogCleaner | undefined;
   #timers: Timer[] = [];
+  /** Set while a checkpoint that `#checkpointSoon` requested has not started yet. */
   #earlyTimer: Timer | undefined;
   /** The last write that `#earlyTimer` started. */
   #earlyCheckpoint: Promise<unknown> = Promise.resolve();
@@ -82,7 +81,8 @@ export class LogManager {
   private constructor(options: LogManagerOptions, directories: readonly LogDirectory[]) {
     this.#options = options;
     this.#directories = directories;
-    this.#tailBudget = new TailBudget(options.tailBytesMax);
+    this.#registry = new LogRegistry(options, () => this.#checkpointSoon());
+    this.#lifecycle = new LogLifecycle(this.#registry, directories, options.runtime.disk, options.logger);
     const { runtime, logger, highWatermarkOf, isFullyReplicated = () => true, cleaner: settings } = options;
     this.#cleaner =
       settings &&
@@ -92,8 +92,8 @@ export class LogManager {
         settings,
         highWatermarkOf,
         isFullyReplicated,
-        logs: () => this.#logs.values(),
-        checkpointOf: (log) => this.#dataDirectoryOf.get(log),
+        logs: () => this.#registry.logs,
+        checkpointOf: (log) => this.#registry.dataDirectoryOf(log),
       });
   }
 
@@ -108,7 +108,7 @@ export class LogManager {
         directories.push(await LogDirectory.open({ disk, random, logger, path, brokerId, clusterId }));
       }
       const manager = new LogManager(options, directories);
-      for (const directory of directories) await manager.#openLogs(directory);
+      for (const directory of directories) await loadLogs(directory, manager.#registry, options);
       manager.#schedule(
         () => options.checkpointIntervalMs,
         () => manager.checkpoint(),
@@ -142,11 +142,11 @@ export class LogManager {
   }
 
   get logs(): Iterable<PartitionLog> {
-    return this.#logs.values();
+    return this.#registry.logs;
   }
 
   get(topicId: string, partition: number): PartitionLog | undefined {
-    return this.#logs.get(keyOf(topicId, partition));
+    return this.#registry.get(topicId, partition);
   }
 
   /**
@@ -155,10 +155,14 @@ export class LogManager {
    */
   get damaged(): Map<string, IntactPart> {
     const damaged = new Map<string, IntactPart>();
-    for (const [key, { damage, leaderEpochs }] of this.#logs) {
+    for (const { topicId, partition, damage, leaderEpochs } of this.#registry.logs) {
       if (damage === undefined) continue;
       const { offset: endOffset, beyondRecoveryPoint = false } = damage;
-      damaged.set(key, { endOffset, leaderEpoch: leaderEpochs.epochOf(endOffset - 1), beyondRecoveryPoint });
+      damaged.set(keyOf(topicId, partition), {
+        endOffset,
+        leaderEpoch: leaderEpochs.epochOf(endOffset - 1),
+        beyondRecoveryPoint,
+      });
     }
     for (const { topicId, partition } of this.missing) {
       if (topicId !== undefined) damaged.set(keyOf(topicId, partition), noIntactPart);
@@ -176,14 +180,14 @@ export class LogManager {
     const name = partitionDirectoryName(missing.topic, missing.partition);
     return this.#change(missing, async () => {
       const directory = this.#directories.find(({ expected }) => expected.missing.get(name) === missing);
-      if (this.#findByName(missing) === undefined) await directory?.forget(missing.topic, missing.partition);
+      if (this.#registry.findByName(missing) === undefined) await directory?.forget(missing.topic, missing.partition);
       await directory?.expected.remove(name);
     });
   }
 
   /** The last checkpointed high watermark, limited to the offsets that the log has. */
   highWatermarkAtStart(log: PartitionLog): number {
-    const checkpointed = this.#dataDirectoryOf.get(log)?.highWatermarkOf(log.topic, log.partition) ?? 0;
+    const checkpointed = this.#registry.dataDirectoryOf(log)?.highWatermarkOf(log.topic, log.partition) ?? 0;
     return Math.min(Math.max(checkpointed, log.logStartOffset), log.logEndOffset);
   }
 
@@ -200,13 +204,15 @@ export class LogManager {
     return this.#change(wanted, async () => {
       const existing = this.get(wanted.topicId, wanted.partition);
       if (existing !== undefined) {
-        await this.#dataDirectoryOf.get(existing)?.expected.confirm(existing);
+        await this.#registry.dataDirectoryOf(existing)?.expected.confirm(existing);
         return existing;
       }
-      const sameName = this.#findByName(wanted);
+      const sameName = this.#registry.findByName(wanted);
       const isKnown = sameName !== undefined && isCorruptCopy(sameName.topicId, wanted.topicId);
-      const log = isKnown ? await this.#correct(sameName, wanted) : await this.#create(wanted, sameName);
-      await this.#dataDirectoryOf.get(log)?.expected.confirm(log);
+      const log = isKnown
+        ? await this.#lifecycle.correctTopicId(sameName, wanted)
+        : await this.#lifecycle.create(wanted, sameName);
+      await this.#registry.dataDirectoryOf(log)?.expected.confirm(log);
       // Logs that were damaged at startup are reported with the registration instead.
       if (log.damage !== undefined) this.#options.onDamage?.(log, log.damage);
       return log;
@@ -221,8 +227,8 @@ export class LogManager {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
       if (log === undefined || this.get(topicId, partition) !== log) return;
-      const directory = this.#dataDirectoryOf.get(log) as LogDirectory;
-      await this.#disk.remove(await this.#detach(log, 'deleted'));
+      const directory = this.#registry.dataDirectoryOf(log) as LogDirectory;
+      await this.#options.runtime.disk.remove(await this.#lifecycle.detach(log, 'deleted'));
       // On a full disk, the removal has made the room for the checkpoints.
       if (directory.expected.missing.has(partitionDirectoryName(log.topic, partition))) return;
       await ignoreShortage(directory.forget(log.topic, partition));
@@ -233,15 +239,15 @@ export class LogManager {
   quarantine(topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
-      if (log !== undefined && this.get(topicId, partition) === log) await this.#quarantineLog(log);
+      if (log !== undefined && this.get(topicId, partition) === log) await this.#lifecycle.quarantine(log);
     });
   }
 
   /** Flushes all logs and writes recovery points and high watermarks. Failures are reported through `onFailure`. */
   async checkpoint(): Promise<void> {
-    for (const log of [...this.#logs.values()]) {
-      await log.releaseIdle().catch(() => {});
-      await log.checkFiles().catch(() => {});
+    for (const log of [...this.#registry.logs]) {
+      await log.lifecycle.releaseIdle().catch(() => {});
+      await log.lifecycle.checkFiles().catch(() => {});
       if (log.state.kind === 'open' && log.flushedOffset < log.logEndOffset) await log.flush().catch(() => {});
     }
     for (const directory of this.#directories) {
@@ -254,11 +260,11 @@ export class LogManager {
 
   async applyRetention(): Promise<void> {
     const { producerIdExpirationMs = producerIdExpirationDefaultMs, runtime } = this.#options;
-    for (const log of [...this.#logs.values()]) {
-      log.expireProducers(runtime.clock.wallMs(), producerIdExpirationMs);
+    for (const log of [...this.#registry.logs]) {
+      log.producers.expire(runtime.clock.wallMs(), producerIdExpirationMs);
       const highWatermark = this.#options.highWatermarkOf(log);
       if (highWatermark === undefined) continue;
-      await this.#report(() => log.applyRetention(runtime.clock.wallMs(), highWatermark));
+      await this.#report(() => log.lifecycle.applyRetention(runtime.clock.wallMs(), highWatermark));
     }
   }
 
@@ -293,177 +299,6 @@ export class LogManager {
       for (const log of directory.logs) await log.abandon().catch(() => {});
       await directory.close(undefined);
     }
-  }
-
-  async #openLogs(directory: LogDirectory): Promise<void> {
-    const names = await this.#disk.list(directory.path);
-    const pending: NewLog[] = [];
-    const unidentified: string[] = [];
-    for (const name of names) {
-      const kind = classifyName(name);
-      if (kind.kind === 'deleted') await this.#finishDeletion(directory, name, names);
-      if (kind.kind !== 'partition') continue;
-      if ((await this.#disk.stat(`${directory.path}/${name}`))?.kind !== 'directory') continue;
-      const listed = directory.expected.entryOf(name)?.topicId;
-      const topicId = await findTopicId(this.#disk, `${directory.path}/${name}`, listed, this.#options.logger);
-      if (topicId === undefined && (await this.#isUnfinishedCreation(`${directory.path}/${name}`))) {
-        // Its creation was interrupted before it got a topic id, so it has no records.
-        await this.#disk.remove(`${directory.path}/${name}`);
-        continue;
-      }
-      if (topicId === undefined || this.#logs.has(keyOf(topicId, kind.partition))) {
-        const path = await directory.rename(name, 'stray');
-        if (topicId === undefined) unidentified.push(name);
-        this.#options.logger.error({ path }, 'quarantined a partition directory without a usable topic id');
-        continue;
-      }
-      const { topic, partition } = kind;
-      pending.push({ topic, partition, topicId, config: this.#options.defaultConfig });
-    }
-    const openNext = async (): Promise<void> => {
-      for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-        await this.#openLog(directory, next, { isNew: false });
-      }
-    };
-    await Promise.all(Array.from({ length: recoveriesMax }, openNext));
-    await ignoreShortage(directory.correctLogStarts());
-    await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
-  }
-
-  /** After an interrupted deletion the checkpoints may still name the partition, which would make it look lost. */
-  async #finishDeletion(directory: LogDirectory, deletedName: string, names: readonly string[]): Promise<void> {
-    const name = deletedName.slice(0, deletedName.lastIndexOf('.'));
-    const kind = classifyName(name);
-    if (kind.kind === 'partition' && !names.includes(name) && directory.expected.entryOf(name) === undefined) {
-      await ignoreFullDisk(directory.forget(kind.topic, kind.partition));
-    }
-    await this.#disk.remove(`${directory.path}/${deletedName}`);
-  }
-
-  #findByName({ topic, partition }: PartitionName): PartitionLog | undefined {
-    return [...this.#logs.values()].find((log) => log.topic === topic && log.partition === partition);
-  }
-
-  async #isUnfinishedCreation(path: string): Promise<boolean> {
-    return (await this.#disk.list(path)).every((name) => name.endsWith('.tmp'));
-  }
-
-  async #openLog(
-    dataDirectory: LogDirectory,
-    wanted: NewLog,
-    options: { readonly isNew: boolean },
-  ): Promise<PartitionLog> {
-    const { runtime, logger, onFailure, onDamage } = this.#options;
-    const { topic, partition } = wanted;
-    const name = partitionDirectoryName(topic, partition);
-    const entry = dataDirectory.expected.entryOf(name);
-    // Until the log is open, the caller finds its damage in `log.damage`.
-    let isOpen = false;
-    const log: PartitionLog = await PartitionLog.open({
-      ...wanted,
-      disk: runtime.disk,
-      clock: runtime.clock,
-      timers: runtime.timers,
-      logger: logger.child({ partition: name }),
-      directory: `${dataDirectory.path}/${name}`,
-      recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),
-      isRecoveryPointLost: !options.isNew && dataDirectory.areRecoveryPointsLost,
-      isRecoveryPointUnchecked: !options.isNew && !dataDirectory.areRecoveryPointsChecked,
-      logStartOffset: options.isNew ? 0 : dataDirectory.logStartOf(topic, partition),
-      isLogStartChecked: dataDirectory.areLogStartsChecked,
-      listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
-      committedOffset: dataDirectory.committedOffsetOf(topic, partition),
-      wasCleanShutdown: dataDirectory.cleanShutdown !== undefined,
-      tailBudget: this.#tailBudget,
-      checkpoints: dataDirectory,
-      onCheckpointDue: () => this.#checkpointSoon(),
-      onFailure: (error) => onFailure(log, error),
-      onDamage: (damage) => isOpen && onDamage?.(log, damage),
-    });
-    isOpen = true;
-    this.#logs.set(keyOf(wanted.topicId, partition), log);
-    this.#dataDirectoryOf.set(log, dataDirectory);
-    dataDirectory.logs.add(log);
-    dataDirectory.compareLogStart(log);
-    return log;
-  }
-
-  async #create(wanted: NewLog, sameName: PartitionLog | undefined): Promise<PartitionLog> {
-    const name = partitionDirectoryName(wanted.topic, wanted.partition);
-    if (sameName !== undefined) await this.#quarantineLog(sameName);
-    const lostIn = this.#directories.find(({ expected }) => expected.missing.has(name));
-    const dataDirectory = lostIn ?? this.#directoryForNewLog();
-    const path = `${dataDirectory.path}/${name}`;
-    const isNew = (await this.#disk.stat(path)) === undefined;
-    try {
-      return await this.#createIn(dataDirectory, wanted);
-    } catch (error) {
-      if (!isNew || !isShortage(error)) throw error;
-      // The next attempt must start from nothing: it may be for another topic of this name (row 74).
-      await this.#disk.remove(path);
-      throw repeatableStepFailed(`create ${name}`, error);
-    }
-  }
-
-  async #createIn(dataDirectory: LogDirectory, wanted: NewLog): Promise<PartitionLog> {
-    const name = partitionDirectoryName(wanted.topic, wanted.partition);
-    const missing = dataDirectory.expected.missing.get(name);
-    // A log that replaces a lost one is empty. If it became the leader, the other replicas would truncate theirs. So
-    // it keeps its manifest entry, and recovery finds that the segments are missing (row 68).
-    const isMissing = missing !== undefined && (missing.topicId ?? wanted.topicId) === wanted.topicId;
-    if (!isMissing) {
-      await dataDirectory.forget(wanted.topic, wanted.partition);
-      if (missing !== undefined) await dataDirectory.expected.remove(name);
-    }
-    const path = `${dataDirectory.path}/${name}`;
-    await this.#disk.makeDirectory(path);
-    await writeNewTopicId(this.#disk, path, wanted.topicId);
-    return this.#openLog(dataDirectory, wanted, { isNew: !isMissing });
-  }
-
-  #directoryForNewLog(): LogDirectory {
-    return this.#directories.reduce((best, directory) => (directory.logs.size < best.logs.size ? directory : best));
-  }
-
-  /** The cluster's topic id for this name differs in only a few characters: the local copy was corrupted. */
-  async #correct(log: PartitionLog, wanted: NewLog): Promise<PartitionLog> {
-    const dataDirectory = this.#dataDirectoryOf.get(log) as LogDirectory;
-    const { directory, topicId: said } = log;
-    this.#options.logger.warn({ directory, said, used: wanted.topicId }, 'corrected a corrupt topic id');
-    await log.close();
-    this.#logs.delete(keyOf(said, log.partition));
-    this.#dataDirectoryOf.delete(log);
-    dataDirectory.logs.delete(log);
-    await dataDirectory.expected.remove(partitionDirectoryName(log.topic, log.partition));
-    await correctTopicId(this.#disk, directory, said, wanted.topicId);
-    return this.#openLog(dataDirectory, wanted, { isNew: false });
-  }
-
-  async #quarantineLog(log: PartitionLog): Promise<void> {
-    await assertRoom(this.#disk, (this.#dataDirectoryOf.get(log) as LogDirectory).path);
-    const path = await this.#detach(log, 'stray');
-    this.#options.logger.warn({ path, topicId: log.topicId }, 'quarantined the log of a partition');
-  }
-
-  async #detach(log: PartitionLog, as: 'deleted' | 'stray'): Promise<string> {
-    const dataDirectory = this.#dataDirectoryOf.get(log) as LogDirectory;
-    this.#logs.delete(keyOf(log.topicId, log.partition));
-    this.#dataDirectoryOf.delete(log);
-    dataDirectory.logs.delete(log);
-    // A failed log cannot be flushed, but its directory can still be renamed.
-    if (as === 'deleted') await log.abandon();
-    else await succeeds(() => log.close());
-    const name = partitionDirectoryName(log.topic, log.partition);
-    // The entries belong to the missing log if this is the directory of an earlier topic with the same name.
-    if (dataDirectory.expected.missing.has(name)) return dataDirectory.rename(name, as);
-    await dataDirectory.expected.remove(name);
-    // A checkpoint must not name a directory that is gone, unless `#finishDeletion` can tell why it is gone.
-    if (as === 'stray') await dataDirectory.forget(log.topic, log.partition);
-    // The directory of a damaged log may have been removed while the broker was running.
-    if ((await this.#disk.stat(log.directory)) === undefined) await this.#disk.makeDirectory(log.directory);
-    const path = await dataDirectory.rename(name, as);
-    await ignoreShortage(dataDirectory.forget(log.topic, log.partition));
-    return path;
   }
 
   /** With a recovery point in the last segment, recovery notices if that segment is missing. */
@@ -536,21 +371,4 @@ export class LogManager {
     await this.#earlyCheckpoint;
     await Promise.all(this.#changes.values());
   }
-
-  get #disk(): Disk {
-    return this.#options.runtime.disk;
-  }
-}
-
-async function succeeds(work: () => Promise<void>): Promise<boolean> {
-  try {
-    await work();
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function keyOf(topicId: string, partition: number): string {
-  return `${topicId}:${partition}`;
 }

@@ -1,23 +1,10 @@
 import type { Clock } from '@naru/runtime';
-import type { LeaderEpochs } from './leader-epochs.ts';
-import type { LogBounds } from './log-bounds.ts';
 import { StorageError } from './log-errors.ts';
-import type { LogHealth } from './log-health.ts';
-import type { LogTail } from './log-tail.ts';
-import type { ProducerStateStore } from './producers/producer-state-store.ts';
+import type { LogParts } from './log-parts.ts';
 import type { Segment } from './segment/segment.ts';
-import type { SegmentList } from './segment/segment-list.ts';
-import type { AbortedTransactions } from './transactions/aborted-transactions.ts';
 
-export interface LogTruncationParts {
+export interface LogTruncationParts extends LogParts {
   readonly clock: Clock;
-  readonly bounds: LogBounds;
-  readonly segments: SegmentList;
-  readonly tail: LogTail;
-  readonly health: LogHealth;
-  readonly leaderEpochs: LeaderEpochs;
-  readonly producers: ProducerStateStore;
-  readonly aborted: AbortedTransactions;
   readonly checkpoints: {
     recoveryPointLowered(offset: number): Promise<void>;
     logStartMoved(offset: number): Promise<void>;
@@ -50,7 +37,7 @@ export class LogTruncation {
       throw new StorageError('damaged', `cannot truncate to ${target}: ${reason}`);
     }
     // The batch at the truncation point starts below the log start offset, so no readable record is left (L3).
-    if (plan.offset < bounds.logStartOffset) return this.startOver(bounds.logStartOffset);
+    if (plan.offset < bounds.logStartOffset) return this.truncateFully(bounds.logStartOffset);
     await checkpoints.recoveryPointLowered(plan.offset);
     await producers.removeAbove(plan.offset);
     await this.#parts.aborted.removeFrom(segment);
@@ -68,7 +55,7 @@ export class LogTruncation {
     await this.#parts.aborted.open();
   }
 
-  async startOver(offset: number): Promise<void> {
+  async truncateFully(offset: number): Promise<void> {
     const { bounds, segments, leaderEpochs, producers, checkpoints } = this.#parts;
     await checkpoints.recoveryPointLowered(Math.min(offset, bounds.logStartOffset));
     // Before the files are removed: segments below the new log start offset that reappear after a crash then count as

@@ -75,7 +75,7 @@ async function usedLog(isCompacted: boolean, how: Stop) {
       append(keyedBatch([{ key: `deleted ${round - 1}`, value: null }]));
     }
     await world.complete(log.flush());
-    if (round > 2) await world.complete(log.deleteRecordsBefore(round - 2));
+    if (round > 2) await world.complete(log.lifecycle.deleteRecordsBefore(round - 2));
     await world.complete(world.manager.checkpoint());
     history.push(filesOf(world));
     await world.complete(world.manager.compact());
@@ -301,7 +301,7 @@ test('a follower finds a corrupt base offset among the gaps that it has fetched'
     setPartitionLeaderEpoch(bytes, 0, 0);
     return bytes;
   });
-  log.appendAsFollower(Buffer.concat(batches), { fetchOffset: 0 });
+  log.followerAppender.append(Buffer.concat(batches), { fetchOffset: 0 });
   await stop(world, 'clean');
   world.node.disk.flipBit(pathsOf(world, /\.log$/)[0] as string, 8 * ((batches[0] as Uint8Array).length + 7));
   expect(await world.complete((await world.open()).read(0, 1, 9))).toMatchObject({ kind: 'damaged' });

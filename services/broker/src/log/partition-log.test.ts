@@ -35,9 +35,9 @@ describe('append', () => {
     const { world, log, bytes } = await twoLogs('crc');
     const bad = Buffer.from(bytes);
     bad[bad.length - 1] = (bad[bad.length - 1] as number) ^ 1;
-    expect(log.appendAsFollower(bad)).toMatchObject({ kind: 'invalid-batch', reason: 'bad-crc' });
+    expect(log.followerAppender.append(bad)).toMatchObject({ kind: 'invalid-batch', reason: 'bad-crc' });
     expect(log.logEndOffset).toBe(0);
-    expect(log.appendAsFollower(bytes)).toMatchObject({ kind: 'appended', firstOffset: 0, lastOffset: 4 });
+    expect(log.followerAppender.append(bytes)).toMatchObject({ kind: 'appended', firstOffset: 0, lastOffset: 4 });
     expect(await readAll(world, log)).toEqual(bytes);
     expect(log.leaderEpochs.entries).toEqual([
       { epoch: 1, startOffset: 0 },
@@ -47,9 +47,9 @@ describe('append', () => {
 
   test('L1, L2: a follower refuses an offset or an epoch that does not continue the log', async () => {
     const { log, bytes, second } = await twoLogs('order');
-    expect(log.appendAsFollower(second)).toEqual({ kind: 'unexpected-offset', expected: 0, found: 2 });
-    log.appendAsFollower(bytes);
-    expect(log.appendAsFollower(bytes)).toEqual({ kind: 'unexpected-offset', expected: 5, found: 0 });
+    expect(log.followerAppender.append(second)).toEqual({ kind: 'unexpected-offset', expected: 0, found: 2 });
+    log.followerAppender.append(bytes);
+    expect(log.followerAppender.append(bytes)).toEqual({ kind: 'unexpected-offset', expected: 5, found: 0 });
   });
 
   test('a full disk refuses the append, leaves the log unchanged and is not final', async () => {
@@ -99,9 +99,9 @@ describe('the leader epoch of a stored batch, which the CRC does not cover', () 
     const log = await world.open();
     const records = batch(2);
     setPartitionLeaderEpoch(records, 0, 9);
-    expect(log.appendAsFollower(records, { epochMax: 8 })).toMatchObject({ kind: 'unexpected-epoch', found: 9 });
+    expect(log.followerAppender.append(records, { epochMax: 8 })).toMatchObject({ kind: 'unexpected-epoch', found: 9 });
     expect(log.logEndOffset).toBe(0);
-    expect(log.appendAsFollower(records, { epochMax: 9 })).toMatchObject({ kind: 'appended' });
+    expect(log.followerAppender.append(records, { epochMax: 9 })).toMatchObject({ kind: 'appended' });
   });
 });
 
@@ -113,7 +113,7 @@ describe('a truncation', () => {
     for (let i = 0; i < 6; i++) log.appendAsLeader(batch(2), 0, 0);
     await world.complete(log.flush());
     world.node.disk.flipBit(world.path('00000000000000000000.log'), 8 * 300);
-    await expect(world.complete(log.truncateTo(10))).rejects.toMatchObject({ code: 'damaged' });
+    await expect(world.complete(log.lifecycle.truncateTo(10))).rejects.toMatchObject({ code: 'damaged' });
     expect(log.logEndOffset).toBe(12);
     expect(log.damage?.offset).toBeLessThan(10);
     expect(world.manager.damaged).toHaveLength(1);
@@ -192,7 +192,7 @@ describe('read', () => {
 
   test('an offset outside the log is answered with the start and end offset of the log', async () => {
     const { world, log } = await filled('range', 3);
-    await world.complete(log.deleteRecordsBefore(2));
+    await world.complete(log.lifecycle.deleteRecordsBefore(2));
     const expected = { kind: 'out-of-range', logStartOffset: 2, logEndOffset: log.logEndOffset };
     expect(await world.complete(log.read(1, 100, log.logEndOffset))).toEqual(expected);
     expect(await world.complete(log.read(log.logEndOffset + 1, 100, log.logEndOffset))).toEqual(expected);
@@ -225,7 +225,7 @@ describe('truncation', () => {
   test('removes batches, epochs and later segments, and appends continue', async () => {
     const { world, log } = await filled('cut', 40);
     const before = await readAll(world, log);
-    await world.complete(log.truncateTo(11));
+    await world.complete(log.lifecycle.truncateTo(11));
     expect(log.logEndOffset).toBeLessThanOrEqual(11);
     const after = await readAll(world, log);
     expect(before.subarray(0, after.length).equals(after)).toBe(true);
@@ -243,7 +243,7 @@ describe('truncation', () => {
     const end = log.logEndOffset;
     await world.complete(log.leaderEpochs.assign(7, end));
     expect(log.latestEpoch).toBe(7);
-    await world.complete(log.truncateTo(end));
+    await world.complete(log.lifecycle.truncateTo(end));
     expect(log.latestEpoch).toBe(0);
     expect(log.logEndOffset).toBe(end);
   });
@@ -252,7 +252,7 @@ describe('truncation', () => {
     const { world, log } = await filled('over', 20);
     await world.complete(log.flush());
     await world.complete(world.manager.checkpoint());
-    await world.complete(log.truncateFullyAndStartAt(500));
+    await world.complete(log.lifecycle.truncateFullyAndStartAt(500));
     expect([log.logStartOffset, log.logEndOffset, log.flushedOffset]).toEqual([500, 500, 500]);
     world.node.losePower();
     const again = await world.open();
@@ -296,10 +296,10 @@ describe('retention', () => {
   test('by size: the oldest segments are deleted while the rest is as large as the limit, none above the high watermark', async () => {
     const { world, log } = await filled('size', 60);
     log.updateConfig({ ...log.config, 'retention.bytes': 4_000 });
-    const early = await world.complete(log.applyRetention(0, 30));
+    const early = await world.complete(log.lifecycle.applyRetention(0, 30));
     expect(log.logStartOffset).toBeLessThanOrEqual(30);
     expect(early).toBeGreaterThan(0);
-    await world.complete(log.applyRetention(0, log.logEndOffset));
+    await world.complete(log.lifecycle.applyRetention(0, log.logEndOffset));
     expect(log.sizeBytes).toBeGreaterThanOrEqual(4_000);
     expect(log.sizeBytes).toBeLessThan(6_500);
     await world.simulation.runFor(100);
@@ -318,18 +318,18 @@ describe('retention', () => {
     world.node.disk.flipBit(path, 8 * (world.node.disk.contentOf(path).length - 12 + 5));
     log = await world.open();
     log.updateConfig({ ...log.config, 'retention.ms': 1_000 });
-    expect(await world.complete(log.applyRetention(100_500, log.logEndOffset))).toBe(0);
+    expect(await world.complete(log.lifecycle.applyRetention(100_500, log.logEndOffset))).toBe(0);
     expect(log.logStartOffset).toBe(0);
-    expect(await world.complete(log.applyRetention(101_001, log.logEndOffset))).toBeGreaterThan(2);
+    expect(await world.complete(log.lifecycle.applyRetention(101_001, log.logEndOffset))).toBeGreaterThan(2);
   });
 
   test('by time: all expired segments are deleted, even the last one, and offsets continue', async () => {
     const { world, log } = await filled('age', 30);
     log.updateConfig({ ...log.config, 'retention.ms': 1_000 });
-    await world.complete(log.applyRetention(1_500, log.logEndOffset));
+    await world.complete(log.lifecycle.applyRetention(1_500, log.logEndOffset));
     expect(log.logStartOffset).toBe(0);
     const end = log.logEndOffset;
-    await world.complete(log.applyRetention(2_500, end));
+    await world.complete(log.lifecycle.applyRetention(2_500, end));
     expect([log.logStartOffset, log.logEndOffset]).toEqual([end, end]);
     expect(log.appendAsLeader(batch(1), 0, 0).baseOffset).toBe(end);
     await world.complete(log.flush());

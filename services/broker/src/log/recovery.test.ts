@@ -97,7 +97,7 @@ describe('row 57', () => {
     const { world, log } = await flushedWorld('below the cut', 4);
     const { path, size } = lastSegment(world);
     world.node.disk.flipBit(path, 8 * 400);
-    await expect(world.complete(log.truncateTo(9))).rejects.toMatchObject({ code: 'damaged' });
+    await expect(world.complete(log.lifecycle.truncateTo(9))).rejects.toMatchObject({ code: 'damaged' });
     expect(log.damage).toMatchObject({ offset: 3 });
     expect(world.node.disk.files().get(path)).toBe(size);
   });
@@ -113,7 +113,7 @@ describe('row 57', () => {
     world.node.crash();
     const damaged = await world.open();
     expect(damaged.damage).toMatchObject({ offset: 3 });
-    await world.complete(damaged.truncateTo(damaged.logEndOffset));
+    await world.complete(damaged.lifecycle.truncateTo(damaged.logEndOffset));
     expect(damaged.state.kind).toBe('open');
     damaged.appendAsLeader(batch(3), 0, 0);
     await world.complete(damaged.flush());
@@ -244,8 +244,8 @@ test('row 62: epochs that a follower learned from batches are as durable as the 
     await world.complete(leader.leaderEpochs.assign(epoch, leader.logEndOffset));
     for (let i = 0; i < 12; i++) leader.appendAsLeader(batch(3), epoch, 0);
   }
-  log.appendAsFollower(await readAll(world, leader));
-  log.appendAsFollower(await followUp(world, leader));
+  log.followerAppender.append(await readAll(world, leader));
+  log.followerAppender.append(await followUp(world, leader));
   await world.complete(log.flush());
   await world.complete(world.manager.checkpoint());
   const { entries } = log.leaderEpochs;
@@ -287,7 +287,7 @@ describe('power loss at every event', () => {
     }
     await world.manager.checkpoint();
     promises.acked = Math.min(promises.acked, 12);
-    await log.truncateTo(12);
+    await log.lifecycle.truncateTo(12);
     promises.history.length = 4;
     await log.leaderEpochs.assign(2, log.logEndOffset);
     for (let i = 0; i < 10; i++) {
@@ -296,7 +296,7 @@ describe('power loss at every event', () => {
       append(2, 1);
       await flushed;
     }
-    await log.deleteRecordsBefore(30);
+    await log.lifecycle.deleteRecordsBefore(30);
     await flush();
     await world.manager.checkpoint();
   }
@@ -319,7 +319,7 @@ describe('power loss at every event', () => {
       const served = await readAll(world, again);
       expectPrefix(served, Buffer.concat(promises.history), `seed ${stopAt}`);
       outcomes = { ...outcomes, [again.state.kind]: outcomes[again.state.kind as 'open'] + 1 };
-      if (again.state.kind === 'damaged') await world.complete(again.truncateTo(again.logEndOffset));
+      if (again.state.kind === 'damaged') await world.complete(again.lifecycle.truncateTo(again.logEndOffset));
       await world.complete(again.leaderEpochs.assign(99, again.logEndOffset));
       again.appendAsLeader(batch(2), 99, 0);
       await world.complete(again.flush());
@@ -410,7 +410,7 @@ describe('random operations', () => {
           expect(log.logEndOffset).toBeGreaterThanOrEqual(durable);
           model = model.filter((entry) => entry.last < log.logEndOffset);
           if (log.state.kind !== 'damaged') return;
-          await world.complete(log.truncateTo(log.logEndOffset));
+          await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
           // A gap in the part that was never synced, below the log start offset: the log ends before it.
           start = Math.min(start, log.logEndOffset);
         };
@@ -465,7 +465,7 @@ describe('random operations', () => {
               break;
             case 'truncate': {
               const offset = start + Math.floor((log.logEndOffset - start) * operation.part);
-              await world.complete(log.truncateTo(offset));
+              await world.complete(log.lifecycle.truncateTo(offset));
               model = model.filter((entry) => entry.last >= start && entry.last < offset);
               durable = Math.min(durable, log.logEndOffset);
               await beginEpoch();
@@ -473,7 +473,7 @@ describe('random operations', () => {
             }
             case 'delete': {
               const offset = start + Math.floor((log.logEndOffset - start) * operation.part);
-              await world.complete(log.deleteRecordsBefore(offset));
+              await world.complete(log.lifecycle.deleteRecordsBefore(offset));
               start = Math.max(start, offset);
               break;
             }
@@ -483,7 +483,7 @@ describe('random operations', () => {
               break;
             case 'start over':
               start = Math.max(0, log.logEndOffset + operation.skip);
-              await world.complete(log.truncateFullyAndStartAt(start));
+              await world.complete(log.lifecycle.truncateFullyAndStartAt(start));
               model = [];
               durable = start;
               await beginEpoch();

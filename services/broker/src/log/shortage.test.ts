@@ -26,11 +26,11 @@ describe('on a full disk (row 74)', () => {
 
   test('a truncation and a quarantine change nothing, and can be repeated', async () => {
     const { world, log, makeRoom } = await stage();
-    await expect(world.complete(log.truncateTo(5))).rejects.toMatchObject(full);
+    await expect(world.complete(log.lifecycle.truncateTo(5))).rejects.toMatchObject(full);
     await expect(world.complete(world.manager.quarantine(log.topicId, 0))).rejects.toMatchObject(full);
     expect([log.state.kind, log.logEndOffset]).toEqual(['open', 10]);
     makeRoom();
-    await world.complete(log.truncateTo(5));
+    await world.complete(log.lifecycle.truncateTo(5));
     expect([log.logEndOffset, world.failures]).toEqual([5, []]);
   });
 

@@ -70,7 +70,7 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
     for (const target of [follower(6), follower(7, 3), follower(8)]) hosted.setTarget(target);
     await settle();
     expect(hosted.partition?.isLeader).toBe(false);
-    expect(hosted.partition?.following).toEqual({ leader: 2, leaderEpoch: 8 });
+    expect(hosted.partition?.state.following).toEqual({ leader: 2, leaderEpoch: 8 });
     expect(events).toEqual(['fetches from 2 in 8']);
   });
 
@@ -81,7 +81,7 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
       hosted.setTarget(target);
       await settle();
     }
-    expect(hosted.partition?.following).toEqual({ leader: 2, leaderEpoch: 6 });
+    expect(hosted.partition?.state.following).toEqual({ leader: 2, leaderEpoch: 6 });
     expect(events).toEqual(['fetches from 2 in 6']);
   });
 

@@ -101,7 +101,7 @@ export class HostedPartition {
   setConfig(config: LogConfig): void {
     this.#config = config;
     this.#partition?.log.updateConfig(config);
-    this.#partition?.rulesChanged(this.#options.partitionOptions(config).rules);
+    this.#partition?.replica.rulesChanged(this.#options.partitionOptions(config).rules);
   }
 
   /** Resolves when no change of role is in progress. */
@@ -167,19 +167,19 @@ export class HostedPartition {
       this.#options.events.stopFetching(partition);
       if (partition.leaderEpoch >= state.leaderEpoch) return;
       const isStillWanted = (): boolean => this.#target.kind === 'leader' && this.#target.self === self;
-      await partition.lead({ self, replicas, state, version }, isStillWanted);
+      await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
       if (!partition.isLeader) return;
       this.#options.events.led(partition);
     }
-    partition.stateObserved(state, version, replicas);
+    partition.replica.stateObserved(state, version, replicas);
   }
 
   #follow(partition: Partition, { followed }: Extract<Target, { kind: 'follower' }>): void {
     if (partition.leaderEpoch > followed.leaderEpoch) return;
-    const current = partition.following;
+    const current = partition.state.following;
     if (current?.leaderEpoch === followed.leaderEpoch && current.leader === followed.leader) return;
     this.#options.events.stopFetching(partition);
-    partition.follow(followed);
+    partition.replica.follow(followed);
     this.#options.events.startFetching(partition, followed);
   }
 
@@ -187,7 +187,7 @@ export class HostedPartition {
   async #becomeIdle(): Promise<void> {
     const partition = await this.#open();
     this.#options.events.stopFetching(partition);
-    partition.becomeIdle();
+    partition.replica.becomeIdle();
   }
 
   /**
@@ -220,14 +220,14 @@ export class HostedPartition {
   async #truncateDamage(damaged: Partition): Promise<Partition> {
     this.#warn(damaged, 'truncating a damaged log to its intact part');
     await this.#detach(damaged);
-    await damaged.log.truncateTo(damaged.log.damage?.offset ?? damaged.log.logEndOffset);
+    await damaged.log.lifecycle.truncateTo(damaged.log.damage?.offset ?? damaged.log.logEndOffset);
     return this.#reopen();
   }
 
   async #detach(partition: Partition): Promise<void> {
     this.#options.events.stopFetching(partition);
     this.#partition = undefined;
-    await partition.stop();
+    await partition.replica.stop();
   }
 
   async #reopen(): Promise<Partition> {
@@ -254,7 +254,7 @@ export class HostedPartition {
    * this one is repaired (row 21).
    */
   logDamaged(): void {
-    this.#partition?.becomeIdle('storage-failed');
+    this.#partition?.replica.becomeIdle('storage-failed');
     this.#options.events.damageChanged();
     // A follower must stop fetching and be repaired now: its target may not change for a long time.
     if (this.#target.kind === 'follower') this.setTarget({ ...this.#target });
@@ -271,7 +271,7 @@ export class HostedPartition {
     this.#options.logger.error({ ...this.identity, err: error }, 'the log of a replica failed');
     if (this.#partition !== undefined) {
       this.#options.events.stopFetching(this.#partition);
-      this.#partition.becomeIdle('storage-failed');
+      this.#partition.replica.becomeIdle('storage-failed');
     }
     this.#options.events.storageFailed(this, error);
   }

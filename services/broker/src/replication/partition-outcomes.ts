@@ -47,7 +47,7 @@ export interface FollowerRequest {
 }
 
 /** The part of a leader's response that is for one partition. */
-export interface LeaderAnswer {
+export interface LeaderResponse {
   readonly records: readonly Uint8Array[];
   readonly highWatermark: number;
   readonly logStartOffset: number;
@@ -60,7 +60,7 @@ export type ReplicateOutcome =
   | 'appended'
   | 'ignored'
   /** A batch failed validation (row 21), or does not continue the log. It was not appended; fetch again. */
-  | 'refused'
+  | 'rejected'
   /** The first batch starts before this empty log, because the leader deleted only a part of its records. */
   | 'starts-earlier'
   | 'storage-failed';

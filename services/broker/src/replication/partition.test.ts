@@ -6,13 +6,13 @@ test('a follower that restarts its log at the start of the leader keeps running 
   await world.start();
   const partition = await world.replica(0);
   const followed = { leader: 2, leaderEpoch: 5 };
-  partition.follow(followed);
+  partition.replica.follow(followed);
   let isDone = false;
-  const restarting = partition.restartAt(followed, 100, false).then(() => {
+  const restarting = partition.follower.restartAt(followed, 100, false).then(() => {
     isDone = true;
   });
   await world.simulation.runUntil(() => {
-    partition.tick();
+    partition.replica.tick();
     return isDone;
   });
   await restarting;

@@ -1,53 +1,20 @@
-import type { Logger } from '@naru/observability';
-import { batchesOf, encodeMarker, isTransactional, readBatchHeader } from '@naru/record';
-import type { TurnEnd } from '@naru/runtime';
-import { assert, type Clock, unreachable } from '@naru/runtime';
+import { batchesOf, encodeMarker, isTransactional } from '@naru/record';
+import { assert } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import type { EndOffset, FetchedBatches, LeaderAppend, ReadResult } from '../log/log-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { MarkerRequest, ProducerVerdict } from '../log/producers/producer-state.ts';
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
-import type { PartitionState } from '../metadata/partition-state.ts';
-import type { IsrWriter } from '../metadata/partition-state-writer.ts';
-import type { ReplicaTraffic, TopicTraffic } from '../observability/traffic/topic-traffic.ts';
-import { AckQueue, type AckWaiter } from './ack-queue.ts';
-import type { IsrProposal } from './core/isr-proposals.ts';
-import type { Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
-import {
-  type EpochEnd,
-  type FollowerLogEnd,
-  type Reconciliation,
-  reconcile,
-  truncationPoint,
-} from './core/log-reconciliation.ts';
-import { type Effect, type FollowedLeader, PartitionStateMachine } from './core/partition-state-machine.ts';
-import { FollowerLogStarts } from './follower-log-starts.ts';
-import { changeIsr } from './isr-change.ts';
-import { LogSync } from './log-sync.ts';
-import { LogView } from './log-view.ts';
-import type {
-  AppendOutcome,
-  FollowerRequest,
-  LeaderAnswer,
-  LeaderCheck,
-  MarkersOutcome,
-  ReplicateOutcome,
-} from './partition-outcomes.ts';
-import type { TruncationGuard } from './truncation-guard.ts';
-import { Watchers } from './watchers.ts';
+import type { TopicTraffic } from '../observability/traffic/topic-traffic.ts';
+import type { AckWaiter } from './ack-queue.ts';
+import { type FollowerLogEnd, type Reconciliation, reconcile } from './core/log-reconciliation.ts';
+import type { FollowerLogStarts } from './follower-log-starts.ts';
+import { LocalReplica, type LocalReplicaOptions, type ReplicaState } from './local-replica.ts';
+import { PartitionFollower, type PartitionFollowerOptions } from './partition-follower.ts';
+import type { AppendOutcome, FollowerRequest, LeaderCheck, MarkersOutcome } from './partition-outcomes.ts';
+import type { Watchers } from './watchers.ts';
 
-export interface PartitionOptions {
-  readonly log: PartitionLog;
-  /** The checkpointed high watermark; 0 when there is none. */
-  readonly highWatermark: number;
-  readonly rules: ReplicationRules;
-  readonly registrations: Registrations;
-  readonly clock: Clock;
-  readonly turnEnd: TurnEnd;
-  readonly isrWriter: IsrWriter;
-  readonly truncationGuard: Pick<TruncationGuard, 'permits'>;
-  readonly logger: Logger;
-  readonly traffic: ReplicaTraffic;
+export interface PartitionOptions extends Omit<LocalReplicaOptions, 'onFollowerProgress'>, PartitionFollowerOptions {
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: (partition: Partition) => void;
 }
@@ -58,9 +25,8 @@ const noOffsets: readonly number[] = [];
 export type Isolation = 'read_uncommitted' | 'read_committed';
 
 /**
- * One replica on this broker: the pure state machine, its log, and the requests that wait for it. The whole path of a
- * record is synchronous. What takes time (a sync, a write to the coordinators, a truncation) returns as another event.
- * `HostedPartition` orders the changes of role.
+ * A partition with a replica on this broker, as request handlers see it. This class is the leader's side: appends by
+ * producers, and reads by consumers and followers. An append is synchronous up to the write into the page cache.
  */
 export class Partition {
   readonly log: PartitionLog;
@@ -68,24 +34,13 @@ export class Partition {
   readonly topicId: string;
   readonly index: number;
   readonly traffic: TopicTraffic;
-  /** Woken when consumers can read more, or can no longer read here. */
-  readonly highWatermarkWatchers = new Watchers();
-  /** Woken when followers can fetch more, or can no longer fetch here. */
-  readonly logEndWatchers = new Watchers();
-  /** Only used while this replica leads. */
-  readonly followerLogStarts = new FollowerLogStarts();
-  readonly #machine: PartitionStateMachine;
-  readonly #acks = new AckQueue();
+  /** Changes the role, and maintains the ISR and the high watermark. */
+  readonly replica: LocalReplica;
+  readonly follower: PartitionFollower;
+  readonly state: ReplicaState;
+  readonly highWatermarkWatchers: Watchers;
+  readonly followerLogStarts: FollowerLogStarts;
   readonly #options: PartitionOptions;
-  #rules: ReplicationRules;
-  /** The highest controller epoch seen: an ISR change must not write back an older one (Z13). */
-  #controllerEpoch = 0;
-  readonly #sync: LogSync;
-  readonly #logView: LogView;
-  /** Members of the last committed ISR that this replica has seen as its leader. */
-  #inSyncCount = 0;
-  /** A truncation in progress. Nothing else may change the log until it has ended. */
-  #mutation: Promise<unknown> | undefined;
 
   constructor(options: PartitionOptions) {
     const { log } = options;
@@ -95,26 +50,15 @@ export class Partition {
     this.index = log.partition;
     this.traffic = options.traffic.ofTopic(log);
     this.#options = options;
-    this.#rules = options.rules;
-    const { logStartOffset, logEndOffset, flushedOffset } = log;
-    const restored = { logStartOffset, logEndOffset, flushedOffset, highWatermark: options.highWatermark };
-    this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations);
-    this.#logView = new LogView(log, this.#machine);
-    this.#sync = new LogSync({
-      log,
-      turnEnd: options.turnEnd,
-      isWanted: () => this.#rules.flushBeforeAck && log.logEndOffset > this.#machine.flushedOffset,
-      onFlushed: () => this.#flushed(),
-    });
-  }
-
-  /** Read-only outside this class. */
-  get state(): Omit<PartitionStateMachine, 'lead' | 'follow' | 'becomeIdle'> {
-    return this.#machine;
+    this.replica = new LocalReplica({ ...options, onFollowerProgress: () => options.onFollowerProgress(this) });
+    this.follower = new PartitionFollower(this.replica, options);
+    this.state = this.replica.state;
+    this.highWatermarkWatchers = this.replica.highWatermarkWatchers;
+    this.followerLogStarts = this.replica.followerLogStarts;
   }
 
   get highWatermark(): number {
-    return this.#machine.highWatermark;
+    return this.state.highWatermark;
   }
 
   /** Taken from the log, because retention moves it between two events of the state machine. */
@@ -123,23 +67,19 @@ export class Partition {
   }
 
   get leaderEpoch(): number {
-    return this.#machine.leaderEpoch;
-  }
-
-  get following(): FollowedLeader | undefined {
-    return this.#machine.following;
+    return this.state.leaderEpoch;
   }
 
   get isLeader(): boolean {
-    return this.#machine.role === 'leader';
+    return this.state.role === 'leader';
   }
 
   // For clients.
 
   checkLeader(clientEpoch: number): LeaderCheck {
-    if (clientEpoch >= 0 && clientEpoch < this.#machine.leaderEpoch) return 'fenced-leader-epoch';
-    if (clientEpoch > this.#machine.leaderEpoch) return 'unknown-leader-epoch';
-    if (this.#machine.role !== 'leader') return this.log.state.kind === 'failed' ? 'storage-failed' : 'not-leader';
+    if (clientEpoch >= 0 && clientEpoch < this.state.leaderEpoch) return 'fenced-leader-epoch';
+    if (clientEpoch > this.state.leaderEpoch) return 'unknown-leader-epoch';
+    if (this.state.role !== 'leader') return this.log.state.kind === 'failed' ? 'storage-failed' : 'not-leader';
     return 'leader';
   }
 
@@ -149,7 +89,7 @@ export class Partition {
    * not be replicated yet. So do all transactional batches: what only the leader has can be lost after the commit.
    */
   append(records: Uint8Array, requiresAll: boolean, guard?: VerificationGuard): AppendOutcome {
-    const leader = this.#machine.leader;
+    const leader = this.state.leader;
     if (leader === undefined) return { kind: 'not-leader' };
     if (!requiresAll && isTransactional(records)) return { kind: 'invalid-required-acks' };
     // Checked before the append: a refused record must not be in the log (C13, row 7).
@@ -172,7 +112,7 @@ export class Partition {
    * decided for good: consumers see the result as soon as the markers are replicated.
    */
   appendMarkers(markers: readonly MarkerRequest[]): MarkersOutcome {
-    const { leader } = this.#machine;
+    const { leader } = this.state;
     if (leader === undefined) return { kind: 'not-leader' };
     if (leader.isUnderMinInSync) return { kind: 'not-enough-replicas' };
     const verdicts = markers.map((marker) => this.log.producers.checkMarker(marker));
@@ -188,10 +128,8 @@ export class Partition {
   }
 
   #appendToLog(records: Uint8Array): LeaderAppend {
-    const appended = this.log.appendAsLeader(records, this.#machine.leaderEpoch, this.#options.clock.wallMs());
-    this.#apply(this.#machine.appended(this.log.logEndOffset));
-    this.logEndWatchers.wakeAll();
-    this.#sync.want();
+    const appended = this.log.appendAsLeader(records, this.state.leaderEpoch, this.#options.clock.wallMs());
+    this.replica.appendedAsLeader();
     return appended;
   }
 
@@ -238,11 +176,9 @@ export class Partition {
     return { ...outcome, baseOffset, batchBaseOffsets };
   }
 
-  /** Notifies `waiter` when the high watermark reaches `endOffset`, or when it will not; possibly at once. */
+  /** See `LocalReplica.awaitReplication`. */
   awaitReplication(endOffset: number, waiter: AckWaiter): void {
-    if (this.#machine.highWatermark >= endOffset) waiter.acknowledged('replicated');
-    else if (this.#machine.role !== 'leader') waiter.acknowledged('leadership-lost');
-    else this.#acks.add(endOffset, waiter);
+    this.replica.awaitReplication(endOffset, waiter);
   }
 
   /**
@@ -253,18 +189,18 @@ export class Partition {
    * write waits. With several replicas, acks=1 says nothing about the high watermark, as in Kafka.
    */
   acknowledgedIsCommitted(): Promise<void> | undefined {
-    const { leader, highWatermark, logEndOffset } = this.#machine;
+    const { leader, highWatermark, logEndOffset } = this.state;
     if (!leader?.isAlone || highWatermark >= logEndOffset) return undefined;
     return new Promise((resolve) => this.awaitReplication(logEndOffset, { acknowledged: () => resolve() }));
   }
 
   get lastStableOffset(): EndOffset {
-    return this.log.committed.endOffset(this.#machine.highWatermark);
+    return this.log.committed.lastStableOffset(this.state.highWatermark);
   }
 
   /** The end of what consumers can read. It moves only together with the high watermark. */
   endFor(isolation: Isolation): EndOffset {
-    return isolation === 'read_committed' ? this.lastStableOffset : this.#machine.highWatermark;
+    return isolation === 'read_committed' ? this.lastStableOffset : this.state.highWatermark;
   }
 
   /** Reads from memory, up to the end for consumers. Undefined: the records must be read from disk. */
@@ -283,7 +219,7 @@ export class Partition {
    * rule as for followers.
    */
   checkPosition(reader: FollowerLogEnd): Reconciliation {
-    return reconcile(reader, this.#logView);
+    return reconcile(reader, this.replica.logView);
   }
 
   /**
@@ -291,9 +227,9 @@ export class Partition {
    * deleted. Followers learn of it from their fetches. Throws `StorageError`.
    */
   async deleteRecordsBefore(offset: number): Promise<void> {
-    assert(offset <= this.#machine.highWatermark, 'only committed records are deleted');
-    await this.log.deleteRecordsBefore(offset);
-    this.#logStartMoved();
+    assert(offset <= this.state.highWatermark, 'only committed records are deleted');
+    await this.log.lifecycle.deleteRecordsBefore(offset);
+    this.replica.logStartMoved();
     this.followerLogStarts.watchers.wakeAll();
   }
 
@@ -304,279 +240,20 @@ export class Partition {
     const check = this.checkLeader(request.leaderEpoch);
     if (check !== 'leader') return check;
     this.followerLogStarts.fetched(request.brokerId, request.brokerEpoch, request.logStartOffset);
-    const result = reconcile(request, this.#logView);
-    if (result.kind === 'consistent') {
-      this.#apply(this.#machine.followerFetched(request, this.#options.clock.monotonicMs()));
-    }
+    const result = reconcile(request, this.replica.logView);
+    if (result.kind === 'consistent') this.replica.followerFetched(request);
     return result;
   }
 
   readNowForFollower(offset: number, maxBytes: number): FetchedBatches | undefined {
-    return this.log.readNow(offset, maxBytes, this.#machine.logEndOffset);
+    return this.log.readNow(offset, maxBytes, this.state.logEndOffset);
   }
 
   readForFollower(offset: number, maxBytes: number): Promise<ReadResult> {
-    return this.log.read(offset, maxBytes, this.#machine.logEndOffset);
+    return this.log.read(offset, maxBytes, this.state.logEndOffset);
   }
 
   sentToFollower(records: readonly Uint8Array[]): void {
     for (const { length } of records) this.#options.traffic.replicationBytesOut.add(length);
-  }
-
-  // As follower.
-
-  /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
-  replicate(followed: FollowedLeader, fetchOffset: number, answer: LeaderAnswer): ReplicateOutcome {
-    if (!this.#isCurrent(followed) || this.log.logEndOffset !== fetchOffset) return 'ignored';
-    try {
-      this.log.followRemovals(answer.removedBelow ?? 0);
-      for (const records of answer.records) {
-        this.#options.traffic.replicationBytesIn.add(records.length);
-        const appended = this.log.appendAsFollower(records, {
-          fetchOffset: this.log.logEndOffset,
-          epochMax: followed.leaderEpoch,
-        });
-        if (appended.kind !== 'appended') {
-          const isEmpty = this.log.logStartOffset === this.log.logEndOffset;
-          if (isEmpty && appended.kind === 'unexpected-offset' && appended.found < appended.expected) {
-            return 'starts-earlier';
-          }
-          this.#options.logger.error({ ...this.#label, ...appended }, 'rejected a batch from the leader');
-          return 'refused';
-        }
-      }
-    } catch (error) {
-      if (error instanceof StorageError) return 'storage-failed';
-      throw error;
-    } finally {
-      if (this.log.logEndOffset > fetchOffset) {
-        this.#apply(this.#machine.appended(this.log.logEndOffset));
-        this.#sync.want();
-      }
-    }
-    this.#apply(this.#machine.leaderAnswered(answer.highWatermark));
-    if (answer.logStartOffset > this.log.logStartOffset) this.#deleteBefore(answer.logStartOffset);
-    return 'appended';
-  }
-
-  /**
-   * Truncates to where both logs agree, as far as the leader could tell (row 3). Then the follower fetches again.
-   * Resolves with false when it has refused to remove records that may be committed (row 67).
-   */
-  truncateAtDivergence(followed: FollowedLeader, answered: EpochEnd, isSuperseded: boolean): Promise<boolean> {
-    return this.#mutate(followed, async () => {
-      const { logStartOffset, logEndOffset } = this.log;
-      const to = truncationPoint(answered, this.#logView.endOf(answered.epoch), logStartOffset);
-      if (!(await this.#mayTruncate(followed, to, isSuperseded))) return false;
-      this.#options.logger.info(
-        { ...this.#label, from: logEndOffset, to, answered },
-        'truncating the log to match the leader',
-      );
-      if (to < logStartOffset) await this.log.truncateFullyAndStartAt(to);
-      else await this.log.truncateTo(to);
-      return true;
-    });
-  }
-
-  /**
-   * The leader does not have the records at this replica's log end. Empties the log and continues at the leader's log
-   * start. Resolves with false when it has refused to remove records that may be committed (row 67).
-   */
-  restartAt(followed: FollowedLeader, leaderLogStartOffset: number, isSuperseded: boolean): Promise<boolean> {
-    return this.#mutate(followed, async () => {
-      if (!(await this.#mayTruncate(followed, leaderLogStartOffset, isSuperseded))) return false;
-      this.#options.logger.warn(
-        { ...this.#label, from: this.log.logEndOffset, to: leaderLogStartOffset },
-        'restarting the log at the log start offset of the leader',
-      );
-      await this.log.truncateFullyAndStartAt(leaderLogStartOffset);
-      return true;
-    });
-  }
-
-  /**
-   * The leader's log starts within a batch, which followers get as a whole. Restarts the log at the first offset of the
-   * batch and appends it. Then the log start follows that of the leader.
-   */
-  async restartWithBatch(followed: FollowedLeader, answer: LeaderAnswer): Promise<boolean> {
-    const [first] = answer.records;
-    if (first === undefined) return true;
-    const { baseOffset } = readBatchHeader(first);
-    await this.#mutate(followed, () => this.log.truncateFullyAndStartAt(baseOffset).then(() => true));
-    this.replicate(followed, baseOffset, answer);
-    return true;
-  }
-
-  // Roles. These are called one at a time.
-
-  /**
-   * Makes the leader epoch durable before the first append in it (row 62). By then, the replica may no longer have to
-   * lead. Fails with `StorageError`.
-   */
-  async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
-    this.becomeIdle();
-    await this.#mutation;
-    const epochStartOffset = this.log.logEndOffset;
-    await this.log.assignEpoch(leadership.state.leaderEpoch, epochStartOffset);
-    if (!isStillWanted()) return;
-    assert(epochStartOffset === this.log.logEndOffset, 'nothing is appended between two roles');
-    this.#controllerEpoch = Math.max(this.#controllerEpoch, leadership.state.controllerEpoch);
-    this.log.producers.forgetVerifications();
-    this.#apply(this.#machine.lead({ ...leadership, epochStartOffset }, this.#options.clock.monotonicMs()));
-    this.#inSyncCount = leadership.state.isr.length;
-    this.#sync.want();
-    this.#options.logger.info({ ...this.#label, leaderEpoch: this.leaderEpoch, epochStartOffset }, 'became leader');
-  }
-
-  follow(followed: FollowedLeader): void {
-    this.#failWaiters('leadership-lost');
-    this.#machine.follow(followed);
-    this.#sync.want();
-    this.#options.logger.info({ ...this.#label, ...followed }, 'became follower');
-  }
-
-  becomeIdle(reason: 'leadership-lost' | 'storage-failed' = 'leadership-lost'): void {
-    this.#machine.becomeIdle();
-    this.#failWaiters(reason);
-  }
-
-  // Other events.
-
-  stateObserved(state: PartitionState, version: number, replicas: readonly number[]): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#controllerEpoch = Math.max(this.#controllerEpoch, state.controllerEpoch);
-    this.#apply(this.#machine.stateObserved(state, version, nowMs));
-    this.#apply(this.#machine.replicasChanged(replicas, nowMs));
-  }
-
-  registrationsChanged(registrations: Registrations): void {
-    this.#apply(this.#machine.registrationsChanged(registrations, this.#options.clock.monotonicMs()));
-  }
-
-  rulesChanged(rules: ReplicationRules): void {
-    this.#rules = rules;
-    this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
-    this.#sync.want();
-  }
-
-  tick(): void {
-    this.#logStartMoved();
-    // On a follower, nothing else asks for the last stable offset, and decided transactions would accumulate.
-    this.log.committed.endOffset(this.#machine.highWatermark);
-    // Retries a sync that failed because the disk was full.
-    this.#sync.want();
-    this.#apply(this.#machine.tick(this.#options.clock.monotonicMs()));
-  }
-
-  /** Becomes idle, and waits for a truncation in progress. The log stays open: the log manager closes it. */
-  async stop(): Promise<void> {
-    this.becomeIdle();
-    await this.#mutation;
-  }
-
-  get #label(): { readonly topic: string; readonly partition: number } {
-    return { topic: this.topic, partition: this.index };
-  }
-
-  #isCurrent(followed: FollowedLeader): boolean {
-    const following = this.#machine.following;
-    return (
-      following !== undefined &&
-      this.#mutation === undefined &&
-      following.leaderEpoch === followed.leaderEpoch &&
-      following.leader === followed.leader
-    );
-  }
-
-  /**
-   * Runs `change` if this replica still follows `followed`, and no other change at the same time. Then updates the
-   * state machine. Resolves with false when the replica has refused the change.
-   */
-  async #mutate(followed: FollowedLeader, change: () => Promise<boolean>): Promise<boolean> {
-    if (!this.#isCurrent(followed)) return true;
-    const mutation = change().finally(() => {
-      this.#mutation = undefined;
-      this.#machine.truncated(this.log);
-    });
-    // Others that wait for it only need to know when it ends.
-    this.#mutation = mutation.catch(() => {});
-    return mutation;
-  }
-
-  #mayTruncate(followed: FollowedLeader, to: number, isSuperseded: boolean): Promise<boolean> {
-    const { log, highWatermark } = this;
-    const { logEndOffset } = log;
-    const lastEpoch = log.leaderEpochs.epochOf(logEndOffset - 1);
-    const request = { to, logEndOffset, highWatermark, lastEpoch, isSuperseded };
-    return this.#options.truncationGuard.permits(log, followed, request);
-  }
-
-  #deleteBefore(offset: number): void {
-    this.log.deleteRecordsBefore(Math.min(offset, this.#machine.highWatermark)).then(
-      () => this.#logStartMoved(),
-      (error: unknown) =>
-        this.#options.logger.error({ ...this.#label, err: error }, 'could not move the log start offset'),
-    );
-  }
-
-  #logStartMoved(): void {
-    // A truncation moves the start and the end in several steps, and reports both when it is complete.
-    if (this.#mutation !== undefined) return;
-    if (this.log.logStartOffset <= this.#machine.logStartOffset) return;
-    this.#apply(this.#machine.logStartMoved(this.log.logStartOffset));
-    if (this.#machine.role === 'follower') this.#options.onFollowerProgress(this);
-  }
-
-  #flushed(): void {
-    const synced = this.log.flushedOffset - this.#machine.flushedOffset;
-    if (synced > 0) this.#options.traffic.syncedRecords.observe(synced);
-    this.#apply(this.#machine.flushed(this.log.flushedOffset));
-    if (this.#machine.role === 'follower') this.#options.onFollowerProgress(this);
-  }
-
-  #apply(effects: readonly Effect[]): void {
-    for (const effect of effects) {
-      switch (effect.kind) {
-        case 'high-watermark-advanced':
-          this.#acks.highWatermarkAdvanced(effect.highWatermark);
-          this.highWatermarkWatchers.wakeAll();
-          break;
-        case 'propose-isr':
-          void this.#propose(effect.proposal, effect.leadership);
-          break;
-        case 'isr-changed':
-          this.#options.logger.info({ ...this.#label, isr: effect.isr.map((m) => m.brokerId) }, 'ISR changed');
-          this.#options.traffic.isrChanged(this.#inSyncCount, effect.isr.length);
-          this.#inSyncCount = effect.isr.length;
-          if (this.#machine.leader?.isUnderMinInSync) this.#acks.failAll('not-enough-replicas');
-          break;
-        case 'leadership-lost':
-          this.#failWaiters('leadership-lost');
-          break;
-        default:
-          unreachable(effect);
-      }
-    }
-  }
-
-  #failWaiters(reason: 'leadership-lost' | 'storage-failed'): void {
-    this.#acks.failAll(reason);
-    this.highWatermarkWatchers.wakeAll();
-    this.logEndWatchers.wakeAll();
-    this.followerLogStarts.forget();
-  }
-
-  async #propose(proposal: IsrProposal, leadership: Leadership): Promise<void> {
-    const { isr, elr } = proposal;
-    this.#options.logger.info(
-      { ...this.#label, isr: isr.map((m) => m.brokerId), elr: elr.map((m) => m.brokerId) },
-      'proposing an ISR change',
-    );
-    const outcome = await changeIsr(
-      this.#options.isrWriter,
-      { ...this.#label, topicId: this.topicId, leadership, proposal, controllerEpoch: this.#controllerEpoch },
-      this.#options.logger,
-    );
-    this.#apply(this.#machine.proposalAnswered(leadership, proposal, outcome, this.#options.clock.monotonicMs()));
   }
 }

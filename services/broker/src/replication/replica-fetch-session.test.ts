@@ -222,7 +222,7 @@ describe('partitions that leave the session', () => {
     leader.request(all(2));
     await leader.run(600);
     leader.request([]);
-    leader.partitions[1]?.becomeIdle();
+    leader.partitions[1]?.replica.becomeIdle();
     await leader.run();
     expect(leader.last).toEqual([`1@0 error ${errorCodes.NOT_LEADER_OR_FOLLOWER}`]);
   });
@@ -263,8 +263,8 @@ describe('a fetch counts for all partitions in the session', () => {
     leader.request([{ partition: 0, fetchOffset: 1 }]);
     await leader.run(600);
     const state = { leader: 1, leaderEpoch, isr: [{ brokerId: 1, brokerEpoch: 101 }], elr: [], controllerEpoch: 1 };
-    leader.partitions[0]?.stateObserved(state, 6, [1]);
-    leader.partitions[0]?.stateObserved(state, 7, [1, 2]);
+    leader.partitions[0]?.replica.stateObserved(state, 6, [1]);
+    leader.partitions[0]?.replica.stateObserved(state, 7, [1, 2]);
     expect(leader.partitions[0]?.state.leader?.progressOf(2)).toBeUndefined();
     leader.request([]);
     expect(leader.partitions[0]?.state.leader?.progressOf(2)?.replicatedOffset).toBe(1);
@@ -278,7 +278,7 @@ describe('a fetch counts for all partitions in the session', () => {
       leader.request([]);
     }
     leader.append(0);
-    leader.partitions[0]?.tick();
+    leader.partitions[0]?.replica.tick();
     expect(leader.partitions[0]?.state.leader?.inSync.committed.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
     expect(leader.partitions[0]?.state.leader?.inSync.maximal).toHaveLength(2);
     const isLagging = leader.partitions[0]?.state.leader?.progressOf(2)?.isLagging(1, 0, 60_000, 10_000);
@@ -303,7 +303,7 @@ describe('records from disk', () => {
     for (let i = 0; i < 30; i++) leader.append(0);
     await leader.run(100);
     leader.request([{ partition: 0, fetchOffset: 0 }]);
-    leader.partitions[0]?.becomeIdle();
+    leader.partitions[0]?.replica.becomeIdle();
     await leader.run(100);
     expect(leader.last).toEqual([`0@0 error ${errorCodes.NOT_LEADER_OR_FOLLOWER}`]);
   });

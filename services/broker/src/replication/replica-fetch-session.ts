@@ -56,7 +56,7 @@ class FollowedPartition implements Watcher {
     this.position = position;
     this.#onWake = events.onLogEnd;
     this.highWatermarkWatcher = { wake: () => events.onHighWatermark(this) };
-    partition.logEndWatchers.add(this);
+    partition.replica.logEndWatchers.add(this);
     partition.highWatermarkWatchers.add(this.highWatermarkWatcher);
   }
 
@@ -74,7 +74,7 @@ class FollowedPartition implements Watcher {
   }
 
   release(): void {
-    this.partition.logEndWatchers.delete(this);
+    this.partition.replica.logEndWatchers.delete(this);
     this.partition.highWatermarkWatchers.delete(this.highWatermarkWatcher);
   }
 }

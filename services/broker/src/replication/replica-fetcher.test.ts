@@ -2,7 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { silentLogger } from '@naru/observability';
 import { createRpc, type RpcStream, type replication, replicationMethods, stream } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
-import { stampBatches } from '../log/appended-batches.ts';
+import { assignOffsets } from '../log/log-validator.ts';
 import { batch, topicId } from '../log/testing/log-world.ts';
 import type { Partition } from './partition.ts';
 import { ReplicaFetcher, type ReplicaFetcherConfig } from './replica-fetcher.ts';
@@ -55,7 +55,7 @@ class Follower {
     for (let i = 0; i < count; i++) {
       const partition = await world.replica(i);
       follower.partitions.push(partition);
-      partition.follow(followed);
+      partition.replica.follow(followed);
       follower.fetcher.add(partition, followed);
     }
     follower.fetcher.setLeader({ address: { host: 'leader', port: 9093 }, brokerEpoch: 102 });
@@ -100,7 +100,7 @@ class Follower {
 
 function records(baseOffset: number, count = 1, leaderEpoch = followed.leaderEpoch): Uint8Array {
   const bytes = batch(count);
-  stampBatches(bytes, { baseOffset, leaderEpoch, logAppendTimeMs: undefined });
+  assignOffsets(bytes, { baseOffset, leaderEpoch, logAppendTimeMs: undefined });
   return bytes;
 }
 
@@ -155,7 +155,7 @@ describe('a response that crosses a change', () => {
     const [partition] = follower.partitions as [Partition];
     const next = { leader: 2, leaderEpoch: 6 };
     follower.fetcher.remove(partition);
-    partition.follow(next);
+    partition.replica.follow(next);
     follower.fetcher.add(partition, next);
     await follower.answer({ partition: 0, fetchOffset: 0, diverging: { epoch: 3, endOffset: 0 } });
     expect(partition.log.logEndOffset).toBe(0);

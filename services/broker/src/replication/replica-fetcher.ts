@@ -227,19 +227,19 @@ export class ReplicaFetcher {
       // The log end has changed since the request. Send the new position.
       this.#changed.add(assignment);
     } else if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-      this.#truncate(assignment, partition.restartAt(followed, answer.logStartOffset, answer.superseded));
+      this.#truncate(assignment, partition.follower.restartAt(followed, answer.logStartOffset, answer.superseded));
     } else if (errorCode !== errorCodes.NONE) {
       this.#backOff(assignment, errorCode);
     } else if (diverging !== undefined) {
-      this.#truncate(assignment, partition.truncateAtDivergence(followed, diverging, answer.superseded));
+      this.#truncate(assignment, partition.follower.truncateAtDivergence(followed, diverging, answer.superseded));
     } else this.#replicate(assignment, answer);
   }
 
   #replicate(assignment: Assignment, answer: replication.ReplicaPartitionFetched): void {
     const { partition, followed } = assignment;
-    const outcome = partition.replicate(followed, answer.fetchOffset, answer);
+    const outcome = partition.follower.replicate(followed, answer.fetchOffset, answer);
     if (outcome === 'starts-earlier') {
-      this.#truncate(assignment, partition.restartWithBatch(followed, answer));
+      this.#truncate(assignment, partition.follower.restartWithBatch(followed, answer));
     } else if (outcome !== 'appended') {
       this.#backOff(assignment, undefined);
     } else {

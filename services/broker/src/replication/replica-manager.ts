@@ -175,7 +175,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     this.#self = self;
     if (self === undefined) {
       for (const hosted of this.hosted) {
-        hosted.partition?.becomeIdle();
+        hosted.partition?.replica.becomeIdle();
         hosted.setTarget({ kind: 'idle' });
       }
     } else if (this.#image !== undefined) {
@@ -230,7 +230,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   }
 
   #updateAdmissible(hosted: HostedPartition | undefined): void {
-    hosted?.partition?.registrationsChanged(this.#admissibleFor(hosted.identity));
+    hosted?.partition?.replica.registrationsChanged(this.#admissibleFor(hosted.identity));
   }
 
   /**
@@ -348,7 +348,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       logger,
       traffic: this.traffic,
       onFollowerProgress: (partition) => {
-        const leader = partition.following?.leader;
+        const leader = partition.state.following?.leader;
         if (leader !== undefined) this.#fetchers.get(leader)?.reportProgress(partition);
       },
     };
@@ -410,7 +410,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   #tickLater(): void {
     this.#tickTimer = this.#options.timers.after(tickMs, () => {
-      for (const hosted of this.hosted) hosted.partition?.tick();
+      for (const hosted of this.hosted) hosted.partition?.replica.tick();
       this.#tickLater();
     });
   }
@@ -425,7 +425,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const all = this.hosted;
     for (const { partition } of all) {
       if (partition === undefined) continue;
-      partition.becomeIdle();
+      partition.replica.becomeIdle();
       this.#lastHighWatermarks.set(replicaKey(partition.topicId, partition.index), partition.highWatermark);
     }
     for (const hosted of all) hosted.setTarget({ kind: 'closed' });

@@ -146,7 +146,7 @@ describe('L9', () => {
       await world.complete(world.manager.compact());
       const isCompacted = (await recordsOf(world, log)).length < 100;
       expect(isCompacted).toBe((policy as readonly string[]).includes('compact'));
-      await world.complete(log.applyRetention(world.node.runtime.clock.wallMs() + 1e9, log.logEndOffset));
+      await world.complete(log.lifecycle.applyRetention(world.node.runtime.clock.wallMs() + 1e9, log.logEndOffset));
       expect(log.logStartOffset > 0).toBe((policy as readonly string[]).includes('delete'));
     }
   });
@@ -320,8 +320,8 @@ describe('concurrent operations', () => {
         const start = world.simulation.eventCount;
         const cleaning = world.manager.compact();
         await world.simulation.runUntil(() => world.simulation.eventCount >= start + afterEvents);
-        if (change === 'truncate') await world.complete(log.truncateTo(30));
-        if (change === 'delete') await world.complete(log.deleteRecordsBefore(60));
+        if (change === 'truncate') await world.complete(log.lifecycle.truncateTo(30));
+        if (change === 'delete') await world.complete(log.lifecycle.deleteRecordsBefore(60));
         if (change === 'append') append(log, [{ key: 'new', value: 'n' }]);
         if (change === 'close') await world.complete(world.manager.close(1));
         await world.complete(cleaning);
@@ -350,7 +350,7 @@ describe('concurrent operations', () => {
     const log = await openLeader(world);
     await fill(world, log, 100, 5);
     await cleanAll(world, log);
-    await world.complete(log.truncateTo(60));
+    await world.complete(log.lifecycle.truncateTo(60));
     const path = `${dataDirectory}/cleaner-offset-checkpoint`;
     const cleanedTo = (): number =>
       Number(Buffer.from(world.node.disk.contentOf(path)).toString().split('\n')[2]?.split(' ')[2]);
@@ -402,7 +402,7 @@ describe('followers', () => {
       if (result.kind !== 'batches') throw new Error(result.kind);
       for (const records of result.records) {
         const fetched = { fetchOffset: follower.logEndOffset };
-        expect(follower.appendAsFollower(records.slice(), fetched).kind).toBe('appended');
+        expect(follower.followerAppender.append(records.slice(), fetched).kind).toBe('appended');
       }
     }
   }
@@ -413,8 +413,8 @@ describe('followers', () => {
     const other = new LogWorld('follower', compactConfig);
     const follower = await other.open();
     const gapped = await readAll(world, leader, 90);
-    expect(follower.appendAsFollower(gapped.slice()).kind).toBe('unexpected-offset');
-    expect(follower.appendAsFollower(gapped.slice(), { fetchOffset: 7 }).kind).toBe('unexpected-offset');
+    expect(follower.followerAppender.append(gapped.slice()).kind).toBe('unexpected-offset');
+    expect(follower.followerAppender.append(gapped.slice(), { fetchOffset: 7 }).kind).toBe('unexpected-offset');
     await follow(world, leader, follower);
     await other.complete(follower.flush());
     expect((await readAll(other, follower)).equals(await readAll(world, leader))).toBe(true);
@@ -446,7 +446,7 @@ describe('followers', () => {
     const follower = await other.open();
     await follow(world, leader, follower);
     for (const offset of [110, 99, 50, 2]) {
-      await other.complete(follower.truncateTo(offset));
+      await other.complete(follower.lifecycle.truncateTo(offset));
       expect(follower.logEndOffset).toBeLessThanOrEqual(offset);
       await follow(world, leader, follower);
       expect((await readAll(other, follower)).equals(await readAll(world, leader))).toBe(true);

@@ -111,7 +111,7 @@ export class LogCleaner {
     for (const log of [...this.#options.logs()]) {
       if (!isCompacted(log.config)) continue;
       try {
-        if (log.rollWhenOld(this.#options.runtime.clock.wallMs())) await log.flush();
+        if (log.lifecycle.rollWhenOld(this.#options.runtime.clock.wallMs())) await log.flush();
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
       }

@@ -183,7 +183,7 @@ export class CleaningPass {
       }
       await cleaned.finish();
       const removals = { markers: markers.removed, below: this.#hasRemoved ? this.#endOffset : 0 };
-      if (await this.#log.replaceSegments(group, cleaned, this.#truncationsAtStart, removals)) return true;
+      if (await this.#log.lifecycle.replaceSegments(group, cleaned, this.#truncationsAtStart, removals)) return true;
       await cleaned.discard();
       return false;
     } catch (error) {

@@ -30,7 +30,7 @@ export async function findLogToClean(
   if (log.state.kind !== 'open' || !isCompacted(log.config)) return undefined;
   const segments = await cleanableSegments(
     log,
-    Math.min(log.committed.endOffset(bounds.highWatermark), log.flushedOffset),
+    Math.min(log.committed.lastStableOffset(bounds.highWatermark), log.flushedOffset),
     bounds.nowMs,
   );
   const isKnown = bounds.cleanedTo >= log.logStartOffset && bounds.cleanedTo <= log.logEndOffset;

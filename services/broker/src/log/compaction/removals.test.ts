@@ -44,8 +44,8 @@ class Pair {
     for (let i = 0; i < batchesMax && follower.logEndOffset < leader.logEndOffset; i++) {
       const read = await this.leaderWorld.complete(leader.read(follower.logEndOffset, 1, leader.logEndOffset));
       if (read.kind !== 'batches') throw new Error(read.kind);
-      follower.followRemovals(leader.removedBelow);
-      follower.appendAsFollower(Buffer.concat(read.records), { fetchOffset: follower.logEndOffset });
+      follower.followerAppender.followRemovals(leader.removedBelow);
+      follower.followerAppender.append(Buffer.concat(read.records), { fetchOffset: follower.logEndOffset });
     }
     await this.followerWorld.complete(follower.flush());
   }

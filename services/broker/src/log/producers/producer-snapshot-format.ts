@@ -9,7 +9,7 @@ import {
   writeInt64,
 } from '@naru/record';
 import { groupBy } from '@naru/runtime';
-import type { Decided } from '../transactions/undecided-transactions.ts';
+import type { Decided } from '../transactions/last-stable-offset.ts';
 import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './producer-state.ts';
 
 /**

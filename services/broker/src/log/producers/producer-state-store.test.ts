@@ -83,7 +83,7 @@ describe('row 39: the producer state survives a stop', () => {
     const { world, log: follower } = await opened('follower');
     const run = producerBatches([of(0, 3), of(3, 2), of(5, 1)]);
     log.appendAsLeader(run, 0, 0);
-    follower.appendAsFollower(run);
+    follower.followerAppender.append(run);
     expect(comparable(follower.producers)).toEqual(comparable(log.producers));
     world.node.crash();
     expect(comparable((await world.open()).producers)).toEqual(comparable(log.producers));
@@ -111,7 +111,7 @@ test('a truncation restores the earlier producer state', async () => {
   const { world, log } = await opened('cut');
   fill(log);
   await world.complete(log.flush());
-  await world.complete(log.truncateTo(40));
+  await world.complete(log.lifecycle.truncateTo(40));
   expect(log.logEndOffset).toBe(39);
   const expected = { kind: 'out-of-order-sequence' };
   expect(log.producers.check(producerBatch(of(42)))).toEqual(expected);
@@ -120,7 +120,7 @@ test('a truncation restores the earlier producer state', async () => {
   world.node.losePower();
   const again = await world.open();
   expect(again.producers.check(producerBatch(of(42)))).toEqual(expected);
-  await world.complete(again.truncateFullyAndStartAt(100));
+  await world.complete(again.lifecycle.truncateFullyAndStartAt(100));
   expect(again.producers.size).toBe(0);
   expect(snapshots(world)).toEqual([]);
 });
@@ -130,7 +130,7 @@ test('row 41, KAFKA-7190: retention deletes records, not the state of their prod
   const next = fill(log);
   await world.complete(log.flush());
   log.updateConfig({ ...log.config, 'retention.ms': 1 });
-  await world.complete(log.applyRetention(10_000, log.logEndOffset));
+  await world.complete(log.lifecycle.applyRetention(10_000, log.logEndOffset));
   expect(log.logStartOffset).toBe(log.logEndOffset);
   expect(snapshots(world).length).toBe(1);
   world.node.losePower({ unsynced: 'lost' });
@@ -214,7 +214,7 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
           case 'truncate': {
             const { logStartOffset, logEndOffset } = log;
             const to = logStartOffset + Math.floor((logEndOffset - logStartOffset) * step.part);
-            await world.complete(log.truncateTo(to));
+            await world.complete(log.lifecycle.truncateTo(to));
             // If the truncation point is below the log start offset, no record and no producer state is left.
             if (log.logEndOffset === log.logStartOffset && log.logEndOffset < logEndOffset && log.producers.size === 0)
               batches = [];
@@ -225,14 +225,14 @@ test('C4: after any stops, truncations and deletions, the state equals a replay 
           }
           case 'delete':
             await world.complete(log.flush());
-            await world.complete(log.deleteRecordsBefore(Math.floor(log.logEndOffset * step.part)));
+            await world.complete(log.lifecycle.deleteRecordsBefore(Math.floor(log.logEndOffset * step.part)));
             break;
           case 'stop':
             if (step.how === 'clean') await world.complete(world.manager.close(1));
             if (step.how === 'power') world.node.losePower();
             else world.node.crash();
             log = await world.open();
-            if (log.state.kind === 'damaged') await world.complete(log.truncateTo(log.logEndOffset));
+            if (log.state.kind === 'damaged') await world.complete(log.lifecycle.truncateTo(log.logEndOffset));
             keep(log.logEndOffset);
             epoch++;
             await world.complete(log.leaderEpochs.assign(epoch, log.logEndOffset));

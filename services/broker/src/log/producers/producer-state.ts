@@ -13,7 +13,7 @@ import {
   type TransactionMarker,
 } from '@naru/record';
 import type { AbortedTransaction } from '../log-types.ts';
-import { type Decided, UndecidedTransactions } from '../transactions/undecided-transactions.ts';
+import { type Decided, UndecidedTransactions } from '../transactions/last-stable-offset.ts';
 import { type VerificationGuard, Verifications } from '../transactions/verifications.ts';
 
 /** Runs that are remembered per producer. Kafka remembers five batches; every run has at least one. */

@@ -169,7 +169,7 @@ describe('markers', () => {
     partition.send({ producerId: 2 });
     partition.append(marker(1, 'commit'));
     partition.append(marker(2, 'abort'));
-    expect([1, 2, 3, 4].map((highWatermark) => transactions.stableEnd(highWatermark))).toEqual([0, 0, 1, 4]);
+    expect([1, 2, 3, 4].map((highWatermark) => transactions.lastStableOffset(highWatermark))).toEqual([0, 0, 1, 4]);
   });
 
   test('KAFKA-9144: an open transaction does not expire, and a marker counts as a sign of life', () => {

@@ -143,7 +143,7 @@ describe('a replica that the partition cannot spare', () => {
 
   test('needs no repair once the corrupt segment is deleted', async () => {
     const { world, log, scrubber, control } = await postponed();
-    await world.complete(log.deleteRecordsBefore((log.segments[1] as Segment).baseOffset));
+    await world.complete(log.lifecycle.deleteRecordsBefore((log.segments[1] as Segment).baseOffset));
     control.canBeRepaired = true;
     await world.simulation.runFor(2_000);
     expect([log.state.kind, scrubber.postponed]).toEqual(['open', []]);
@@ -166,10 +166,10 @@ test.each([1, 2, 3])('retention, compaction, truncation and deletion are never d
   const below = (end: number): number => Math.floor(world.node.runtime.random.nextFloat() * end);
   const someOffset = (): number => log.logStartOffset + below(log.logEndOffset - log.logStartOffset);
   const changes = [
-    () => log.truncateTo(someOffset()),
-    () => log.truncateTo(Math.max(log.logStartOffset, log.logEndOffset - 8)),
-    () => log.truncateFullyAndStartAt(someOffset()),
-    () => log.deleteRecordsBefore(someOffset()),
+    () => log.lifecycle.truncateTo(someOffset()),
+    () => log.lifecycle.truncateTo(Math.max(log.logStartOffset, log.logEndOffset - 8)),
+    () => log.lifecycle.truncateFullyAndStartAt(someOffset()),
+    () => log.lifecycle.deleteRecordsBefore(someOffset()),
     () => world.manager.compact(),
     () => world.manager.delete(log.topicId, 0),
   ];
@@ -196,7 +196,7 @@ test('a segment that is truncated and written again during its check is not dama
   await fill(world, log, 30, 10_000);
   const { scrubber, nextPass } = scrub(world, { ioBytesPerSecondMax: 100_000 });
   await world.simulation.runUntil(() => scrubber.counts.readBytes > 0);
-  await world.complete(log.truncateTo(3));
+  await world.complete(log.lifecycle.truncateTo(3));
   await fill(world, log, 40, 9_000);
   await nextPass();
   await nextPass();

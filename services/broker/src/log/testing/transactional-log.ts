@@ -124,7 +124,7 @@ export async function readBoth(
   range: { readonly from: number; readonly maxBytes: number },
 ): Promise<{ readonly committed: SeenRecord[]; readonly all: SeenRecord[]; readonly nextOffset: number }> {
   const { from, maxBytes } = range;
-  const upTo = log.committed.endOffset(log.logEndOffset);
+  const upTo = log.committed.lastStableOffset(log.logEndOffset);
   const read =
     log.committed.readNow(from, maxBytes, upTo) ?? (await world.complete(log.committed.read(from, maxBytes, upTo)));
   if (read.kind !== 'batches') throw new Error(`read at ${from}: ${JSON.stringify(read)}`);

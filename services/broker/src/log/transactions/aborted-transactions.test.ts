@@ -55,7 +55,7 @@ class Writer {
     this.log = await this.world.open();
     // After a power loss, a replica in this state is truncated to its intact part.
     const { damage, logEndOffset } = this.log;
-    if (damage?.beyondRecoveryPoint) await this.world.complete(this.log.truncateTo(logEndOffset));
+    if (damage?.beyondRecoveryPoint) await this.world.complete(this.log.lifecycle.truncateTo(logEndOffset));
     expect(this.log.state.kind).toBe('open');
   }
 
@@ -65,7 +65,7 @@ class Writer {
     let last: SeenRecord[] = [];
     for (const start of [0.7, 0.3, 0]) {
       last = [];
-      const end = log.committed.endOffset(log.logEndOffset);
+      const end = log.committed.lastStableOffset(log.logEndOffset);
       for (let from = Math.floor(log.logEndOffset * start); from < end; ) {
         const read = await readBoth(world, log, { from, maxBytes: 250 });
         expect(read.committed).toEqual(naive.committed(read.all));
@@ -150,7 +150,7 @@ test('X23: an index from before a truncation is not used, even if the log has th
   const [, segment] = writer.log.sealedSegments;
   const end = segment?.nextOffset as number;
   const start = (segment?.baseOffset as number) + 1;
-  await writer.world.complete(writer.log.truncateTo(start));
+  await writer.world.complete(writer.log.lifecycle.truncateTo(start));
   writer.naive.truncated(writer.log.logEndOffset);
   // The same producers as before, but now they commit.
   while (writer.log.logEndOffset < end - 3) writer.write(1 + (writer.log.logEndOffset % 3));
@@ -192,7 +192,7 @@ test.each(['kill', 'power'] as const)(
         await world.complete(log.flush());
         writer.transactions(10);
         const { eventCount } = world.simulation;
-        void (work === 'flush' ? log.flush() : log.truncateTo(40)).then(() => {
+        void (work === 'flush' ? log.flush() : log.lifecycle.truncateTo(40)).then(() => {
           isOver = true;
         });
         await world.simulation.runUntil(() => isOver || world.simulation.eventCount >= eventCount + events);
@@ -202,7 +202,7 @@ test.each(['kill', 'power'] as const)(
         writer.append(marker(9, 'abort'));
         for (const producerId of [1, 2, 3]) writer.append(marker(producerId, 'commit'));
         await writer.check();
-        expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(writer.log.logEndOffset);
+        expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(writer.log.logEndOffset);
       }
     }
   },
@@ -213,10 +213,10 @@ test('truncation brings the transaction back whose marker it removes', async () 
   const writer = await Writer.start('alive again');
   writer.write(1);
   writer.append(marker(1, 'abort'));
-  await writer.world.complete(writer.log.truncateTo(1));
-  expect(writer.log.committed.endOffset(1)).toBe(0);
+  await writer.world.complete(writer.log.lifecycle.truncateTo(1));
+  expect(writer.log.committed.lastStableOffset(1)).toBe(0);
   writer.append(marker(1, 'commit'));
-  expect(writer.log.committed.endOffset(2)).toBe(2);
+  expect(writer.log.committed.lastStableOffset(2)).toBe(2);
   expect(await writer.world.complete(writer.log.committed.abortedBetween(0, 2))).toEqual([]);
 });
 
@@ -225,13 +225,13 @@ test('retention may take the beginning of an open transaction', async () => {
   writer.write(9);
   writer.transactions(30);
   await writer.world.complete(writer.log.flush());
-  expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(0);
-  await writer.world.complete(writer.log.deleteRecordsBefore(50));
-  expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(50);
+  expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(0);
+  await writer.world.complete(writer.log.lifecycle.deleteRecordsBefore(50));
+  expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(50);
   await writer.restart('kill');
-  expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(50);
+  expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(50);
   writer.append(marker(9, 'abort'));
-  expect(writer.log.committed.endOffset(writer.log.logEndOffset)).toBe(writer.log.logEndOffset);
+  expect(writer.log.committed.lastStableOffset(writer.log.logEndOffset)).toBe(writer.log.logEndOffset);
 });
 
 test('row 47: a slow read does not return aborted records whose index was deleted meanwhile', async () => {
@@ -240,7 +240,8 @@ test('row 47: a slow read does not return aborted records whose index was delete
   await writer.restart('clean');
   const { log, world } = writer;
   const abortedBetween = log.committed.abortedBetween.bind(log.committed);
-  log.committed.abortedBetween = (from, end) => log.deleteRecordsBefore(100).then(() => abortedBetween(from, end));
+  log.committed.abortedBetween = (from, end) =>
+    log.lifecycle.deleteRecordsBefore(100).then(() => abortedBetween(from, end));
   const read = await world.complete(log.committed.read(0, 250, log.logEndOffset));
   expect(read).toEqual({ kind: 'out-of-range', logStartOffset: 100, logEndOffset: 120 });
 });
@@ -318,7 +319,7 @@ describe('row 48: compaction', () => {
       writer.write(-1, [`${i}`.padEnd(90, 'x')]);
     }
     writer.append(marker(5, 'commit'));
-    writer.log.expireProducers(Number.MAX_SAFE_INTEGER, 0);
+    writer.log.producers.expire(Number.MAX_SAFE_INTEGER, 0);
     for (let i = 0; i < 11; i++) writer.write(-1, ['a', 'b']);
     for (let pass = 0; pass < 8 && (await controlBatches(writer)) > 0; pass++) await cleanAgain(writer);
     expect(await controlBatches(writer)).toBe(0);

@@ -55,7 +55,8 @@ class Scenario {
 
   async open(): Promise<void> {
     this.log = await this.world.open();
-    if (this.log.state.kind === 'damaged') await this.world.complete(this.log.truncateTo(this.log.logEndOffset));
+    if (this.log.state.kind === 'damaged')
+      await this.world.complete(this.log.lifecycle.truncateTo(this.log.logEndOffset));
     this.naive.truncated(this.log.logEndOffset);
     await this.world.complete(this.log.assignEpoch(this.#leaderEpoch++, this.log.logEndOffset));
   }
@@ -87,18 +88,20 @@ class Scenario {
       case 'flush':
         return world.complete(log.flush());
       case 'idle':
-        return world.complete(log.releaseIdle());
+        return world.complete(log.lifecycle.releaseIdle());
       case 'clean':
         await world.complete(log.flush());
         await world.simulation.runFor(1_500);
         return world.complete(world.manager.compact());
       case 'truncate':
-        await world.complete(log.truncateTo(logStartOffset + Math.floor((logEndOffset - logStartOffset) * one.part)));
+        await world.complete(
+          log.lifecycle.truncateTo(logStartOffset + Math.floor((logEndOffset - logStartOffset) * one.part)),
+        );
         this.naive.truncated(log.logEndOffset);
         return world.complete(log.assignEpoch(this.#leaderEpoch++, log.logEndOffset));
       case 'delete':
         await world.complete(log.flush());
-        return world.complete(log.deleteRecordsBefore(Math.floor(logEndOffset * one.part)));
+        return world.complete(log.lifecycle.deleteRecordsBefore(Math.floor(logEndOffset * one.part)));
       case 'stop':
         return this.#stop(one);
     }
@@ -121,7 +124,7 @@ class Scenario {
     log: PartitionLog,
     ranges: readonly { readonly part: number; readonly maxBytes: number }[],
   ): Promise<void> {
-    const end = log.committed.endOffset(log.logEndOffset);
+    const end = log.committed.lastStableOffset(log.logEndOffset);
     expect(end).toBe(Math.max(log.logStartOffset, this.naive.firstOpen ?? log.logEndOffset));
     for (const range of ranges) {
       const from = log.logStartOffset + Math.floor((end - log.logStartOffset) * range.part);
@@ -171,13 +174,13 @@ async function checkFollower(scenario: Scenario, checked: Parameters<Scenario['c
   const bytes = await readAll(world, log);
   const [first] = batchesOf(bytes);
   if (first === undefined) return;
-  await world.complete(follower.truncateFullyAndStartAt(first.header.baseOffset));
+  await world.complete(follower.lifecycle.truncateFullyAndStartAt(first.header.baseOffset));
   for (const batch of batchesOf(bytes)) {
-    const appended = follower.appendAsFollower(Buffer.from(batch.bytes), { fetchOffset: follower.logEndOffset });
+    const appended = follower.followerAppender.append(Buffer.from(batch.bytes), { fetchOffset: follower.logEndOffset });
     expect(appended.kind).toBe('appended');
   }
-  await world.complete(follower.deleteRecordsBefore(log.logStartOffset));
-  const ends = [follower, log].map((each) => each.committed.endOffset(each.logEndOffset));
+  await world.complete(follower.lifecycle.deleteRecordsBefore(log.logStartOffset));
+  const ends = [follower, log].map((each) => each.committed.lastStableOffset(each.logEndOffset));
   // A transaction whose first batches were deleted on the leader begins later on the follower.
   expect(ends[0]).toBeGreaterThanOrEqual(ends[1] as number);
   for (const { part: at, maxBytes } of checked) {
@@ -195,5 +198,7 @@ test('a marker that is not replicated holds back the last stable offset after a 
     await scenario.run({ kind: 'end', producerId, outcome: 'commit', raisesEpoch: true });
   await scenario.run({ kind: 'write', producerId: 1, keys: ['a'] });
   await scenario.run({ kind: 'stop', how: 'clean', indexes: 'kept' });
-  expect([2, 3, 4, 5].map((highWatermark) => scenario.log.committed.endOffset(highWatermark))).toEqual([0, 0, 4, 4]);
+  expect([2, 3, 4, 5].map((highWatermark) => scenario.log.committed.lastStableOffset(highWatermark))).toEqual([
+    0, 0, 4, 4,
+  ]);
 });

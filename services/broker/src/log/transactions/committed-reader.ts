@@ -2,7 +2,7 @@ import type { LogBounds } from '../log-bounds.ts';
 import type { LogReader } from '../log-reader.ts';
 import type { AbortedTransaction, EndOffset, FetchedBatches, ReadResult } from '../log-types.ts';
 import type { AbortedTransactions } from './aborted-transactions.ts';
-import type { UndecidedTransactions } from './undecided-transactions.ts';
+import type { UndecidedTransactions } from './last-stable-offset.ts';
 
 export interface CommittedReaderParts {
   readonly bounds: Readonly<LogBounds>;
@@ -24,8 +24,8 @@ export class CommittedReader {
   }
 
   /** The last stable offset: all records below it belong to no transaction, or to one whose end is replicated. */
-  endOffset(highWatermark: EndOffset): EndOffset {
-    return Math.max(this.#parts.bounds.logStartOffset, this.#parts.undecided.stableEnd(highWatermark));
+  lastStableOffset(highWatermark: EndOffset): EndOffset {
+    return Math.max(this.#parts.bounds.logStartOffset, this.#parts.undecided.lastStableOffset(highWatermark));
   }
 
   /** See `LogReader.readNow`. `upTo` must not be above the last stable offset. */

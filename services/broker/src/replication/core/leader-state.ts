@@ -168,7 +168,7 @@ export class LeaderState {
     return this.#inSync.propose(isr, elr);
   }
 
-  proposalAnswered(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): void {
+  proposalCompleted(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): void {
     // Only this member is excluded. Others that were proposed with it can still join.
     if (outcome.kind === 'refused') this.#refused = [...this.#refused, outcome.member];
     if (outcome.kind === 'unknown') this.#proposeNotBeforeMs = nowMs + proposalRetryMs;

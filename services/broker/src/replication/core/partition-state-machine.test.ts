@@ -55,8 +55,8 @@ class Leader {
     this.#note(this.machine.followerFetched(fetch, this.nowMs));
   }
 
-  answer(outcome: Parameters<PartitionStateMachine['proposalAnswered']>[2]): void {
-    this.#note(this.machine.proposalAnswered(this.#leadership, this.proposal as IsrProposal, outcome, this.nowMs));
+  answer(outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
+    this.#note(this.machine.proposalCompleted(this.#leadership, this.proposal as IsrProposal, outcome, this.nowMs));
   }
 
   observe(state: PartitionState, version: number): void {
@@ -203,7 +203,7 @@ describe('joining the ISR', () => {
     expect(removal).toMatchObject({ kind: 'propose-isr', proposal: { isr: [self] } });
     if (removal?.kind !== 'propose-isr') return;
     const version = removal.proposal.baseVersion + 1;
-    leader.machine.proposalAnswered(removal.leadership, removal.proposal, { kind: 'committed', version }, 0);
+    leader.machine.proposalCompleted(removal.leadership, removal.proposal, { kind: 'committed', version }, 0);
     leader.fetch(2, 10, { epoch: 200 });
     expect(leader.proposal).toMatchObject({ isr: [self, member(2, 200)], added: [member(2, 200)] });
     leader.fetch(2, 10);
@@ -382,7 +382,7 @@ describe('roles', () => {
   test('a follower adopts the high watermark of its leader up to its own log end (L3)', () => {
     const { machine } = new Leader();
     machine.follow({ leader: 2, leaderEpoch: 6 });
-    machine.leaderAnswered(50);
+    machine.leaderResponded(50);
     expect(machine.highWatermark).toBe(10);
     machine.truncated({ logStartOffset: 0, logEndOffset: 4, flushedOffset: 4 });
     expect(machine.highWatermark).toBe(4);

@@ -20,7 +20,7 @@ export interface FollowedLeader {
 export type Effect =
   /** The high watermark advanced: complete the requests that wait for it. */
   | { readonly kind: 'high-watermark-advanced'; readonly highWatermark: number }
-  /** Write this to the coordinators, and pass the result to `proposalAnswered`. */
+  /** Write this to the coordinators, and pass the result to `proposalCompleted`. */
   | { readonly kind: 'propose-isr'; readonly proposal: IsrProposal; readonly leadership: Leadership }
   /** The committed ISR has changed. */
   | { readonly kind: 'isr-changed'; readonly isr: readonly Member[] }
@@ -207,7 +207,7 @@ export class PartitionStateMachine {
     return includesMember(state.inSync.committed, member) ? this.#advance() : this.#reconsider(nowMs);
   }
 
-  proposalAnswered(
+  proposalCompleted(
     leadership: Leadership,
     proposal: IsrProposal,
     outcome: ProposalOutcome,
@@ -216,7 +216,7 @@ export class PartitionStateMachine {
     // A proposal of an earlier leadership. Its result is already in the state that this leadership started with.
     if (this.#role.kind !== 'leader' || this.#role.state.leadership !== leadership) return nothing;
     const before = this.#role.state.inSync.version;
-    this.#role.state.proposalAnswered(proposal, outcome, nowMs);
+    this.#role.state.proposalCompleted(proposal, outcome, nowMs);
     if (outcome.kind === 'not-registered') {
       this.#role = idle;
       return [{ kind: 'leadership-lost' }];
@@ -268,7 +268,7 @@ export class PartitionStateMachine {
   // As follower.
 
   /** The leader's high watermark may be beyond the log of this replica, or lower than the one that it knows. */
-  leaderAnswered(leaderHighWatermark: number): readonly Effect[] {
+  leaderResponded(leaderHighWatermark: number): readonly Effect[] {
     const known = Math.min(leaderHighWatermark, this.#logEndOffset);
     return known > this.#highWatermark ? this.#moveHighWatermark(known) : nothing;
   }

@@ -51,7 +51,7 @@ export class ReplicaWorld extends LogWorld {
     const members = isr.map((brokerId) => ({ brokerId, brokerEpoch: epochOf.get(brokerId) as number }));
     const state: PartitionState = { leader: 1, leaderEpoch, isr: members, elr: [], controllerEpoch: 1 };
     const self = { brokerId: 1, brokerEpoch: epochOf.get(1) as number };
-    await this.complete(partition.lead({ self, replicas: [1, 2], state, version: leaderEpoch }, () => true));
+    await this.complete(partition.replica.lead({ self, replicas: [1, 2], state, version: leaderEpoch }, () => true));
   }
 
   partitionById(id: string, index: number): Partition | undefined {

@@ -281,7 +281,7 @@ export class ClusterModel {
     }
     broker.log.push(...answer.entries);
     this.#run(broker, (machine) => machine.appended(broker.log.length));
-    this.#run(broker, (machine) => machine.leaderAnswered(answer.highWatermark));
+    this.#run(broker, (machine) => machine.leaderResponded(answer.highWatermark));
   }
 
   #truncate(broker: Broker, to: number): void {
@@ -391,9 +391,9 @@ export class ClusterModel {
     this.#answer(broker, write, { kind: 'committed', version: this.#version });
   }
 
-  #answer(broker: Broker, write: Write, outcome: Parameters<PartitionStateMachine['proposalAnswered']>[2]): void {
+  #answer(broker: Broker, write: Write, outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
     if (!broker.alive || broker.epoch !== write.leader.brokerEpoch) return;
-    this.#run(broker, (machine) => machine.proposalAnswered(write.leadership, write.proposal, outcome, this.#nowMs));
+    this.#run(broker, (machine) => machine.proposalCompleted(write.leadership, write.proposal, outcome, this.#nowMs));
   }
 
   #checkJoin(leader: Broker, member: Member): void {

@@ -17,7 +17,7 @@ export class UndecidedTransactions {
   readonly #open = new Set<number>();
   /** First offsets of the open ones and of `#decided`. */
   readonly #undecided = new Set<number>();
-  /** Those with a marker that was not replicated when `stableEnd` was last called. */
+  /** Those with a marker that was not replicated when `lastStableOffset` was last called. */
   readonly #decided = new Fifo<Decided>();
 
   get openCount(): number {
@@ -48,7 +48,7 @@ export class UndecidedTransactions {
    * The last stable offset: every transaction that has records below it has its marker below the high watermark. Call
    * it only with the high watermark of the log, which does not decrease without a truncation (row 47).
    */
-  stableEnd(highWatermark: EndOffset): EndOffset {
+  lastStableOffset(highWatermark: EndOffset): EndOffset {
     if (this.#undecided.size === 0) return highWatermark;
     for (let next = this.#decided.first; next !== undefined; next = this.#decided.first) {
       if (next.markerOffset >= highWatermark) break;

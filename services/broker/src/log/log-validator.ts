@@ -15,7 +15,7 @@ import { storedBatchBytesMax } from './segment/batch-scan.ts';
  * Assigns offsets, starting at `baseOffset`, and the leader epoch to a producer's batches, in place. Returns the offset
  * after the last record. `logAppendTimeMs` also becomes their timestamp (`message.timestamp.type=LogAppendTime`).
  */
-export function stampBatches(
+export function assignOffsets(
   records: Uint8Array,
   stamp: { readonly baseOffset: number; readonly leaderEpoch: number; readonly logAppendTimeMs: number | undefined },
 ): number {
@@ -30,8 +30,8 @@ export function stampBatches(
   return nextOffset;
 }
 
-export interface SuccessorBatches {
-  readonly kind: 'successors';
+export interface ValidBatches {
+  readonly kind: 'valid';
   readonly nextOffset: number;
   /** Offsets are missing before or between the batches. */
   readonly hasGaps: boolean;
@@ -43,10 +43,10 @@ export interface SuccessorBatches {
  * Checks that the batches are complete and valid (row 21) and continue a log that ends at `logEndOffset` with
  * `latestEpoch` (L1, L2).
  */
-export function checkSuccessors(
+export function validateReplicatedBatches(
   records: Uint8Array,
   log: { readonly logEndOffset: number; readonly latestEpoch: number; readonly mayHaveGaps: boolean },
-): SuccessorBatches | Exclude<FollowerAppend, { kind: 'appended' }> {
+): ValidBatches | Exclude<FollowerAppend, { kind: 'appended' }> {
   let expected = log.logEndOffset;
   let latest = log.latestEpoch;
   let hasGaps = false;
@@ -67,5 +67,5 @@ export function checkSuccessors(
     expected = header.lastOffset + 1;
     at = validation.end;
   }
-  return { kind: 'successors', nextOffset: expected, hasGaps, newEpochs };
+  return { kind: 'valid', nextOffset: expected, hasGaps, newEpochs };
 }

@@ -1,0 +1,102 @@
+import { assert } from '@naru/runtime';
+import type { GroupCommit } from './group-commit.ts';
+import type { LogConfig } from './log-config.ts';
+import type { LogParts } from './log-parts.ts';
+import type { FollowerAppend } from './log-types.ts';
+import { validateReplicatedBatches } from './log-validator.ts';
+import type { CompactionMark } from './segment/compaction-mark.ts';
+import type { Segment } from './segment/segment.ts';
+
+export interface FollowerAppenderOptions {
+  readonly directory: string;
+  readonly config: () => LogConfig;
+  readonly commit: GroupCommit;
+  /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
+  readonly write: (records: Uint8Array, nextOffset: number) => void;
+  readonly onCheckpointDue?: () => void;
+}
+
+/**
+ * Appends the batches that a follower has fetched. Unlike a producer's batches, they already have offsets and leader
+ * epochs, and compaction on the leader may have left gaps between them.
+ */
+export class FollowerAppender {
+  readonly #parts: LogParts;
+  readonly #options: FollowerAppenderOptions;
+
+  constructor(parts: LogParts, options: FollowerAppenderOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  /**
+   * Appends the leader's batches unchanged, after a full check of each (row 21): all or none. Their epochs are added to
+   * `leaderEpochs`. `epochMax` is the leader's own epoch. `fetchOffset` is given when the batches answer a fetch from
+   * that offset: then the leader has no records between it and the first batch, nor between two batches, because
+   * compaction removed them. Throws `StorageError`.
+   */
+  append(
+    records: Uint8Array,
+    { fetchOffset, epochMax }: { readonly fetchOffset?: number; readonly epochMax?: number } = {},
+  ): FollowerAppend {
+    const firstOffset = this.#parts.bounds.logEndOffset;
+    const mayHaveGaps = fetchOffset === firstOffset;
+    const found = validateReplicatedBatches(records, {
+      logEndOffset: firstOffset,
+      latestEpoch: this.#parts.leaderEpochs.latest,
+      mayHaveGaps,
+    });
+    if (found.kind !== 'valid') return found;
+    // A leader has no batches of later epochs than its own. The CRC does not cover the epoch, and the follower would
+    // keep a wrong one forever (row 21).
+    const beyond = found.newEpochs.find(
+      (header) => header.partitionLeaderEpoch > (epochMax ?? Number.POSITIVE_INFINITY),
+    );
+    if (beyond !== undefined) {
+      return { kind: 'unexpected-epoch', latest: this.#parts.leaderEpochs.latest, found: beyond.partitionLeaderEpoch };
+    }
+    assert(found.nextOffset > firstOffset, 'an append has records');
+    if (found.hasGaps) this.#raiseCompactionMark('gapsBelow', found.nextOffset);
+    this.#options.write(records, found.nextOffset);
+    if (found.hasGaps) this.#recordGaps(this.#parts.segments.active);
+    for (const header of found.newEpochs)
+      this.#parts.leaderEpochs.learn(header.partitionLeaderEpoch, header.baseOffset);
+    // Until the epoch is written, recovery may reject its first batch (`EpochRecovery`). A failed sync is reported
+    // through `onFailure`.
+    if (found.newEpochs.length > 0 && !this.#options.config()['flush.before.ack'])
+      this.#options.commit.flush().catch(() => {});
+    return { kind: 'appended', firstOffset, lastOffset: found.nextOffset - 1 };
+  }
+
+  /**
+   * Called on a follower with the leader's `removedBelow`, before the batches of the same response are appended. A log
+   * that ends below that offset may have records whose ABORT marker or tombstone it will never receive, unless all of
+   * it was fetched after those removals. Such a log is damaged (row 69). Throws `StorageError`.
+   */
+  followRemovals(removedBelow: number): void {
+    const { logStartOffset, logEndOffset } = this.#parts.bounds;
+    if (logEndOffset < removedBelow && this.#parts.compactionMark.copiedAt < removedBelow) {
+      if (logStartOffset < logEndOffset || this.#parts.producers.state.transactions.openCount > 0) {
+        const reason = `the log ends at ${logEndOffset}, but the leader has removed markers or tombstones up to ${removedBelow}`;
+        this.#parts.health.noteDamage({ offset: logEndOffset, file: this.#options.directory, position: 0, reason });
+        this.#parts.health.assertWritable();
+      }
+      this.#raiseCompactionMark('copiedAt', removedBelow);
+    }
+    if (removedBelow > this.#parts.compactionMark.removedBelow) this.#raiseCompactionMark('removedBelow', removedBelow);
+  }
+
+  /** Called before the batches that the offset is about are written. */
+  #raiseCompactionMark(field: Parameters<CompactionMark['raise']>[0], offset: number): void {
+    this.#options.onCheckpointDue?.();
+    try {
+      this.#parts.compactionMark.raise(field, offset);
+    } catch (error) {
+      throw this.#parts.health.appendFailed(error);
+    }
+  }
+
+  #recordGaps({ baseOffset, nextOffset, sizeBytes, active: { offsetsSum } }: Segment): void {
+    if (offsetsSum !== undefined) this.#parts.compactionMark.record({ baseOffset, nextOffset, sizeBytes, offsetsSum });
+  }
+}

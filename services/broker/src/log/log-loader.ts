@@ -1,0 +1,74 @@
+import type { Disk } from '@naru/runtime';
+import { ignoreFullDisk } from './files/checkpoint-file.ts';
+import { classifyName } from './files/partition-directory.ts';
+import { findTopicId } from './files/topic-identity.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogManagerOptions, NewLog } from './log-manager.ts';
+import type { LogRegistry } from './log-registry.ts';
+import { ignoreShortage } from './shortage.ts';
+
+/** The number of logs that are recovered concurrently. */
+const recoveriesMax = 4;
+
+/**
+ * Opens all logs of a data directory at startup. Completes interrupted deletions, removes interrupted creations, and
+ * quarantines partition directories that have no usable topic id (rows 18, 58).
+ */
+export async function loadLogs(
+  directory: LogDirectory,
+  registry: LogRegistry,
+  options: Pick<LogManagerOptions, 'runtime' | 'logger' | 'defaultConfig'>,
+): Promise<void> {
+  const { disk } = options.runtime;
+  const names = await disk.list(directory.path);
+  const pending: NewLog[] = [];
+  const unidentified: string[] = [];
+  for (const name of names) {
+    const kind = classifyName(name);
+    if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
+    if (kind.kind !== 'partition') continue;
+    if ((await disk.stat(`${directory.path}/${name}`))?.kind !== 'directory') continue;
+    const listed = directory.expected.entryOf(name)?.topicId;
+    const topicId = await findTopicId(disk, `${directory.path}/${name}`, listed, options.logger);
+    if (topicId === undefined && (await isUnfinishedCreation(disk, `${directory.path}/${name}`))) {
+      // Its creation was interrupted before it got a topic id, so it has no records.
+      await disk.remove(`${directory.path}/${name}`);
+      continue;
+    }
+    if (topicId === undefined || registry.get(topicId, kind.partition) !== undefined) {
+      const path = await directory.rename(name, 'stray');
+      if (topicId === undefined) unidentified.push(name);
+      options.logger.error({ path }, 'quarantined a partition directory without a usable topic id');
+      continue;
+    }
+    const { topic, partition } = kind;
+    pending.push({ topic, partition, topicId, config: options.defaultConfig });
+  }
+  const openNext = async (): Promise<void> => {
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+      await registry.open(directory, next, { isNew: false });
+    }
+  };
+  await Promise.all(Array.from({ length: recoveriesMax }, openNext));
+  await ignoreShortage(directory.correctLogStarts());
+  await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
+}
+
+/** After an interrupted deletion the checkpoints may still name the partition, which would make it look lost. */
+async function finishDeletion(
+  disk: Disk,
+  directory: LogDirectory,
+  deletedName: string,
+  names: readonly string[],
+): Promise<void> {
+  const name = deletedName.slice(0, deletedName.lastIndexOf('.'));
+  const kind = classifyName(name);
+  if (kind.kind === 'partition' && !names.includes(name) && directory.expected.entryOf(name) === undefined) {
+    await ignoreFullDisk(directory.forget(kind.topic, kind.partition));
+  }
+  await disk.remove(`${directory.path}/${deletedName}`);
+}
+
+async function isUnfinishedCreation(disk: Disk, path: string): Promise<boolean> {
+  return (await disk.list(path)).every((name) => name.endsWith('.tmp'));
+}

@@ -1,0 +1,194 @@
+import { posix } from 'node:path';
+import { assert, type Clock, type Disk } from '@naru/runtime';
+import type { GroupCommit } from './group-commit.ts';
+import type { LogBounds } from './log-bounds.ts';
+import { type CleanupCheckpoints, LogCleanup, type Removals } from './log-cleanup.ts';
+import { type LogConfig, segmentAgeMaxMs } from './log-config.ts';
+import type { LogHealth } from './log-health.ts';
+import type { LogParts } from './log-parts.ts';
+import type { LogReader } from './log-reader.ts';
+import { LogTruncation } from './log-truncation.ts';
+import { findChangedSegment } from './lost-files.ts';
+import type { Segment } from './segment/segment.ts';
+import type { SegmentList } from './segment/segment-list.ts';
+import type { CleanedSegment } from './segment/segment-swap.ts';
+import { assertRoom } from './shortage.ts';
+
+export interface SegmentLifecycleOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly directory: string;
+  /** Returns the current topic configuration, which can change at any time. */
+  readonly config: () => LogConfig;
+  readonly commit: GroupCommit;
+  readonly reader: LogReader;
+  readonly checkpoints: CleanupCheckpoints & { recoveryPointLowered(offset: number): Promise<void> };
+  readonly onCheckpointDue?: () => void;
+}
+
+/**
+ * Decides when the segments of one log are rolled, truncated, deleted and replaced. Rolling is synchronous. All other
+ * changes run one at a time and never during a sync. `LogTruncation` and `LogCleanup` perform the steps on disk.
+ */
+export class SegmentLifecycle {
+  readonly #parts: LogParts;
+  readonly #options: SegmentLifecycleOptions;
+  readonly #bounds: Readonly<LogBounds>;
+  readonly #segments: SegmentList;
+  readonly #health: LogHealth;
+  readonly #truncation: LogTruncation;
+  readonly #cleanup: LogCleanup;
+  #isTruncating = false;
+
+  constructor(parts: LogParts, options: SegmentLifecycleOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#bounds = parts.bounds;
+    this.#segments = parts.segments;
+    this.#health = parts.health;
+    this.#cleanup = new LogCleanup(parts, options.checkpoints);
+    this.#truncation = new LogTruncation({
+      ...parts,
+      clock: options.clock,
+      checkpoints: {
+        recoveryPointLowered: options.checkpoints.recoveryPointLowered,
+        logStartMoved: (offset) => this.#cleanup.saveLogStart(offset),
+      },
+      addSegment: (baseOffset) => this.roll(baseOffset),
+    });
+  }
+
+  /**
+   * True from the call that requests a truncation until the truncation has finished, including the time that it is
+   * queued. Meanwhile the log accepts no appends and has no recovery point, and retention does not start.
+   */
+  get isTruncating(): boolean {
+    return this.#isTruncating;
+  }
+
+  /** Seals the active segment, if there is one, and starts a new segment at `baseOffset`. */
+  roll(baseOffset: number): void {
+    if (this.#segments.count > 0) {
+      this.#parts.producers.take(baseOffset);
+      this.#parts.aborted.sealActive();
+      this.#options.onCheckpointDue?.();
+    }
+    this.#segments.add(baseOffset, this.#options.config(), this.#options.clock.wallMs());
+  }
+
+  /**
+   * Closes the active segment if it is old, even without an append: only closed segments can be cleaned. Returns
+   * whether it did. Throws `StorageError`.
+   */
+  rollWhenOld(nowMs: number): boolean {
+    const { active } = this.#segments;
+    if (this.#health.state.kind !== 'open' || this.#isTruncating || active.isEmpty) return false;
+    if (nowMs - active.createdMs <= segmentAgeMaxMs(this.#options.config())) return false;
+    try {
+      this.roll(this.#bounds.logEndOffset);
+    } catch (error) {
+      throw this.#health.appendFailed(error);
+    }
+    return true;
+  }
+
+  /**
+   * Truncates the log to `offset`, or to the start of the batch that contains it. At or beyond the log end this
+   * truncates only the leader epochs (row 17). If the part to be kept turns out to be damaged, the damage is reported,
+   * no record is removed and `StorageError` `damaged` is thrown. A log that was known to be damaged loses everything
+   * from the damage on and counts as repaired, so only a follower of a leader that has all records may truncate it.
+   */
+  truncateTo(offset: number): Promise<void> {
+    return this.#truncate(async () => {
+      if (offset < this.#bounds.logStartOffset) return this.#truncation.truncateFully(offset);
+      this.#parts.leaderEpochs.truncateFromEnd(offset);
+      if (offset < this.#bounds.logEndOffset || this.#health.state.kind === 'damaged')
+        await this.#truncation.truncateData(offset);
+    });
+  }
+
+  /** Removes all records. The log then starts and ends at `offset`. Clears damage. */
+  truncateFullyAndStartAt(offset: number): Promise<void> {
+    return this.#truncate(() => this.#truncation.truncateFully(offset));
+  }
+
+  /** Moves the log start offset forward, at most to the log end, and deletes the segments below it. */
+  deleteRecordsBefore(offset: number): Promise<void> {
+    return this.#exclusive(() => this.#cleanup.deleteBefore(offset, this.#options.config()['file.delete.delay.ms']));
+  }
+
+  /**
+   * Deletes old segments by `retention.ms` and `retention.bytes`, none at or above the high watermark. Returns their
+   * number.
+   */
+  async applyRetention(nowMs: number, highWatermark: number): Promise<number> {
+    if (
+      this.#health.state.kind !== 'open' ||
+      this.#isTruncating ||
+      !this.#options.config()['cleanup.policy'].includes('delete')
+    )
+      return 0;
+    const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, this.#options.config());
+    if (end === this.#bounds.logStartOffset || this.#isTruncating || this.#health.state.kind !== 'open') return 0;
+    // If all records have expired, a new active segment lets the last one be deleted, too.
+    if (end === this.#bounds.logEndOffset && !this.#segments.active.isEmpty) this.roll(end);
+    const before = this.#segments.count;
+    await this.deleteRecordsBefore(end);
+    return before - this.#segments.count;
+  }
+
+  /**
+   * Replaces segments by the cleaned segment that was made from them. Readers that use an old segment can continue.
+   * Returns false, and replaces nothing, when the log was truncated (`truncationsCount` has changed), when one of the
+   * segments was deleted, when the log was closed, or when the disk is full. Throws `StorageError`.
+   */
+  replaceSegments(
+    old: readonly Segment[],
+    cleaned: CleanedSegment,
+    truncationsCount: number,
+    removals: Removals,
+  ): Promise<boolean> {
+    return this.#exclusive(async () => {
+      const hasChanged = this.#bounds.truncations !== truncationsCount || old.some((segment) => segment.isGone);
+      if (this.#health.state.kind !== 'open' || hasChanged) return false;
+      return this.#cleanup.replace(old, cleaned, removals, this.#options.config()['file.delete.delay.ms']);
+    });
+  }
+
+  /** Frees memory and file handles of closed segments that were not read since the last call. */
+  async releaseIdle(): Promise<void> {
+    this.#parts.aborted.releaseIdle();
+    await this.#exclusive(() => this.#segments.releaseIdle());
+  }
+
+  /** Marks the log as damaged if one of its segment files was removed, cut or replaced. Throws `StorageError`. */
+  checkFiles(): Promise<void> {
+    return this.#exclusive(async () => {
+      const damage =
+        this.#health.state.kind === 'open' ? await findChangedSegment(this.#segments.snapshot()) : undefined;
+      if (damage !== undefined) this.#health.noteDamage(damage);
+    });
+  }
+
+  /** Runs a truncation while there is no sync. The caller guarantees that there is no append. */
+  async #truncate(work: () => Promise<void>): Promise<void> {
+    this.#health.assertReadable();
+    assert(!this.#isTruncating, 'one truncation at a time');
+    this.#isTruncating = true;
+    try {
+      await this.#exclusive(() => assertRoom(this.#options.disk, posix.dirname(this.#options.directory)).then(work));
+      this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
+    } finally {
+      this.#isTruncating = false;
+    }
+  }
+
+  /** Runs one change of the segments at a time, and none during a sync. */
+  async #exclusive<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await this.#options.commit.exclusive(work);
+    } catch (error) {
+      throw this.#parts.fail(error);
+    }
+  }
+}

@@ -1,0 +1,258 @@
+import type { Logger } from '@naru/observability';
+import { assert, type Clock, type TurnEnd, unreachable } from '@naru/runtime';
+import type { PartitionLog } from '../log/partition-log.ts';
+import type { PartitionState } from '../metadata/partition-state.ts';
+import type { IsrWriter } from '../metadata/partition-state-writer.ts';
+import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
+import { AckQueue, type AckWaiter } from './ack-queue.ts';
+import type { IsrProposal } from './core/isr-proposals.ts';
+import type { Leadership, Registrations, ReplicationRules } from './core/leader-state.ts';
+import { type Effect, type FollowedLeader, PartitionStateMachine } from './core/partition-state-machine.ts';
+import { FollowerLogStarts } from './follower-log-starts.ts';
+import { changeIsr } from './isr-change.ts';
+import { LogSync } from './log-sync.ts';
+import { LogView } from './log-view.ts';
+import type { FollowerRequest } from './partition-outcomes.ts';
+import { Watchers } from './watchers.ts';
+
+export interface LocalReplicaOptions {
+  readonly log: PartitionLog;
+  /** The checkpointed high watermark, or 0 if there is none. */
+  readonly highWatermark: number;
+  readonly rules: ReplicationRules;
+  readonly registrations: Registrations;
+  readonly clock: Clock;
+  readonly turnEnd: TurnEnd;
+  readonly isrWriter: IsrWriter;
+  readonly logger: Logger;
+  readonly traffic: ReplicaTraffic;
+  /** Called on a follower when its flushed offset or log start offset has increased. */
+  readonly onFollowerProgress: () => void;
+}
+
+/** The state machine as other classes see it. Only `LocalReplica` passes events to it. */
+export type ReplicaState = Omit<PartitionStateMachine, 'lead' | 'follow' | 'becomeIdle'>;
+
+/**
+ * Runs the state machine of one replica: passes events to it and carries out the effects that it returns. All events
+ * are handled synchronously. A slow operation (a sync, a write to the coordinators, a truncation) reports its result as
+ * another event. `HostedPartition` makes role changes one at a time.
+ */
+export class LocalReplica {
+  /** Notified when consumers can read more records, or can no longer read from this replica. */
+  readonly highWatermarkWatchers = new Watchers();
+  /** Notified when followers can fetch more records, or can no longer fetch from this replica. */
+  readonly logEndWatchers = new Watchers();
+  /** Holds only offsets that were reported in the current leader epoch. */
+  readonly followerLogStarts = new FollowerLogStarts();
+  readonly logView: LogView;
+  /** The fields that identify this replica in log messages. */
+  readonly label: { readonly topic: string; readonly partition: number };
+  readonly #options: LocalReplicaOptions;
+  readonly #log: PartitionLog;
+  readonly #machine: PartitionStateMachine;
+  /** Empty unless this replica is the leader. Every entry waits for an offset above the high watermark. */
+  readonly #acks = new AckQueue();
+  readonly #sync: LogSync;
+  #rules: ReplicationRules;
+  /** The highest controller epoch seen so far. An ISR change must not write back an older one (Z13). */
+  #controllerEpoch = 0;
+  /** The size of the last committed ISR that this replica saw as leader. Used only for metrics. */
+  #inSyncCount = 0;
+  /**
+   * Set while a truncation is in progress, and never rejects. Until it settles, the offsets of the state machine may
+   * differ from the offsets of the log, nothing is appended, and the replica does not become leader.
+   */
+  #truncation: Promise<unknown> | undefined;
+
+  constructor(options: LocalReplicaOptions) {
+    const { log } = options;
+    this.#options = options;
+    this.#log = log;
+    this.#rules = options.rules;
+    this.label = { topic: log.topic, partition: log.partition };
+    const { logStartOffset, logEndOffset, flushedOffset } = log;
+    const restored = { logStartOffset, logEndOffset, flushedOffset, highWatermark: options.highWatermark };
+    this.#machine = new PartitionStateMachine(restored, options.rules, options.registrations);
+    this.logView = new LogView(log, this.#machine);
+    this.#sync = new LogSync({
+      log,
+      turnEnd: options.turnEnd,
+      isWanted: () => this.#rules.flushBeforeAck && log.logEndOffset > this.#machine.flushedOffset,
+      onFlushed: () => this.#flushed(),
+    });
+  }
+
+  get state(): ReplicaState {
+    return this.#machine;
+  }
+
+  get isTruncating(): boolean {
+    return this.#truncation !== undefined;
+  }
+
+  /**
+   * Makes the leader epoch durable before the first append in it (row 62). By then, the replica may no longer have to
+   * lead. Fails with `StorageError`.
+   */
+  async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
+    this.becomeIdle();
+    await this.#truncation;
+    const epochStartOffset = this.#log.logEndOffset;
+    await this.#log.assignEpoch(leadership.state.leaderEpoch, epochStartOffset);
+    if (!isStillWanted()) return;
+    assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
+    this.#controllerEpoch = Math.max(this.#controllerEpoch, leadership.state.controllerEpoch);
+    this.#log.producers.forgetVerifications();
+    this.#apply(this.#machine.lead({ ...leadership, epochStartOffset }, this.#options.clock.monotonicMs()));
+    this.#inSyncCount = leadership.state.isr.length;
+    this.#sync.want();
+    this.#options.logger.info(
+      { ...this.label, leaderEpoch: this.#machine.leaderEpoch, epochStartOffset },
+      'became leader',
+    );
+  }
+
+  follow(followed: FollowedLeader): void {
+    this.#failWaiters('leadership-lost');
+    this.#machine.follow(followed);
+    this.#sync.want();
+    this.#options.logger.info({ ...this.label, ...followed }, 'became follower');
+  }
+
+  becomeIdle(reason: 'leadership-lost' | 'storage-failed' = 'leadership-lost'): void {
+    this.#machine.becomeIdle();
+    this.#failWaiters(reason);
+  }
+
+  /** Becomes idle, and waits for a truncation in progress. The log stays open: the log manager closes it. */
+  async stop(): Promise<void> {
+    this.becomeIdle();
+    await this.#truncation;
+  }
+
+  stateObserved(state: PartitionState, version: number, replicas: readonly number[]): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#controllerEpoch = Math.max(this.#controllerEpoch, state.controllerEpoch);
+    this.#apply(this.#machine.stateObserved(state, version, nowMs));
+    this.#apply(this.#machine.replicasChanged(replicas, nowMs));
+  }
+
+  registrationsChanged(registrations: Registrations): void {
+    this.#apply(this.#machine.registrationsChanged(registrations, this.#options.clock.monotonicMs()));
+  }
+
+  rulesChanged(rules: ReplicationRules): void {
+    this.#rules = rules;
+    this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
+    this.#sync.want();
+  }
+
+  tick(): void {
+    this.logStartMoved();
+    // On a follower, nothing else asks for the last stable offset, and decided transactions would accumulate.
+    this.#log.committed.lastStableOffset(this.#machine.highWatermark);
+    // Retries a sync that failed because the disk was full.
+    this.#sync.want();
+    this.#apply(this.#machine.tick(this.#options.clock.monotonicMs()));
+  }
+
+  appendedAsLeader(): void {
+    this.#apply(this.#machine.appended(this.#log.logEndOffset));
+    this.logEndWatchers.wakeAll();
+    this.#sync.want();
+  }
+
+  /** Notifies `waiter` when the high watermark reaches `endOffset`, or when it will not; possibly at once. */
+  awaitReplication(endOffset: number, waiter: AckWaiter): void {
+    if (this.#machine.highWatermark >= endOffset) waiter.acknowledged('replicated');
+    else if (this.#machine.role !== 'leader') waiter.acknowledged('leadership-lost');
+    else this.#acks.add(endOffset, waiter);
+  }
+
+  /** The caller has checked the leader epoch of the request, and that the follower's log is a prefix of this log. */
+  followerFetched(request: FollowerRequest): void {
+    this.#apply(this.#machine.followerFetched(request, this.#options.clock.monotonicMs()));
+  }
+
+  appendedAsFollower(): void {
+    this.#apply(this.#machine.appended(this.#log.logEndOffset));
+    this.#sync.want();
+  }
+
+  leaderResponded(highWatermark: number): void {
+    this.#apply(this.#machine.leaderResponded(highWatermark));
+  }
+
+  /** Tracks a truncation that has just started, and updates the state machine when it ends, even if it fails. */
+  trackTruncation(truncation: Promise<boolean>): Promise<boolean> {
+    const tracked = truncation.finally(() => {
+      this.#truncation = undefined;
+      this.#machine.truncated(this.#log);
+    });
+    // `lead` and `stop` only need to know when the truncation ends.
+    this.#truncation = tracked.catch(() => {});
+    return tracked;
+  }
+
+  logStartMoved(): void {
+    // A truncation moves the start and the end in several steps, and reports both when it is complete.
+    if (this.#truncation !== undefined) return;
+    if (this.#log.logStartOffset <= this.#machine.logStartOffset) return;
+    this.#apply(this.#machine.logStartMoved(this.#log.logStartOffset));
+    if (this.#machine.role === 'follower') this.#options.onFollowerProgress();
+  }
+
+  #flushed(): void {
+    const synced = this.#log.flushedOffset - this.#machine.flushedOffset;
+    if (synced > 0) this.#options.traffic.syncedRecords.observe(synced);
+    this.#apply(this.#machine.flushed(this.#log.flushedOffset));
+    if (this.#machine.role === 'follower') this.#options.onFollowerProgress();
+  }
+
+  #apply(effects: readonly Effect[]): void {
+    for (const effect of effects) {
+      switch (effect.kind) {
+        case 'high-watermark-advanced':
+          this.#acks.highWatermarkAdvanced(effect.highWatermark);
+          this.highWatermarkWatchers.wakeAll();
+          break;
+        case 'propose-isr':
+          void this.#propose(effect.proposal, effect.leadership);
+          break;
+        case 'isr-changed':
+          this.#options.logger.info({ ...this.label, isr: effect.isr.map((m) => m.brokerId) }, 'ISR changed');
+          this.#options.traffic.isrChanged(this.#inSyncCount, effect.isr.length);
+          this.#inSyncCount = effect.isr.length;
+          if (this.#machine.leader?.isUnderMinInSync) this.#acks.failAll('not-enough-replicas');
+          break;
+        case 'leadership-lost':
+          this.#failWaiters('leadership-lost');
+          break;
+        default:
+          unreachable(effect);
+      }
+    }
+  }
+
+  #failWaiters(reason: 'leadership-lost' | 'storage-failed'): void {
+    this.#acks.failAll(reason);
+    this.highWatermarkWatchers.wakeAll();
+    this.logEndWatchers.wakeAll();
+    this.followerLogStarts.forget();
+  }
+
+  async #propose(proposal: IsrProposal, leadership: Leadership): Promise<void> {
+    const { isr, elr } = proposal;
+    this.#options.logger.info(
+      { ...this.label, isr: isr.map((m) => m.brokerId), elr: elr.map((m) => m.brokerId) },
+      'proposing an ISR change',
+    );
+    const outcome = await changeIsr(
+      this.#options.isrWriter,
+      { ...this.label, topicId: this.#log.topicId, leadership, proposal, controllerEpoch: this.#controllerEpoch },
+      this.#options.logger,
+    );
+    this.#apply(this.#machine.proposalCompleted(leadership, proposal, outcome, this.#options.clock.monotonicMs()));
+  }
+}

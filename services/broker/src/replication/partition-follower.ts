@@ -1,0 +1,149 @@
+import type { Logger } from '@naru/observability';
+import { readBatchHeader } from '@naru/record';
+import { StorageError } from '../log/log-errors.ts';
+import type { PartitionLog } from '../log/partition-log.ts';
+import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
+import { type EpochEnd, truncationPoint } from './core/log-reconciliation.ts';
+import type { FollowedLeader } from './core/partition-state-machine.ts';
+import type { LocalReplica } from './local-replica.ts';
+import type { LeaderResponse, ReplicateOutcome } from './partition-outcomes.ts';
+import type { TruncationGuard } from './truncation-guard.ts';
+
+export interface PartitionFollowerOptions {
+  readonly log: PartitionLog;
+  readonly truncationGuard: Pick<TruncationGuard, 'permits'>;
+  readonly logger: Logger;
+  readonly traffic: ReplicaTraffic;
+}
+
+/**
+ * The follower's side of a partition: applies the leader's fetch responses to the log by appending or truncating. Every
+ * call names the leader that sent the response, and does nothing if the replica no longer follows that leader in that
+ * epoch or is being truncated.
+ */
+export class PartitionFollower {
+  readonly #replica: LocalReplica;
+  readonly #log: PartitionLog;
+  readonly #options: PartitionFollowerOptions;
+
+  constructor(replica: LocalReplica, options: PartitionFollowerOptions) {
+    this.#replica = replica;
+    this.#log = options.log;
+    this.#options = options;
+  }
+
+  /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
+  replicate(followed: FollowedLeader, fetchOffset: number, response: LeaderResponse): ReplicateOutcome {
+    if (!this.#isCurrent(followed) || this.#log.logEndOffset !== fetchOffset) return 'ignored';
+    try {
+      this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);
+      for (const records of response.records) {
+        this.#options.traffic.replicationBytesIn.add(records.length);
+        const appended = this.#log.followerAppender.append(records, {
+          fetchOffset: this.#log.logEndOffset,
+          epochMax: followed.leaderEpoch,
+        });
+        if (appended.kind !== 'appended') {
+          const isEmpty = this.#log.logStartOffset === this.#log.logEndOffset;
+          if (isEmpty && appended.kind === 'unexpected-offset' && appended.found < appended.expected) {
+            return 'starts-earlier';
+          }
+          this.#options.logger.error({ ...this.#replica.label, ...appended }, 'rejected a batch from the leader');
+          return 'rejected';
+        }
+      }
+    } catch (error) {
+      if (error instanceof StorageError) return 'storage-failed';
+      throw error;
+    } finally {
+      if (this.#log.logEndOffset > fetchOffset) this.#replica.appendedAsFollower();
+    }
+    this.#replica.leaderResponded(response.highWatermark);
+    if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(response.logStartOffset);
+    return 'appended';
+  }
+
+  /**
+   * Truncates to where both logs agree, as far as the leader could tell (row 3). Then the follower fetches again.
+   * Resolves with false when it has refused to remove records that may be committed (row 67).
+   */
+  truncateAtDivergence(followed: FollowedLeader, leaderEnd: EpochEnd, isSuperseded: boolean): Promise<boolean> {
+    return this.#truncate(followed, async () => {
+      const { logStartOffset, logEndOffset } = this.#log;
+      const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);
+      if (!(await this.#mayTruncate(followed, to, isSuperseded))) return false;
+      this.#options.logger.info(
+        { ...this.#replica.label, from: logEndOffset, to, answered: leaderEnd },
+        'truncating the log to match the leader',
+      );
+      if (to < logStartOffset) await this.#log.lifecycle.truncateFullyAndStartAt(to);
+      else await this.#log.lifecycle.truncateTo(to);
+      return true;
+    });
+  }
+
+  /**
+   * The leader does not have the records at this replica's log end. Empties the log and continues at the leader's log
+   * start. Resolves with false when it has refused to remove records that may be committed (row 67).
+   */
+  restartAt(followed: FollowedLeader, leaderLogStartOffset: number, isSuperseded: boolean): Promise<boolean> {
+    return this.#truncate(followed, async () => {
+      if (!(await this.#mayTruncate(followed, leaderLogStartOffset, isSuperseded))) return false;
+      this.#options.logger.warn(
+        { ...this.#replica.label, from: this.#log.logEndOffset, to: leaderLogStartOffset },
+        'restarting the log at the log start offset of the leader',
+      );
+      await this.#log.lifecycle.truncateFullyAndStartAt(leaderLogStartOffset);
+      return true;
+    });
+  }
+
+  /**
+   * The leader's log starts within a batch, which followers get as a whole. Restarts the log at the first offset of the
+   * batch and appends it. Then the log start follows that of the leader.
+   */
+  async restartWithBatch(followed: FollowedLeader, response: LeaderResponse): Promise<boolean> {
+    const [first] = response.records;
+    if (first === undefined) return true;
+    const { baseOffset } = readBatchHeader(first);
+    await this.#truncate(followed, () => this.#log.lifecycle.truncateFullyAndStartAt(baseOffset).then(() => true));
+    this.replicate(followed, baseOffset, response);
+    return true;
+  }
+
+  #isCurrent(followed: FollowedLeader): boolean {
+    const following = this.#replica.state.following;
+    return (
+      following !== undefined &&
+      !this.#replica.isTruncating &&
+      following.leaderEpoch === followed.leaderEpoch &&
+      following.leader === followed.leader
+    );
+  }
+
+  /**
+   * Runs `change` if this replica still follows `followed`, and no other change at the same time. Then updates the
+   * state machine. Resolves with false when the replica has refused the change.
+   */
+  async #truncate(followed: FollowedLeader, change: () => Promise<boolean>): Promise<boolean> {
+    if (!this.#isCurrent(followed)) return true;
+    return this.#replica.trackTruncation(change());
+  }
+
+  #mayTruncate(followed: FollowedLeader, to: number, isSuperseded: boolean): Promise<boolean> {
+    const log = this.#log;
+    const { highWatermark } = this.#replica.state;
+    const { logEndOffset } = log;
+    const lastEpoch = log.leaderEpochs.epochOf(logEndOffset - 1);
+    const request = { to, logEndOffset, highWatermark, lastEpoch, isSuperseded };
+    return this.#options.truncationGuard.permits(log, followed, request);
+  }
+
+  #deleteBefore(offset: number): void {
+    this.#log.lifecycle.deleteRecordsBefore(Math.min(offset, this.#replica.state.highWatermark)).then(
+      () => this.#replica.logStartMoved(),
+      (error: unknown) =>
+        this.#options.logger.error({ ...this.#replica.label, err: error }, 'could not move the log start offset'),
+    );
+  }
+}
