@@ -2,7 +2,7 @@ import { type ConfigError, defineConfig, type Setting, type Settings } from '@na
 import type { Logger } from '@naru/observability';
 import type { LogConfig } from '../log/log-config.ts';
 import { type ConfigOverrides, defaultBrokerConfig, noConfig } from '../metadata/metadata-image.ts';
-import { type BrokerConfig, brokerConfigDefinition, topicDefaultsOf } from './broker-config.ts';
+import { type BrokerConfig, brokerConfigDefinition } from './broker-config.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
 import {
   dynamicListenerLimit,
@@ -11,7 +11,8 @@ import {
   listenerLimitKey,
   listenerLimitsIn,
 } from './listener-limits.ts';
-import { dynamicListenerTls, dynamicTls } from './tls-settings.ts';
+import { topicDefaultsOf } from './settings/topic-defaults.ts';
+import { dynamicListenerTls, dynamicTls } from './tls-config.ts';
 import { unsupportedBrokerSetting, unusedBrokerSettings } from './unused-broker-settings.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { type ConfigInput, defineConfig, type ProblemCollector, type Setting } from '@naru/config';
 import type { Endpoint } from '../metadata/endpoint.ts';
-import { ofListener } from './tls-settings.ts';
+import { ofListener } from './tls-config.ts';
 
 /** Limits that a listener can have for itself, as `listener.name.<name>.max.connections` (KIP-402, KIP-612). */
 const definition = defineConfig({

@@ -1,16 +1,16 @@
 import { type ConfigInput, formatValue, type Setting, type Settings } from '@naru/config';
 import { dynamicListenerLimit } from './listener-limits.ts';
-import { type ListenerLoginSetting, loginSettings, separateLogins } from './login-config.ts';
-import { dynamicListenerTls, type SeparatedSettings } from './tls-settings.ts';
+import { type ListenerSaslSetting, saslSettings, separateListenerSasl } from './sasl-config.ts';
+import { dynamicListenerTls, type SeparatedSettings } from './tls-config.ts';
 
 /**
  * The definition of a setting of a single listener, such as `listener.name.clients.ssl.client.auth`. Undefined for an
  * unknown one and for those of single mechanisms: they may be secrets.
  */
 export function listenerSettingOf(key: string): Setting | undefined {
-  const [login] = separateLogins({ [key]: '' }).ofListeners;
+  const [login] = separateListenerSasl({ [key]: '' }).ofListeners;
   if (login === undefined) return dynamicListenerLimit(key) ?? dynamicListenerTls(key);
-  const settings: Settings = loginSettings;
+  const settings: Settings = saslSettings;
   const setting = Object.hasOwn(settings, login.name) ? settings[login.name] : undefined;
   return setting && ({ ...setting, isStatic: true } as Setting);
 }
@@ -18,7 +18,7 @@ export function listenerSettingOf(key: string): Setting | undefined {
 /** The settings of single listeners in the properties file, by their whole names. Those of secrets are empty. */
 export function listenerSettings(
   tls: SeparatedSettings['ofListeners'],
-  logins: readonly ListenerLoginSetting[],
+  logins: readonly ListenerSaslSetting[],
   limits: ConfigInput,
 ): ReadonlyMap<string, string> {
   const ofTls = [...tls].flatMap(([listener, own]) =>

@@ -100,8 +100,8 @@ export function oauthOf({ listener, general, own, written, jaas }: OauthInput): 
   }
   const given = Object.keys(own).map((key) => [key, checked.values[key as keyof OauthValues]]);
   const values: OauthValues = { ...general, ...Object.fromEntries(given) };
-  const need = (key: string, cure: string): ConfigError =>
-    new ConfigError(nameOf(key), `listener ${listener} has logins with OAUTHBEARER, which need '${key}': ${cure}`);
+  const need = (key: string, fix: string): ConfigError =>
+    new ConfigError(nameOf(key), `listener ${listener} has logins with OAUTHBEARER, which need '${key}': ${fix}`);
   const issuer = values['sasl.oauthbearer.expected.issuer'] ?? '';
   if (issuer === '') problems.add([need('sasl.oauthbearer.expected.issuer', "the claim 'iss' of the issuer's tokens")]);
   const audiences = values['sasl.oauthbearer.expected.audience'].filter((one) => one !== '');
@@ -143,11 +143,8 @@ function tlsOptionsOf(jaas: OauthInput['jaas']): Readonly<Record<string, string>
   const options = [...(parseJaas(jaas.value)?.options ?? [])];
   const unsigned = options.find(([name]) => name.startsWith('unsecured'));
   if (unsigned !== undefined) {
-    const cure = `remove it, and set '${prefix}jwks.endpoint.url'`;
-    throw new ConfigError(
-      jaas.key,
-      `'${jaas.key}' has ${unsigned[0]}, but unsigned tokens are never accepted: ${cure}`,
-    );
+    const fix = `remove it, and set '${prefix}jwks.endpoint.url'`;
+    throw new ConfigError(jaas.key, `'${jaas.key}' has ${unsigned[0]}, but unsigned tokens are never accepted: ${fix}`);
   }
   return Object.fromEntries(options.filter(([name]) => /^ssl\.(truststore|keystore|key|endpoint)\./.test(name)));
 }

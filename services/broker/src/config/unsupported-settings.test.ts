@@ -180,9 +180,9 @@ test('settings of plug-ins and other vendors are ignored, misspelled ones are re
 test('settings that tune TLS and SASL are ignored, those that enable them are refused', () => {
   const tuned = { 'ssl.protocol': 'TLSv1.3', 'sasl.kerberos.service.name': 'kafka', 'super.users': 'User:a' };
   expect(parseBrokerConfig({ 'broker.id': 1, ...tuned }).remarks).toHaveLength(3);
-  const asked = { 'ssl.keystore.location': 'x', 'listener.name.internal.sasl.login.class': 'y' };
-  expect(() => parseBrokerConfig({ 'broker.id': 1, ...asked })).toThrow(/^2 settings cannot be used/);
-  expect(() => parseBrokerConfig({ 'broker.id': 1, ...asked })).toThrow(
+  const requested = { 'ssl.keystore.location': 'x', 'listener.name.internal.sasl.login.class': 'y' };
+  expect(() => parseBrokerConfig({ 'broker.id': 1, ...requested })).toThrow(/^2 settings cannot be used/);
+  expect(() => parseBrokerConfig({ 'broker.id': 1, ...requested })).toThrow(
     'protects nothing, because no listener uses SSL',
   );
 });

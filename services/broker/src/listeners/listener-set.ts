@@ -4,7 +4,7 @@ import type { Address, Clock, DescriptorBudget, Network, Timers } from '@naru/ru
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { LoginRules } from '../security/sasl/login.ts';
-import type { KafkaFront } from './kafka/kafka-listener.ts';
+import type { KafkaListener } from './kafka/kafka-listener.ts';
 import type { ConnectionLimits } from './limits/connection-quota.ts';
 import { ConnectionQuota } from './limits/connection-quota.ts';
 import { type ListenerSecurity, SharedListener, type SharedListenerOptions } from './shared-listener.ts';
@@ -33,7 +33,7 @@ export class ListenerSet {
   readonly quota: ConnectionQuota;
   readonly #options: ListenerSetOptions;
   readonly #listeners: readonly SharedListener[];
-  #kafka: KafkaFront | undefined;
+  #kafka: KafkaListener | undefined;
 
   constructor(options: ListenerSetOptions) {
     this.#options = options;
@@ -70,7 +70,7 @@ export class ListenerSet {
     return taken;
   }
 
-  serve(grpcOf: (isForBrokers: boolean) => RpcHost, kafka: KafkaFront, rates?: ConnectionRates): void {
+  serve(grpcOf: (isForBrokers: boolean) => RpcHost, kafka: KafkaListener, rates?: ConnectionRates): void {
     this.#kafka = kafka;
     for (const listener of this.#listeners) {
       listener.serve(grpcOf(this.#options.brokers.isUsed(listener.name)), kafka, rates);

@@ -5,11 +5,11 @@ import type { Address } from '@naru/runtime';
 import { createSimulation, simulatedCertificate } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { RequestMetrics } from '../observability/traffic/request-metrics.ts';
-import { nothing } from '../requests/authorization/needs.ts';
+import { nothing } from '../requests/authorization/required-acls.ts';
 import { kafkaApi } from '../requests/kafka/kafka-api.ts';
 import { ConnectionRates, unlimitedRate } from '../security/quotas/connection-rates.ts';
 import { QuotaLedger } from '../security/quotas/quota-ledger.ts';
-import { KafkaFront } from './kafka/kafka-listener.ts';
+import { KafkaListener } from './kafka/kafka-listener.ts';
 import type { ConnectionLimits } from './limits/connection-quota.ts';
 import { RequestBudget } from './limits/request-budget.ts';
 import { ListenerSet } from './listener-set.ts';
@@ -58,7 +58,7 @@ async function start(limits: Partial<ConnectionLimits> = {}, tls: ReadonlyMap<st
     answer({ kind: 'response', response: { brokers, topics: [] } });
     return undefined;
   });
-  const kafka = new KafkaFront({
+  const kafka = new KafkaListener({
     registry: new Map([[apis.metadata.key, metadata]]),
     budget: new RequestBudget(1_000_000),
     requests: new RequestMetrics(clock),

@@ -19,12 +19,12 @@ import { ClientSession } from '../security/caller.ts';
 import { anonymous, type Principal } from '../security/principal.ts';
 import { type Arrival, atOnce, type ConnectionRates } from '../security/quotas/connection-rates.ts';
 import type { LoginRules } from '../security/sasl/login.ts';
-import { ClosingLog } from './closing-log.ts';
-import { admittedBy, requireLogin } from './grpc/grpc-authentication.ts';
-import type { KafkaFront } from './kafka/kafka-listener.ts';
-import { Arrivals } from './limits/connection-arrivals.ts';
+import { admitAuthenticated, requireAuthentication } from './authentication.ts';
+import { DisconnectLog } from './disconnect-log.ts';
+import type { KafkaListener } from './kafka/kafka-listener.ts';
+import { ConnectionArrivals } from './limits/connection-arrivals.ts';
 import type { ConnectionQuota } from './limits/connection-quota.ts';
-import { Probation } from './probation.ts';
+import { ProvisionalConnection } from './limits/provisional-connection.ts';
 import { isTlsHandshake } from './unknown-protocol.ts';
 
 /** The start of HTTP/2's connection preface (RFC 9113 §3.4), `PRI `. */
@@ -35,26 +35,26 @@ const sniffTimeoutMs = 10_000;
  * For a client that begins a TLS handshake on a listener without TLS. It fails at once, because this is no TLS. If the
  * connection only closed, the client would take the broker for one that stops, and try again.
  */
-const noTlsHere = Buffer.from('This port does not use TLS.\n');
+const noTlsMessage = Buffer.from('This port does not use TLS.\n');
 /** A client that has got this answer is disconnected after this time, if it does not close the connection itself. */
-const farewellMs = 1_000;
+const lingerMs = 1_000;
 
 /** The handlers of connections, by protocol. */
-interface Fronts {
+interface ProtocolServers {
   readonly grpc: RpcHost;
-  readonly kafka: KafkaFront;
+  readonly kafka: KafkaListener;
 }
 
 /** A new connection that waits, because there are too many. Before its TLS handshake, nothing needs to destroy it. */
-interface Newcomer {
+interface DelayedConnection {
   readonly remote: Address;
   destroy?(): void;
 }
 
 /** A connection whose protocol is known. */
 interface Sniffed {
-  readonly front: Fronts[keyof Fronts];
-  readonly protocol: keyof Fronts;
+  readonly server: ProtocolServers[keyof ProtocolServers];
+  readonly protocol: keyof ProtocolServers;
   readonly principal: Principal;
   readonly acceptedMs: number;
   readonly onClose: () => void;
@@ -94,24 +94,24 @@ export interface SharedListenerOptions {
  * wait.
  */
 export class SharedListener {
-  readonly arrivals: Arrivals;
+  readonly arrivals: ConnectionArrivals;
   readonly #options: SharedListenerOptions;
-  readonly #closingLog: ClosingLog;
+  readonly #disconnectLog: DisconnectLog;
   /** Connections that have sent nothing yet, the oldest first, each with the function that stops counting it. */
   readonly #silent = new Map<Connection, () => void>();
-  readonly #delayed = new Map<Newcomer, Timer>();
-  readonly #probations = new WeakMap<Connection, Probation>();
+  readonly #delayed = new Map<DelayedConnection, Timer>();
+  readonly #provisionals = new WeakMap<Connection, ProvisionalConnection>();
   #early: Connection[] = [];
   #listener: Listener | undefined;
   #connectionsCount = 0;
-  #fronts: Fronts | undefined;
+  #servers: ProtocolServers | undefined;
   /** Undefined: new connections are not limited. */
   #rates: ConnectionRates | undefined;
 
   constructor(options: SharedListenerOptions) {
     this.#options = options;
-    this.#closingLog = new ClosingLog(options.logger, options.timers);
-    this.arrivals = new Arrivals(() => options.clock.monotonicMs());
+    this.#disconnectLog = new DisconnectLog(options.logger, options.timers);
+    this.arrivals = new ConnectionArrivals(() => options.clock.monotonicMs());
   }
 
   get name(): string {
@@ -134,23 +134,23 @@ export class SharedListener {
   }
 
   /** Starts to serve: passes each connection to the handler of its protocol. */
-  serve(grpc: RpcHost, kafka: KafkaFront, rates?: ConnectionRates): void {
-    this.#fronts = { grpc, kafka };
+  serve(grpc: RpcHost, kafka: KafkaListener, rates?: ConnectionRates): void {
+    this.#servers = { grpc, kafka };
     this.#rates = rates;
-    for (const connection of this.#early.splice(0)) this.#sniff(connection, this.#fronts);
+    for (const connection of this.#early.splice(0)) this.#sniff(connection, this.#servers);
   }
 
-  /** Closes all connections except those of Kafka's protocol, which `KafkaFront` closes. */
+  /** Closes all connections except those of Kafka's protocol, which `KafkaListener` closes. */
   async close(): Promise<void> {
     await this.#listener?.close();
-    this.#closingLog.close();
+    this.#disconnectLog.close();
     for (const timer of this.#delayed.values()) timer.cancel();
-    for (const newcomer of this.#delayed.keys()) newcomer.destroy?.();
+    for (const delayed of this.#delayed.keys()) delayed.destroy?.();
     for (const connection of [...this.#silent.keys(), ...this.#early.splice(0)]) {
-      this.#probations.get(connection)?.end();
+      this.#provisionals.get(connection)?.end();
       connection.destroy();
     }
-    await this.#fronts?.grpc.close();
+    await this.#servers?.grpc.close();
   }
 
   /**
@@ -180,12 +180,12 @@ export class SharedListener {
     const shortage = quota.shortageAt(this.#options);
     if (shortage !== undefined) {
       const onRefused = (): void => this.#refuseForShortage(connection, shortage);
-      const probation = new Probation(connection, shortage, timers, onRefused);
-      this.#probations.set(connection, probation);
-      quota.addProbation(probation);
+      const provisional = new ProvisionalConnection(connection, shortage, timers, onRefused);
+      this.#provisionals.set(connection, provisional);
+      quota.addProvisional(provisional);
     }
-    if (this.#fronts === undefined) this.#early.push(connection);
-    else this.#admit(connection, this.#fronts);
+    if (this.#servers === undefined) this.#early.push(connection);
+    else this.#admit(connection, this.#servers);
   }
 
   /** Counts a new connection. False if it is refused. */
@@ -222,15 +222,15 @@ export class SharedListener {
     this.#warn(connection, reason);
   }
 
-  #admit(connection: Connection, fronts: Fronts): void {
+  #admit(connection: Connection, servers: ProtocolServers): void {
     // With TLS, it has arrived before its handshake.
     const arrival = this.#options.tls === undefined ? this.#arrived(connection.remote.host) : atOnce;
     if (arrival.waitMs === 0) {
-      this.#sniff(connection, fronts);
+      this.#sniff(connection, servers);
       return;
     }
     this.#delay(connection, arrival, (isAdmitted) => {
-      if (isAdmitted) this.#sniff(connection, fronts);
+      if (isAdmitted) this.#sniff(connection, servers);
       else connection.destroy();
     });
   }
@@ -242,20 +242,20 @@ export class SharedListener {
   }
 
   /** Calls `done` after the wait. A connection that is refused does not count any more. */
-  #delay(newcomer: Newcomer, { waitMs, refusal }: Arrival, done: (isAdmitted: boolean) => void): void {
+  #delay(delayed: DelayedConnection, { waitMs, refusal }: Arrival, done: (isAdmitted: boolean) => void): void {
     const { timers, quota } = this.#options;
     const timer = timers.after(waitMs, () => {
-      this.#delayed.delete(newcomer);
+      this.#delayed.delete(delayed);
       if (refusal !== undefined) {
-        quota.closed(newcomer.remote.host, this.#options);
-        this.#warn(newcomer, refusal);
+        quota.closed(delayed.remote.host, this.#options);
+        this.#warn(delayed, refusal);
       }
       done(refusal === undefined);
     });
-    this.#delayed.set(newcomer, timer);
+    this.#delayed.set(delayed, timer);
   }
 
-  #sniff(connection: Connection, fronts: Fronts): void {
+  #sniff(connection: Connection, servers: ProtocolServers): void {
     const { timers, clock, quota, tls } = this.#options;
     const principal = tls === undefined ? anonymous : tls.principalOf(connection.peer);
     if (principal === undefined) {
@@ -274,7 +274,7 @@ export class SharedListener {
         this.#connectionsCount--;
       }
       isCounted = false;
-      this.#probations.get(connection)?.end();
+      this.#provisionals.get(connection)?.end();
     };
     const deadline = timers.after(sniffTimeoutMs, () => {
       this.#warn(connection, `sent nothing for ${sniffTimeoutMs} ms`);
@@ -291,11 +291,11 @@ export class SharedListener {
         const protocol = protocolOf(head);
         if (protocol === undefined) return;
         stopSniffing();
-        const probation = this.#probations.get(connection);
-        if (probation !== undefined && protocol === 'kafka') probation.fail();
-        else if (tls === undefined && isTlsHandshake(head[0] ?? bytes)) this.#turnAway(connection, closed);
+        const provisional = this.#provisionals.get(connection);
+        if (provisional !== undefined && protocol === 'kafka') provisional.fail();
+        else if (tls === undefined && isTlsHandshake(head[0] ?? bytes)) this.#rejectTls(connection, closed);
         else
-          this.#pass(connection, head, { front: fronts[protocol], protocol, principal, acceptedMs, onClose: closed });
+          this.#pass(connection, head, { server: servers[protocol], protocol, principal, acceptedMs, onClose: closed });
       },
       onClose: () => {
         stopSniffing();
@@ -304,36 +304,43 @@ export class SharedListener {
     });
   }
 
-  #turnAway(connection: Connection, onClose: () => void): void {
+  #rejectTls(connection: Connection, onClose: () => void): void {
     this.#refuse(connection, 'a TLS handshake on a port without TLS');
-    const deadline = this.#options.timers.after(farewellMs, () => connection.destroy());
+    const deadline = this.#options.timers.after(lingerMs, () => connection.destroy());
     const closed = (): void => {
       deadline.cancel();
       onClose();
     };
     connection.handle({ onData: () => {}, onClose: closed });
-    connection.write([noTlsHere]);
+    connection.write([noTlsMessage]);
     connection.end();
   }
 
   /** Hands the connection to its protocol, which serves it once its client has logged in. */
   #pass(connection: Connection, head: readonly Uint8Array[], sniffed: Sniffed): void {
     const { name, login: rules, clock, timers } = this.#options;
-    const { front, protocol, principal, acceptedMs, onClose } = sniffed;
+    const { server, protocol, principal, acceptedMs, onClose } = sniffed;
     const session = new ClientSession(connection.remote.host, name, principal, acceptedMs);
-    const probation = this.#probations.get(connection);
+    const provisional = this.#provisionals.get(connection);
     if (rules === undefined) {
-      front.accept(connection, head, { session, onClose, admit: probation?.admit });
+      server.accept(connection, head, { session, onClose, admit: provisional?.admit });
       return;
     }
     const closesExpired = protocol === 'grpc';
     const onRefused = (reason: string): void => this.#refuse(connection, reason);
-    const stop = requireLogin(connection, session, { rules, clock, timers, acceptedMs, closesExpired, onRefused });
+    const stop = requireAuthentication(connection, session, {
+      rules,
+      clock,
+      timers,
+      acceptedMs,
+      closesExpired,
+      onRefused,
+    });
     const closed = (): void => {
       stop();
       onClose();
     };
-    front.accept(connection, head, { session, onClose: closed, admit: admittedBy(session) });
+    server.accept(connection, head, { session, onClose: closed, admit: admitAuthenticated(session) });
   }
 
   /** For a client that did not prove who it is. */
@@ -344,7 +351,7 @@ export class SharedListener {
   }
 
   #warn({ remote }: Pick<Connection, 'remote'>, reason: string): void {
-    this.#closingLog.add({ remote, listener: this.#options.name, reason });
+    this.#disconnectLog.add({ remote, listener: this.#options.name, reason });
   }
 }
 

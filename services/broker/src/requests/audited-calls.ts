@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { Caller } from '../security/caller.ts';
-import { mapAnswer } from './authorization/rule.ts';
+import { mapAwaitable } from './authorization/acl-rule.ts';
 import type { ClientCalls } from './client-calls.ts';
 
 /** One change with its result. It must not contain secrets: of settings, only the names. */
@@ -95,7 +95,7 @@ export function auditedCalls(calls: ClientCalls, audit: AuditLog | undefined): C
     const call = calls[name as keyof ClientCalls] as (request: unknown, caller: Caller, ...more: unknown[]) => unknown;
     const { needs } = calls[name as keyof ClientCalls];
     const withLines = (request: { readonly validateOnly?: boolean }, caller: Caller, ...more: unknown[]): unknown =>
-      mapAnswer(call(request, caller, ...more), (response) => {
+      mapAwaitable(call(request, caller, ...more), (response) => {
         if (request.validateOnly) return response;
         for (const { errorCode, ...change } of changesOf(request as never, response as never)) {
           // After a timeout, the change may have been made.

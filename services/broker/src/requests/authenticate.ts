@@ -2,8 +2,8 @@ import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import type { Caller } from '../security/caller.ts';
 import { refusedLogin } from '../security/sasl/login.ts';
-import { nothing } from './authorization/needs.ts';
-import type { Rule } from './authorization/rule.ts';
+import type { Rule } from './authorization/acl-rule.ts';
+import { nothing } from './authorization/required-acls.ts';
 
 /** Every client may log in. */
 export const authenticateRule: Rule<broker.AuthenticateRequest, broker.AuthenticateResponse> = {

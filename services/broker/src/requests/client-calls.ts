@@ -37,7 +37,7 @@ import {
 } from './admin/scram-credentials.ts';
 import { unregisterBroker, unregisterBrokerRule } from './admin/unregister-broker.ts';
 import { authenticate, authenticateRule } from './authenticate.ts';
-import { checkWith } from './authorization/client-call.ts';
+import { checkWith } from './authorization/authorized-call.ts';
 import { findCoordinator, findCoordinatorRule } from './find-coordinator.ts';
 import { groupCalls } from './groups/group-calls.ts';
 import { initProducerId, initProducerIdRule } from './init-producer-id.ts';

@@ -2,8 +2,8 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
 import { isTooLong } from '../groups/coordinator/coordinator-settings.ts';
 import type { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
-import { needOnNamed } from './authorization/needs.ts';
-import { eachItem, type Rule } from './authorization/rule.ts';
+import { eachItem, type Rule } from './authorization/acl-rule.ts';
+import { needOnNamed } from './authorization/required-acls.ts';
 import { noError, wireError } from './groups/group-dependencies.ts';
 
 const groupKeyType = 0;

@@ -2,8 +2,8 @@ import { errorCodes, kafkaError } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { type ProducerIds, ProducerIdsUnavailableError } from '../metadata/producer-ids.ts';
 import { theCluster } from './authorization/access.ts';
-import { type Need, need } from './authorization/needs.ts';
-import type { Rule } from './authorization/rule.ts';
+import type { Rule } from './authorization/acl-rule.ts';
+import { type Need, need } from './authorization/required-acls.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
 const none = -1;

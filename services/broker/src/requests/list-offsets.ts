@@ -5,10 +5,10 @@ import { codeOf } from '../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import { need } from './authorization/needs.ts';
-import { eachItem, errorFields, type Rule } from './authorization/rule.ts';
+import { eachItem, errorFields, type Rule } from './authorization/acl-rule.ts';
+import { need } from './authorization/required-acls.ts';
 import { isolationOf } from './isolation.ts';
-import type { Turns } from './limits/turns.ts';
+import type { RequestScheduler } from './limits/request-scheduler.ts';
 
 /** Timestamps with a special meaning, as in Kafka's protocol. */
 const latest = -1;
@@ -26,7 +26,7 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
   {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
-    refused: (asked, refusal) => ({ ...answerOf(asked, 0), ...errorFields(refusal) }),
+    refused: (requested, refusal) => ({ ...answerOf(requested, 0), ...errorFields(refusal) }),
   },
 );
 
@@ -43,60 +43,63 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
 export class ListOffsetsHandler {
   readonly #replicas: ReplicaManager;
   readonly #leaders: LeaderConfirmation;
-  readonly #turns: Turns;
+  readonly #scheduler: RequestScheduler;
 
-  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation, turns: Turns) {
+  constructor(replicas: ReplicaManager, leaders: LeaderConfirmation, scheduler: RequestScheduler) {
     this.#replicas = replicas;
     this.#leaders = leaders;
-    this.#turns = turns;
+    this.#scheduler = scheduler;
   }
 
   readonly handle = async (request: broker.ListOffsetsRequest): Promise<broker.ListOffsetsResponse> => {
     const isolation = isolationOf(request);
-    const searches = new Searches(this.#turns);
+    const searches = new Searches(this.#scheduler);
     return {
-      partitions: await this.#turns.map(request.partitions, (asked) => this.#offsetOf(asked, isolation, searches)),
+      partitions: await this.#scheduler.map(request.partitions, (requested) =>
+        this.#offsetOf(requested, isolation, searches),
+      ),
     };
   };
 
   async #offsetOf(
-    asked: broker.PartitionTimestamp,
+    requested: broker.PartitionTimestamp,
     isolation: Isolation,
     searches: Searches,
   ): Promise<broker.PartitionOffset> {
-    await this.#replicas.leadership.settled(asked.topic, asked.partition);
-    const found = this.#replicas.find(asked.topic, '', asked.partition);
-    if (found.kind !== 'partition') return answerOf(asked, codeOf[found.kind]);
-    const check = found.partition.checkLeader(asked.currentLeaderEpoch);
-    if (check !== 'leader') return answerOf(asked, codeOf[check]);
-    if (asked.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
-      return answerOf(asked, codeOf['not-leader']);
+    await this.#replicas.leadership.settled(requested.topic, requested.partition);
+    const found = this.#replicas.find(requested.topic, '', requested.partition);
+    if (found.kind !== 'partition') return answerOf(requested, codeOf[found.kind]);
+    const check = found.partition.checkLeader(requested.currentLeaderEpoch);
+    if (check !== 'leader') return answerOf(requested, codeOf[check]);
+    if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
+      return answerOf(requested, codeOf['not-leader']);
     }
     try {
       // A client must find a record below the latest offset as soon as the record was acknowledged, even if a single
       // replica acknowledges it before the disk does.
       await found.partition.acknowledgedIsCommitted();
       const { partition } = found;
-      if (asked.timestamp === earliest || asked.timestamp === latest) return await lookUp(asked, partition, isolation);
-      if (!searches.admits(partition)) return tooManySearches(asked);
+      if (requested.timestamp === earliest || requested.timestamp === latest)
+        return await lookUp(requested, partition, isolation);
+      if (!searches.admits(partition)) return tooManySearches(requested);
       return await searches.add(async () =>
-        partition.isLeader ? lookUp(asked, partition, isolation) : answerOf(asked, codeOf['not-leader']),
+        partition.isLeader ? lookUp(requested, partition, isolation) : answerOf(requested, codeOf['not-leader']),
       );
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      return { ...answerOf(asked, codeOf['storage-failed']), errorMessage: error.message };
+      return { ...answerOf(requested, codeOf['storage-failed']), errorMessage: error.message };
     }
   }
 }
 
 /** The searches by timestamp of one request. They run one after the other, each in another turn of the event loop. */
 class Searches {
-  readonly #turns: Turns;
+  readonly #scheduler: RequestScheduler;
   readonly #counts = new Map<Partition, number>();
   #last: Promise<unknown> | undefined;
 
-  constructor(turns: Turns) {
-    this.#turns = turns;
+  constructor(scheduler: RequestScheduler) {
+    this.#scheduler = scheduler;
   }
 
   admits(partition: Partition): boolean {
@@ -106,50 +109,50 @@ class Searches {
   }
 
   add<Found>(search: () => Promise<Found>): Promise<Found> {
-    const turn = (): Promise<void> => this.#turns.next();
+    const turn = (): Promise<void> => this.#scheduler.next();
     const found = this.#last === undefined ? search() : this.#last.then(turn, turn).then(search);
     this.#last = found;
     return found;
   }
 }
 
-function tooManySearches(asked: broker.PartitionTimestamp): broker.PartitionOffset {
+function tooManySearches(requested: broker.PartitionTimestamp): broker.PartitionOffset {
   const errorMessage = `A request can search a partition for at most ${searchesMax} timestamps. Split the request.`;
-  return { ...answerOf(asked, errorCodes.INVALID_REQUEST), errorMessage };
+  return { ...answerOf(requested, errorCodes.INVALID_REQUEST), errorMessage };
 }
 
 async function lookUp(
-  asked: broker.PartitionTimestamp,
+  requested: broker.PartitionTimestamp,
   partition: Partition,
   isolation: Isolation,
 ): Promise<broker.PartitionOffset> {
   const { log, logStartOffset } = partition;
   const { knowsLatestOffset } = partition.state;
-  const found = answerOf(asked, errorCodes.NONE);
-  switch (asked.timestamp) {
+  const found = answerOf(requested, errorCodes.NONE);
+  switch (requested.timestamp) {
     case earliest:
       return { ...found, offset: logStartOffset, leaderEpoch: log.leaderEpochs.epochOf(logStartOffset) };
     case latest:
-      if (!knowsLatestOffset) return answerOf(asked, codeOf['offset-not-available']);
+      if (!knowsLatestOffset) return answerOf(requested, codeOf['offset-not-available']);
       return { ...found, offset: partition.endFor(isolation), leaderEpoch: partition.leaderEpoch };
     default: {
       const record =
-        asked.timestamp === maxTimestamp
+        requested.timestamp === maxTimestamp
           ? await log.maxTimestampOffset()
-          : await log.offsetForTimestamp(asked.timestamp);
+          : await log.offsetForTimestamp(requested.timestamp);
       if (record === undefined) return found;
       if (record.offset < partition.endFor(isolation)) {
         return { ...found, offset: record.offset, timestamp: record.timestampMs, leaderEpoch: record.leaderEpoch };
       }
-      return knowsLatestOffset ? found : answerOf(asked, codeOf['offset-not-available']);
+      return knowsLatestOffset ? found : answerOf(requested, codeOf['offset-not-available']);
     }
   }
 }
 
-function answerOf(asked: broker.PartitionTimestamp, errorCode: number): broker.PartitionOffset {
+function answerOf(requested: broker.PartitionTimestamp, errorCode: number): broker.PartitionOffset {
   return {
-    topic: asked.topic,
-    partition: asked.partition,
+    topic: requested.topic,
+    partition: requested.partition,
     errorCode,
     errorMessage: '',
     offset: unknown,

@@ -5,14 +5,14 @@ import { addressOf } from '../metadata/endpoint.ts';
 import { isAlive, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type Member, noLeader } from '../metadata/partition-state.ts';
-import { need } from './authorization/needs.ts';
-import { eachItem, mapAnswer, type Rule } from './authorization/rule.ts';
+import { eachItem, mapAwaitable, type Rule } from './authorization/acl-rule.ts';
+import { need } from './authorization/required-acls.ts';
 
 const named: Rule<broker.MetadataRequest, broker.MetadataResponse> = eachItem([need('describe', 'topic')], {
   of: ['topics', 'topics'],
   resources: (topic) => ({ topic }),
   refused: (name, { error }) => topicWithError(name, error),
-  answersNone: true,
+  handlesEmptyList: true,
 });
 
 /** A list of all topics leaves out those that the client may not describe. */
@@ -20,7 +20,7 @@ export const metadataRule: Rule<broker.MetadataRequest, broker.MetadataResponse>
   needs: named.needs,
   apply: (access, request, handle) => {
     if (!request.allTopics) return named.apply(access, request, handle);
-    return mapAnswer(handle(request), (found) => {
+    return mapAwaitable(handle(request), (found) => {
       return { ...found, topics: found.topics.filter(({ name }) => access.allows('describe', 'topic', name)) };
     });
   },

@@ -8,7 +8,7 @@ import type { DescribeConfigsDependencies } from './admin/describe-configs.ts';
 import type { DescribeLogDirsDependencies } from './admin/describe-log-dirs.ts';
 import type { FetchHandler } from './fetch/fetch.ts';
 import type { GroupDependencies } from './groups/group-dependencies.ts';
-import type { Turns } from './limits/turns.ts';
+import type { RequestScheduler } from './limits/request-scheduler.ts';
 import type { ListOffsetsHandler } from './list-offsets.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
@@ -17,7 +17,7 @@ import type { TransactionDependencies } from './transactions/transaction-depende
 export interface RequestDependencies {
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;
-  readonly turns: Turns;
+  readonly scheduler: RequestScheduler;
   readonly produce: ProduceHandler;
   readonly fetch: FetchHandler;
   readonly listOffsets: ListOffsetsHandler;

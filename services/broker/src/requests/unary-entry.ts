@@ -1,7 +1,7 @@
 import type { UnaryMethod } from '@naru/rpc';
 import type { Caller } from '../security/caller.ts';
-import type { ClientCall } from './authorization/client-call.ts';
-import type { Needs } from './authorization/needs.ts';
+import type { ClientCall } from './authorization/authorized-call.ts';
+import type { Needs } from './authorization/required-acls.ts';
 
 /** A unary request. */
 export interface UnaryEntry {

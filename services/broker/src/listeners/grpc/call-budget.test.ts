@@ -2,7 +2,7 @@ import { brokerMethods, createRpc, type RpcChannel } from '@naru/rpc';
 import { createSimulation, type Simulation } from '@naru/runtime/simulated';
 import { beforeEach, expect, test } from 'vitest';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { checkWith } from '../../requests/authorization/client-call.ts';
+import { checkWith } from '../../requests/authorization/authorized-call.ts';
 import { listOffsetsRule } from '../../requests/list-offsets.ts';
 import { metadataRule } from '../../requests/metadata.ts';
 import { entry } from '../../requests/unary-entry.ts';

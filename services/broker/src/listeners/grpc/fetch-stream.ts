@@ -3,11 +3,11 @@ import type { RequestMetrics, RequestTimer } from '../../observability/traffic/r
 import type { FetchStreamSession } from '../../requests/fetch/fetch-stream-session.ts';
 import type { ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
-import type { Front } from '../front.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
+import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { RequestBudget } from '../limits/request-budget.ts';
-import type { QuotaFront } from './grpc-quotas.ts';
-import { StreamBrake } from './stream-backpressure.ts';
+import type { SharedResources } from '../shared-resources.ts';
+import { StreamBackpressure } from './stream-backpressure.ts';
 
 /**
  * Memory of a stream for a waiting fetch, and for each partition of its fetch session. Records are not counted, as they
@@ -25,10 +25,10 @@ export type SendFetched = (partitions: broker.PartitionFetched[], recordBytes: n
 export class FetchStream implements StreamEvents<broker.FetchRequest> {
   readonly #stream: RpcStream<broker.FetchResponse, broker.FetchRequest>;
   readonly #budget: RequestBudget;
-  readonly #brake: StreamBrake;
+  readonly #backpressure: StreamBackpressure;
   readonly #session: FetchStreamSession;
   readonly #requests: RequestMetrics;
-  readonly #quotas: QuotaFront | undefined;
+  readonly #quotas: QuotaEnforcer | undefined;
   readonly #client: QuotaClient;
   readonly #limits: ClientLimits | undefined;
   /** The fetch that is waiting. */
@@ -39,7 +39,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
   constructor(
     stream: RpcStream<broker.FetchResponse, broker.FetchRequest>,
     open: (send: SendFetched) => FetchStreamSession,
-    { budget, requests, quotas, clientLimits }: Front,
+    { budget, requests, quotas, clientLimits }: SharedResources,
     client: QuotaClient,
     share?: ResponseShare,
   ) {
@@ -49,14 +49,14 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     this.#quotas = quotas;
     this.#client = client;
     this.#limits = clientLimits;
-    this.#brake = new StreamBrake(stream);
+    this.#backpressure = new StreamBackpressure(stream);
     this.#session = open((partitions, recordBytes) => {
       const timer = this.#timer;
       this.#timer = undefined;
       timer?.answered({ partitions });
-      if (!stream.send({ partitions })) this.#brake.congested();
+      if (!stream.send({ partitions })) this.#backpressure.congested();
       if (stream.pendingBytes > 0) share?.memory.add(share.reader, recordBytes);
-      if (quotas?.isActive) quotas.bookRecords(client, recordBytes, timer, this.#brake);
+      if (quotas?.isActive) quotas.recordFetch(client, recordBytes, timer, this.#backpressure);
       timer?.sent();
       this.#account();
     });
@@ -84,7 +84,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
   }
 
   onDrain(): void {
-    this.#brake.drained();
+    this.#backpressure.drained();
   }
 
   onEnd(): void {
@@ -108,7 +108,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     const bytes = (isWanted ? wantBytes : 0) + partitionsCount * partitionBytes;
     const more = bytes - this.#takenBytes;
     this.#takenBytes = bytes;
-    if (more > 0) this.#budget.take(more, this.#brake);
+    if (more > 0) this.#budget.take(more, this.#backpressure);
     else if (more < 0) this.#budget.give(-more);
   }
 
@@ -116,9 +116,9 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#session.close();
-    this.#brake.close();
-    this.#budget.forget(this.#brake);
-    this.#quotas?.throttles.forget(this.#brake);
+    this.#backpressure.close();
+    this.#budget.forget(this.#backpressure);
+    this.#quotas?.throttles.forget(this.#backpressure);
     this.#account();
   }
 }

@@ -9,37 +9,37 @@ import {
   stream,
   unary,
 } from '@naru/rpc';
-import { endOnRefusal } from '../../requests/produce/end-on-refusal.ts';
+import { closeOnError } from '../../requests/produce/close-on-error.ts';
 import type { RequestTable } from '../../requests/request-table.ts';
 import type { UnaryEntry } from '../../requests/unary-entry.ts';
 import type { Caller, ClientSession } from '../../security/caller.ts';
-import type { Front } from '../front.ts';
+import { grpcClient } from '../limits/quota-enforcer.ts';
+import type { SharedResources } from '../shared-resources.ts';
 import { FetchStream, type SendFetched } from './fetch-stream.ts';
-import { grpcClient } from './grpc-quotas.ts';
 import { LimitedCall, shareOf } from './limited-calls.ts';
 import { RequestStream, type StreamService } from './request-stream.ts';
 
 /** The request table as gRPC services. */
-export function clientServices(table: RequestTable, front: Front): readonly ServiceBinding[] {
-  const { clientLimits } = front;
+export function clientServices(table: RequestTable, shared: SharedResources): readonly ServiceBinding[] {
+  const { clientLimits } = shared;
   const share = (context: StreamContext) => clientLimits && shareOf(clientLimits, context);
   return [
     stream(brokerMethods.produce, (opened, context) => {
       const service = produceService(table, opened, context.session as ClientSession);
-      opened.handle(new RequestStream(opened, service, front, grpcClient(context), share(context)));
+      opened.handle(new RequestStream(opened, service, shared, grpcClient(context), share(context)));
     }),
     stream(brokerMethods.fetch, (opened, context) => {
       const open = (send: SendFetched) => table.fetch.open(context.session as ClientSession, send, share(context));
-      opened.handle(new FetchStream(opened, open, front, grpcClient(context), share(context)));
+      opened.handle(new FetchStream(opened, open, shared, grpcClient(context), share(context)));
     }),
-    ...unaryServices(table.unary, front),
+    ...unaryServices(table.unary, shared),
   ];
 }
 
 /** Services for unary requests. */
 export function unaryServices(
   entries: readonly UnaryEntry[],
-  { budget, requests, quotas, clientLimits }: Front,
+  { budget, requests, quotas, clientLimits }: SharedResources,
 ): readonly ServiceBinding[] {
   return entries.map(({ method, handle, cost }) => {
     const [, service = '', name = ''] = method.path.split('/');
@@ -56,7 +56,7 @@ export function unaryServices(
         timer.begins();
         const answering = handle(request, caller);
         timer.handled();
-        if (quotas?.isActive) quotas.bookCall(context, timer);
+        if (quotas?.isActive) quotas.recordCall(context, timer);
         return answering;
       };
       const run = () => budget.calls.run(cost, signal, () => (limited === undefined ? serve() : limited.handle(serve)));
@@ -83,7 +83,7 @@ function produceService(
     serve: (request, done) => {
       if (request.acks !== 0) return produce.handle(request, caller, done);
       produce.handle(request, caller, ({ partitions }, work) => {
-        endOnRefusal(partitions, ({ topic, partition }, errorName) => {
+        closeOnError(partitions, ({ topic, partition }, errorName) => {
           opened.fail(new RpcError('failed-precondition', `${topic}-${partition} with acks=0: ${errorName}`));
         });
         done(undefined, work);

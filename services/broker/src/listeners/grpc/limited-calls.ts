@@ -36,22 +36,22 @@ export class LimitedCall {
 
   /** Throws `RpcError` for a request beyond the limits. */
   check(request: object): void {
-    const problem = this.#limits.turns.measure(() => this.#limits.check(this.#api, request, 'refuse'));
+    const problem = this.#limits.scheduler.measure(() => this.#limits.check(this.#api, request, 'refuse'));
     if (problem !== undefined) throw new RpcError('invalid-argument', problem);
   }
 
   handle<Response>(handler: () => Response | Promise<Response>): Response | Promise<Response> {
-    const { turns } = this.#limits;
-    if (!this.#mustWait) return turns.measure(handler);
-    return this.#whenDue('later', () => turns.measure(handler));
+    const { scheduler } = this.#limits;
+    if (!this.#mustWait) return scheduler.measure(handler);
+    return this.#whenDue('later', () => scheduler.measure(handler));
   }
 
   /** Resolves with the encoded response, which the transport accepts in place of the response. */
   encode(codec: Codec<object>, response: object): Promise<unknown> {
-    const { turns, responses } = this.#limits;
+    const { scheduler, responses } = this.#limits;
     const encode = (): Promise<unknown> =>
       new Promise((resolve, reject) => {
-        turns.complete(
+        scheduler.complete(
           encodeInSteps(codec, response),
           (encoded) => {
             responses.add(
@@ -67,15 +67,15 @@ export class LimitedCall {
   }
 
   get #mustWait(): boolean {
-    const { turns, responses } = this.#limits;
-    return (turns.isSpent || responses.isBehind(this.#reader)) && !isHeartbeat(this.#api);
+    const { scheduler, responses } = this.#limits;
+    return (scheduler.isSpent || responses.isBehind(this.#reader)) && !isHeartbeat(this.#api);
   }
 
   #whenDue<Result>(place: 'first' | 'later', step: () => Result | Promise<Result>): Promise<Result> {
-    const { turns, responses } = this.#limits;
+    const { scheduler, responses } = this.#limits;
     const { signal } = this.#context;
     return new Promise((resolve, reject) => {
-      const wait = (): void => turns[place](attempt);
+      const wait = (): void => scheduler[place](attempt);
       const attempt = (): void => {
         try {
           signal.throwIfAborted();

@@ -3,11 +3,11 @@ import type { LaterWork, RequestMetrics, RequestTimer } from '../../observabilit
 import { entriesOf } from '../../requests/limits/request-lists.ts';
 import type { ResponseShare } from '../../requests/limits/response-memory.ts';
 import type { QuotaClient } from '../../security/quotas/quota-ledger.ts';
-import type { Front } from '../front.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
+import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { RequestBudget } from '../limits/request-budget.ts';
-import type { QuotaFront } from './grpc-quotas.ts';
-import { StreamBrake } from './stream-backpressure.ts';
+import type { SharedResources } from '../shared-resources.ts';
+import { StreamBackpressure } from './stream-backpressure.ts';
 
 /** How the requests of a stream are served. */
 export interface StreamService<Request, Response> {
@@ -39,11 +39,11 @@ export class RequestStream<Request, Response extends object> implements StreamEv
   readonly #service: StreamService<Request, Response>;
   readonly #budget: RequestBudget;
   readonly #requests: RequestMetrics;
-  readonly #quotas: QuotaFront | undefined;
+  readonly #quotas: QuotaEnforcer | undefined;
   readonly #client: QuotaClient;
   readonly #limits: ClientLimits | undefined;
   readonly #share: ResponseShare | undefined;
-  readonly #brake: StreamBrake;
+  readonly #backpressure: StreamBackpressure;
   #outstanding = 0;
   #isEnded = false;
   #isClosed = false;
@@ -51,7 +51,7 @@ export class RequestStream<Request, Response extends object> implements StreamEv
   constructor(
     stream: RpcStream<Response, Request>,
     service: StreamService<Request, Response>,
-    { budget, requests, quotas, clientLimits }: Front,
+    { budget, requests, quotas, clientLimits }: SharedResources,
     client: QuotaClient,
     share?: ResponseShare,
   ) {
@@ -63,7 +63,7 @@ export class RequestStream<Request, Response extends object> implements StreamEv
     this.#client = client;
     this.#limits = clientLimits;
     this.#share = share;
-    this.#brake = new StreamBrake(stream);
+    this.#backpressure = new StreamBackpressure(stream);
   }
 
   onMessage(request: Request): void {
@@ -79,13 +79,13 @@ export class RequestStream<Request, Response extends object> implements StreamEv
     }
     const cost = this.#service.cost(request);
     this.#outstanding++;
-    this.#budget.take(cost, this.#brake);
+    this.#budget.take(cost, this.#backpressure);
     const timer = this.#requests.started(this.#service.api);
     let requestBytesMax: number | undefined;
     if (this.#quotas?.isActive) {
       const { api, bytes } = this.#service;
       const arrived = { api, client: this.#client, requestBytes: bytes(request) };
-      requestBytesMax = this.#quotas.bookRequest(arrived, timer, this.#brake);
+      requestBytesMax = this.#quotas.recordRequest(arrived, timer, this.#backpressure);
     }
     this.#service.serve(request, (response, work) => {
       timer.answered(response, work);
@@ -97,33 +97,33 @@ export class RequestStream<Request, Response extends object> implements StreamEv
   }
 
   onDrain(): void {
-    this.#brake.drained();
+    this.#backpressure.drained();
   }
 
   onEnd(): void {
     this.#isEnded = true;
-    this.#endWhenAnswered();
+    this.#endWhenComplete();
   }
 
   onClose(): void {
     this.#isClosed = true;
-    this.#brake.close();
-    this.#budget.forget(this.#brake);
-    this.#quotas?.throttles.forget(this.#brake);
+    this.#backpressure.close();
+    this.#budget.forget(this.#backpressure);
+    this.#quotas?.throttles.forget(this.#backpressure);
   }
 
   #answered(cost: number, timer: RequestTimer, response: Response | undefined): void {
     this.#outstanding--;
     const quotas = this.#isClosed ? undefined : this.#quotas;
-    if (quotas?.isActive) quotas.bookTime(this.#service.api, this.#client, timer, this.#brake);
-    if (response !== undefined && !this.#isClosed && !this.#stream.send(response)) this.#brake.congested();
+    if (quotas?.isActive) quotas.recordTime(this.#service.api, this.#client, timer, this.#backpressure);
+    if (response !== undefined && !this.#isClosed && !this.#stream.send(response)) this.#backpressure.congested();
     if (this.#stream.pendingBytes > uncountedBytesMax) this.#share?.memory.add(this.#share.reader, 0);
     timer.sent();
     this.#budget.give(cost);
-    this.#endWhenAnswered();
+    this.#endWhenComplete();
   }
 
-  #endWhenAnswered(): void {
+  #endWhenComplete(): void {
     if (this.#isEnded && this.#outstanding === 0 && !this.#isClosed) this.#stream.end();
   }
 }

@@ -1,13 +1,13 @@
-import type { Source } from '../limits/request-budget.ts';
+import type { Pausable } from '../limits/request-budget.ts';
 
 /** Pauses a stream while the broker's budget is used up, and while the client does not read its responses. */
-export class StreamBrake implements Source {
-  readonly #stream: Source;
+export class StreamBackpressure implements Pausable {
+  readonly #stream: Pausable;
   #holds = 0;
   #isCongested = false;
   #isClosed = false;
 
-  constructor(stream: Source) {
+  constructor(stream: Pausable) {
     this.#stream = stream;
   }
 

@@ -3,28 +3,28 @@
  * that each of them respects. Each API of a connection has a line of its own, so that heartbeats do not wait for
  * others.
  */
-export class CallLines {
-  readonly #ends = new WeakMap<object, Map<string, Promise<unknown>>>();
+export class ThrottledCalls {
+  readonly #tails = new WeakMap<object, Map<string, Promise<unknown>>>();
 
   isEmpty(connection: object, api: string): boolean {
-    return !this.#ends.get(connection)?.has(api);
+    return !this.#tails.get(connection)?.has(api);
   }
 
   /** Waits for the calls before it, then for `wait`. The next call waits until this one has started. */
   async enter<Waited>(connection: object, api: string, wait: () => Promise<Waited>): Promise<Waited> {
-    const lines = this.#ends.get(connection) ?? new Map<string, Promise<unknown>>();
-    this.#ends.set(connection, lines);
-    const before = lines.get(api);
-    const turn = (async () => {
+    const queues = this.#tails.get(connection) ?? new Map<string, Promise<unknown>>();
+    this.#tails.set(connection, queues);
+    const before = queues.get(api);
+    const started = (async () => {
       // A call that was cancelled leaves the line.
       await before?.catch(() => {});
       return wait();
     })();
-    lines.set(api, turn);
+    queues.set(api, started);
     try {
-      return await turn;
+      return await started;
     } finally {
-      if (lines.get(api) === turn) lines.delete(api);
+      if (queues.get(api) === started) queues.delete(api);
     }
   }
 }

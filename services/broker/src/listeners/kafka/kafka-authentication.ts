@@ -9,13 +9,13 @@ import {
 } from '@naru/kafka-protocol';
 import type { Connection, ConnectionHandler } from '@naru/runtime';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
-import type { KafkaAnswer } from '../../requests/kafka/kafka-api.ts';
+import type { KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
-import { isForLogin, saslHandshakeKey } from '../../requests/kafka/sasl.ts';
+import { isAllowedBeforeAuthentication, saslHandshakeKey } from '../../requests/kafka/sasl.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import type { Login } from '../../security/sasl/login.ts';
 
-export interface KafkaLoginOptions {
+export interface KafkaAuthenticationOptions {
   readonly registry: KafkaRegistry;
   readonly session: ClientSession;
   readonly login: Login;
@@ -31,9 +31,9 @@ export interface KafkaLoginOptions {
  *
  * After SaslHandshake 0, the messages of the login have only a length before them.
  */
-export class KafkaLogin implements ConnectionHandler {
+export class KafkaAuthentication implements ConnectionHandler {
   readonly #connection: Connection;
-  readonly #options: KafkaLoginOptions;
+  readonly #options: KafkaAuthenticationOptions;
   readonly #frames: FrameSplitter;
   #receivedBytes = 0;
   #isBusy = false;
@@ -41,7 +41,7 @@ export class KafkaLogin implements ConnectionHandler {
   #isClosed = false;
   #areTokensBare = false;
 
-  constructor(connection: Connection, options: KafkaLoginOptions) {
+  constructor(connection: Connection, options: KafkaAuthenticationOptions) {
     this.#connection = connection;
     this.#options = options;
     this.#frames = new FrameSplitter(options.login.rules.receivedBytesMax);
@@ -100,7 +100,7 @@ export class KafkaLogin implements ConnectionHandler {
     const reader = new Reader(frame);
     const { apiKey, apiVersion, correlationId } = readRequestStart(reader);
     const api = this.#options.registry.get(apiKey);
-    if (api === undefined || !isForLogin(apiKey)) {
+    if (api === undefined || !isAllowedBeforeAuthentication(apiKey)) {
       throw new ProtocolError('unsupported', `sent ${api?.api.name ?? `API key ${apiKey}`} without a login`);
     }
     const { min, max } = api.versions;
@@ -117,14 +117,14 @@ export class KafkaLogin implements ConnectionHandler {
       request: request.decode(reader, apiVersion) as never,
       version: apiVersion,
       caller: { host, listener, principal, clientId, login },
-      answer: (answer: KafkaAnswer<never>) => {
+      answer: (answer: KafkaResult<never>) => {
         this.#areTokensBare = apiKey === saslHandshakeKey && apiVersion === 0;
         this.#answered({ api: api.api, version: apiVersion, correlationId }, answer);
       },
     });
   }
 
-  #answered(request: AnsweredRequest, answer: KafkaAnswer<never>): void {
+  #answered(request: RequestHeader, answer: KafkaResult<never>): void {
     if (this.#isClosed) return;
     if (answer.kind !== 'response') {
       this.close(answer.kind === 'close' ? answer.reason : 'its request has no response');
@@ -160,7 +160,7 @@ export class KafkaLogin implements ConnectionHandler {
   }
 }
 
-interface AnsweredRequest {
+interface RequestHeader {
   readonly api: Api;
   readonly version: number;
   readonly correlationId: number;

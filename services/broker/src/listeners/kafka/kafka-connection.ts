@@ -10,15 +10,15 @@ import {
 import type { Address, Connection, ConnectionHandler } from '@naru/runtime';
 import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
-import type { KafkaAnswer, KafkaApi, KafkaCaller } from '../../requests/kafka/kafka-api.ts';
+import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
-import { isForLogin } from '../../requests/kafka/sasl.ts';
+import type { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { ResponseReader, ResponseShare } from '../../requests/limits/response-memory.ts';
-import type { Turns } from '../../requests/limits/turns.ts';
 import type { ClientSession } from '../../security/caller.ts';
-import type { QuotaFront } from '../grpc/grpc-quotas.ts';
 import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
-import type { RequestBudget, Source } from '../limits/request-budget.ts';
+import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
+import type { Pausable, RequestBudget } from '../limits/request-budget.ts';
+import { checkKafkaSession } from '../reauthentication.ts';
 import { guessProtocol } from '../unknown-protocol.ts';
 import type { FrameMemory, Receiver } from './frame-memory.ts';
 
@@ -40,13 +40,13 @@ export interface KafkaConnectionOptions {
   readonly budget: RequestBudget;
   readonly requests: RequestMetrics;
   /** Undefined: there are no quotas. */
-  readonly quotas: QuotaFront | undefined;
+  readonly quotas: QuotaEnforcer | undefined;
   /** `socket.request.max.bytes`. */
   readonly frameBytesMax: number;
   readonly nowMs: () => number;
   readonly session: ClientSession;
   readonly memory: FrameMemory;
-  readonly turns: Turns;
+  readonly scheduler: RequestScheduler;
   readonly clientLimits: ClientLimits | undefined;
   /** Called once. `reason` is undefined when the peer closed the connection. */
   readonly onClose: (reason: string | undefined) => void;
@@ -79,7 +79,7 @@ type Hold = 'budget' | 'congested' | 'memory' | 'order' | 'outstanding' | 'quota
  *   the client back.
  * - Input that violates the protocol closes the connection, with a reason.
  */
-export class KafkaConnection implements ConnectionHandler, Source, Receiver, ResponseReader {
+export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, ResponseReader {
   readonly #connection: Connection;
   readonly #options: KafkaConnectionOptions;
   readonly #frames: FrameSplitter;
@@ -87,7 +87,7 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
   readonly #slots: Slot[] = [];
   readonly #holds = new Set<Hold>();
   /** Holds the client back when it has exceeded a quota. */
-  readonly #quotaHold: Source = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
+  readonly #quotaHold: Pausable = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
   /** A complete request that waits until all earlier ones are answered. */
   #next: Uint8Array | undefined;
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
@@ -258,15 +258,17 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
     const start = readRequestStart(reader);
     const api = this.#options.registry.get(start.apiKey);
     if (api === undefined) throw new ProtocolError('unsupported', `API key ${start.apiKey} is not served`);
-    if (this.#options.session.login?.isDue && !isForLogin(start.apiKey)) {
-      throw new ProtocolError('unsupported', `${api.api.name} after the login had expired`);
-    }
-    const hold = this.#mustWait(api) ? 'order' : this.#needsTurn(api) ? 'turn' : undefined;
+    checkKafkaSession(this.#options.session, api.api);
+    const runsAlone = this.#slots.length > 0 && !this.#mayOverlap(api);
+    // Sending the completed responses first turns a long run of requests that complete immediately into a loop instead
+    // of a recursion.
+    if (runsAlone) this.#flush();
+    const hold = runsAlone && this.#slots.length > 0 ? 'order' : this.#needsTurn(api) ? 'turn' : undefined;
     if (hold !== undefined) {
       this.#next = frame;
       this.#receivedMs ??= this.#options.nowMs();
       this.#hold(hold);
-      if (hold === 'turn') this.#options.turns.later(() => this.#release('turn'));
+      if (hold === 'turn') this.#options.scheduler.later(() => this.#release('turn'));
       return;
     }
     this.#hasSentRequest = true;
@@ -278,21 +280,13 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
     else throw new ProtocolError('unsupported', `${api.api.name} version ${start.apiVersion} is not served`);
   }
 
-  #mustWait(api: KafkaApi): boolean {
-    const last = this.#slots.at(-1);
-    if (last === undefined || (last.api.overlappingMax > 0 && this.#mayOverlap(api))) return false;
-    // Sending the finished responses first turns a long run of requests that are answered at once into a loop instead
-    // of a recursion.
-    this.#flush();
-    return this.#slots.length > 0;
-  }
-
   /** Produce requests do not wait here, because their handler spreads its own work over turns. */
   #needsTurn({ api }: KafkaApi): boolean {
-    return this.#options.turns.isSpent && api.name !== 'Produce' && !isHeartbeat(api.name);
+    return this.#options.scheduler.isSpent && api.name !== 'Produce' && !isHeartbeat(api.name);
   }
 
   #mayOverlap(api: KafkaApi): boolean {
+    if (this.#slots.at(-1)?.api.overlappingMax === 0) return false;
     if (!Number.isFinite(api.overlappingMax)) return true;
     return this.#slots.filter((slot) => slot.api === api).length < api.overlappingMax;
   }
@@ -308,22 +302,22 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
     const slot = this.#admit(api, apiVersion, correlationId, frameBytes);
     const { host, listener, principal, login, connectedMs } = this.#options.session;
     const caller = { host, listener, principal, clientId, login, connectedMs };
-    this.#bookArrival(slot, caller);
-    let isAnswered = false;
+    this.#recordArrival(slot, caller);
+    let isCompleted = false;
     const cancel = api.serve({
       request: request as never,
       version: apiVersion,
       share: this.#share,
       caller,
-      answer: (answer: KafkaAnswer<never>) => {
-        isAnswered = true;
+      answer: (answer: KafkaResult<never>) => {
+        isCompleted = true;
         slot.cancel = undefined;
         this.#answered(slot, answer);
       },
     });
     slot.timer.handled();
-    this.#options.turns.spend(slot.timer.busyMs);
-    if (!isAnswered) slot.cancel = cancel;
+    this.#options.scheduler.spend(slot.timer.busyMs);
+    if (!isCompleted) slot.cancel = cancel;
   }
 
   #admit(api: KafkaApi, version: number, correlationId: number, frameBytes: number): Slot {
@@ -359,7 +353,7 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
     this.#answered(slot, { kind: 'response', response: response as never });
   }
 
-  #answered(slot: Slot, answer: KafkaAnswer<never>): void {
+  #answered(slot: Slot, answer: KafkaResult<never>): void {
     if (this.#isClosed) return;
     const work = answer.kind === 'close' ? undefined : answer.work;
     slot.timer.answered(answer.kind === 'response' ? answer.response : undefined, work);
@@ -369,11 +363,11 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
         return;
       case 'none':
         slot.chunks = [];
-        this.#book(slot, 0);
+        this.#recordCost(slot, 0);
         if (!this.#isReading) this.#flushSoon();
         return;
       case 'response':
-        this.#options.turns.complete(
+        this.#options.scheduler.complete(
           this.#encode(slot, answer.response),
           (chunks) => this.#encoded(slot, chunks, answer.closing !== undefined),
           (error) => {
@@ -396,9 +390,9 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
   /** Encodes a response. A client that has exceeded a quota learns from it how long it has to wait (KIP-219). */
   *#encode(slot: Slot, response: { readonly throttleTimeMs?: number }): Generator<void, readonly Uint8Array[]> {
     const { api, version, correlationId, caller } = slot;
-    const throttleTimeMs = this.#book(slot, response.throttleTimeMs ?? 0);
-    const told = throttleTimeMs > 0 ? { ...response, throttleTimeMs } : response;
-    const chunks = yield* encodeResponseInSteps(api.api, version, correlationId, told as never);
+    const throttleTimeMs = this.#recordCost(slot, response.throttleTimeMs ?? 0);
+    const withThrottle = throttleTimeMs > 0 ? { ...response, throttleTimeMs } : response;
+    const chunks = yield* encodeResponseInSteps(api.api, version, correlationId, withThrottle as never);
     const { quotas } = this.#options;
     if (quotas?.isActive && caller !== undefined && throttleTimeMs === 0 && api.api.name === 'Fetch') {
       quotas.quotas.fetch.use(caller, sizeOf(chunks));
@@ -407,7 +401,7 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
   }
 
   /** Books the bytes of a request to the quotas of its client, and reads no more from it while it exceeds them. */
-  #bookArrival(slot: Slot, client: KafkaCaller): void {
+  #recordArrival(slot: Slot, client: KafkaCaller): void {
     const { quotas } = this.#options;
     slot.caller = client;
     if (!quotas?.isActive) return;
@@ -416,7 +410,7 @@ export class KafkaConnection implements ConnectionHandler, Source, Receiver, Res
   }
 
   /** The same for what the request has cost otherwise. Returns for how long the client is held back. */
-  #book({ api, caller, timer }: Slot, givenMs: number): number {
+  #recordCost({ api, caller, timer }: Slot, givenMs: number): number {
     const { quotas } = this.#options;
     if (!quotas?.isActive || caller === undefined) return 0;
     const waitMs = Math.max(givenMs, quotas.served(api.api.name, caller, timer.busyMs));

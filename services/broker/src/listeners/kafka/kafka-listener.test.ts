@@ -5,15 +5,15 @@ import { createSimulation, type Simulation } from '@naru/runtime/simulated';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { nothing } from '../../requests/authorization/needs.ts';
+import { nothing } from '../../requests/authorization/required-acls.ts';
 import { apiVersionsApi } from '../../requests/kafka/api-versions.ts';
-import { answeredApi, type KafkaApi, type KafkaCall, kafkaApi } from '../../requests/kafka/kafka-api.ts';
+import { type KafkaApi, type KafkaCall, kafkaApi, simpleApi } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../../requests/kafka/kafka-dependencies.ts';
 import { ClientSession } from '../../security/caller.ts';
 import { anonymous } from '../../security/principal.ts';
 import { RequestBudget } from '../limits/request-budget.ts';
 import { KafkaPeer } from '../testing/kafka-peer.ts';
-import { KafkaFront, type KafkaLimits } from './kafka-listener.ts';
+import { type KafkaLimits, KafkaListener } from './kafka-listener.ts';
 
 const address = { host: 'b1', port: 9092 };
 
@@ -29,7 +29,7 @@ class World {
   readonly cancelled: number[] = [];
   /** Writes of the front on all connections. */
   writes = 0;
-  readonly front: KafkaFront;
+  readonly shared: KafkaListener;
   readonly budget: RequestBudget;
   readonly #client = this.sim.addNode('client').runtime;
   readonly #server = this.sim.addNode('b1').runtime;
@@ -46,7 +46,7 @@ class World {
       frameBytesMax: 100_000,
       receivedBytesMax: 1_000_000,
     };
-    this.front = new KafkaFront({
+    this.shared = new KafkaListener({
       registry,
       budget: this.budget,
       requests: new RequestMetrics(clock),
@@ -69,7 +69,7 @@ class World {
         this.fetches.push(() => answer({ kind: 'response', response: { topics: [] } }));
         return undefined;
       }),
-      answeredApi(apis.metadata, { ...options, versions: [0, 9] }, async () => {
+      simpleApi(apis.metadata, { ...options, versions: [0, 9] }, async () => {
         await new Promise<void>((resolve) => this.metadatas.push(resolve));
         return { brokers: [], topics: [] };
       }),
@@ -85,7 +85,7 @@ class World {
         this.writes++;
         return write(chunks);
       };
-      this.front.accept(connection, [], { session, onClose: () => {} });
+      this.shared.accept(connection, [], { session, onClose: () => {} });
     };
     await this.sim.complete(this.#server.network.listen(address, accepted));
   }
@@ -116,7 +116,7 @@ async function start(limits: Partial<KafkaLimits> = {}, budgetBytes?: number): P
 }
 
 afterEach(async () => {
-  await world.sim.complete(world.front.close());
+  await world.sim.complete(world.shared.close());
   expect(world.budget.bytes).toBe(0);
 });
 
@@ -225,14 +225,14 @@ describe('order of requests and responses on one connection', () => {
     peer.connection.destroy();
     await world.settle();
     expect(world.cancelled).toEqual([0]);
-    expect(world.front.connectionsCount).toBe(0);
+    expect(world.shared.connectionsCount).toBe(0);
     expect(world.log).toEqual([]);
   });
 
   test('a closing front answers the requests that it has read', async () => {
     peer.send(apis.produce, 8, produceRequest());
     await world.settle();
-    const closing = world.front.close();
+    const closing = world.shared.close();
     world.produces[0]?.answer(produced);
     await world.sim.complete(closing);
     await world.settle();
@@ -332,7 +332,7 @@ describe('input that violates the protocol closes the connection, with one log m
     const id = peer.send(apis.apiVersions, 0, {});
     await world.settle();
     expect(peer.answered).toEqual([id]);
-    expect(world.front.connectionsCount).toBe(1);
+    expect(world.shared.connectionsCount).toBe(1);
   });
 
   test('a connection that ends within a request is closed', async () => {
@@ -340,7 +340,7 @@ describe('input that violates the protocol closes the connection, with one log m
     await world.settle();
     peer.connection.end();
     await world.settle();
-    expect(world.front.connectionsCount).toBe(0);
+    expect(world.shared.connectionsCount).toBe(0);
   });
 });
 

@@ -2,17 +2,17 @@ import type { Logger } from '@naru/observability';
 import type { Clock, Connection, Timer, Timers } from '@naru/runtime';
 import type { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
-import { Turns } from '../../requests/limits/turns.ts';
+import { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { AuditLog } from '../../security/audit-log.ts';
 import type { ClientSession } from '../../security/caller.ts';
 import type { Login } from '../../security/sasl/login.ts';
-import { ClosingLog } from '../closing-log.ts';
-import type { QuotaFront } from '../grpc/grpc-quotas.ts';
+import { DisconnectLog } from '../disconnect-log.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
 import { closeIdleConnections, idleCheckIntervalMs } from '../limits/idle-connections.ts';
+import type { QuotaEnforcer } from '../limits/quota-enforcer.ts';
 import type { RequestBudget } from '../limits/request-budget.ts';
 import { FrameMemory } from './frame-memory.ts';
-import { KafkaLogin } from './kafka-authentication.ts';
+import { KafkaAuthentication } from './kafka-authentication.ts';
 import { KafkaConnection, type KafkaConnectionOptions } from './kafka-connection.ts';
 
 export interface KafkaLimits {
@@ -24,11 +24,11 @@ export interface KafkaLimits {
   readonly receivedBytesMax: number;
 }
 
-export interface KafkaFrontOptions {
+export interface KafkaListenerOptions {
   readonly registry: KafkaRegistry;
   readonly budget: RequestBudget;
   readonly requests: RequestMetrics;
-  readonly quotas: QuotaFront | undefined;
+  readonly quotas: QuotaEnforcer | undefined;
   readonly clientLimits?: ClientLimits | undefined;
   readonly audit?: Pick<AuditLog, 'connectionRefused'> | undefined;
   readonly limits: KafkaLimits;
@@ -50,19 +50,19 @@ const receiveMsMax = 30_000;
 const endMsMax = 1_000;
 
 /** All connections of clients that speak Kafka's protocol, with their common limits. */
-export class KafkaFront {
-  readonly #options: KafkaFrontOptions;
+export class KafkaListener {
+  readonly #options: KafkaListenerOptions;
   readonly #connectionOptions: Omit<KafkaConnectionOptions, 'session' | 'onClose'>;
   readonly #connections = new Set<KafkaConnection>();
-  readonly #logins = new Set<KafkaLogin>();
-  readonly #closingLog: ClosingLog;
+  readonly #authenticating = new Set<KafkaAuthentication>();
+  readonly #disconnectLog: DisconnectLog;
   #checkTimer: Timer | undefined;
   readonly #memory: FrameMemory;
   #closing: { readonly done: () => void } | undefined;
 
-  constructor(options: KafkaFrontOptions) {
+  constructor(options: KafkaListenerOptions) {
     this.#options = options;
-    this.#closingLog = new ClosingLog(options.logger, options.timers);
+    this.#disconnectLog = new DisconnectLog(options.logger, options.timers);
     this.#memory = new FrameMemory(options.limits.receivedBytesMax, () => options.clock.monotonicMs());
     this.#connectionOptions = {
       registry: options.registry,
@@ -73,7 +73,7 @@ export class KafkaFront {
       nowMs: () => options.clock.monotonicMs(),
       memory: this.#memory,
       clientLimits: options.clientLimits,
-      turns: options.clientLimits?.turns ?? new Turns(options),
+      scheduler: options.clientLimits?.scheduler ?? new RequestScheduler(options),
     };
     this.#checkLater();
   }
@@ -93,29 +93,29 @@ export class KafkaFront {
   accept(connection: Connection, head: readonly Uint8Array[], accepted: Accepted): void {
     const { login } = accepted.session;
     if (login === undefined) this.#serve(connection, head, accepted);
-    else this.#logIn(connection, head, accepted, login);
+    else this.#authenticate(connection, head, accepted, login);
   }
 
-  #logIn(connection: Connection, head: readonly Uint8Array[], accepted: Accepted, login: Login): void {
+  #authenticate(connection: Connection, head: readonly Uint8Array[], accepted: Accepted, login: Login): void {
     const { session, onClose } = accepted;
-    const pending = new KafkaLogin(connection, {
+    const pending = new KafkaAuthentication(connection, {
       registry: this.#options.registry,
       session,
       login,
       onDone: (rest) => {
-        this.#logins.delete(pending);
+        this.#authenticating.delete(pending);
         this.#serve(connection, rest, accepted);
       },
       onClose: (reason) => {
-        this.#logins.delete(pending);
+        this.#authenticating.delete(pending);
         onClose();
         if (reason === undefined || this.#closing !== undefined) return;
         const { host, listener } = session;
         this.#options.audit?.connectionRefused({ host, listener, reason });
-        this.#closingLog.add({ remote: connection.remote, listener, reason });
+        this.#disconnectLog.add({ remote: connection.remote, listener, reason });
       },
     });
-    this.#logins.add(pending);
+    this.#authenticating.add(pending);
     if (this.#closing === undefined) pending.start(head);
     else pending.close('the broker is stopping');
   }
@@ -137,8 +137,8 @@ export class KafkaFront {
   /** Answers the requests that were read, then closes all connections. */
   async close(): Promise<void> {
     this.#checkTimer?.cancel();
-    this.#closingLog.close();
-    for (const login of [...this.#logins]) login.close('the broker is stopping');
+    this.#disconnectLog.close();
+    for (const login of [...this.#authenticating]) login.close('the broker is stopping');
     if (this.#connections.size === 0) return;
     await new Promise<void>((resolve) => {
       const timer = this.#options.timers.after(endMsMax, resolve);
@@ -156,7 +156,7 @@ export class KafkaFront {
   #closed(connection: KafkaConnection, reason: string | undefined): void {
     this.#connections.delete(connection);
     if (reason !== undefined && this.#closing === undefined) {
-      this.#closingLog.add({ remote: connection.remote, listener: connection.listener, reason });
+      this.#disconnectLog.add({ remote: connection.remote, listener: connection.listener, reason });
     }
     if (this.#connections.size === 0) this.#closing?.done();
   }

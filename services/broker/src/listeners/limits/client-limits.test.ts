@@ -5,15 +5,15 @@ import type { Address, Connection } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { nothing } from '../../requests/authorization/needs.ts';
-import { answeredApi } from '../../requests/kafka/kafka-api.ts';
+import { nothing } from '../../requests/authorization/required-acls.ts';
+import { simpleApi } from '../../requests/kafka/kafka-api.ts';
+import { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import { ResponseMemory } from '../../requests/limits/response-memory.ts';
-import { Turns } from '../../requests/limits/turns.ts';
 import { entry } from '../../requests/unary-entry.ts';
 import { ClientSession } from '../../security/caller.ts';
 import { anonymous } from '../../security/principal.ts';
 import { unaryServices } from '../grpc/grpc-services.ts';
-import { KafkaFront } from '../kafka/kafka-listener.ts';
+import { KafkaListener } from '../kafka/kafka-listener.ts';
 import { KafkaPeer } from '../testing/kafka-peer.ts';
 import { ClientLimits } from './client-limits.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -39,13 +39,13 @@ class World {
       return { cancel: () => {} };
     };
     const clientLimits = new ClientLimits({
-      turns: new Turns({ clock, timers: { nextTurn } }),
+      scheduler: new RequestScheduler({ clock, timers: { nextTurn } }),
       responses: new ResponseMemory({ bytesMax: 1e9, readTimeoutMs: 1e9, idleMsMax: 1e9 }, { clock, timers }),
       entriesMax: 100,
       clusterEntries: () => 0,
       onClosed: () => {},
     });
-    const front = {
+    const shared = {
       budget: new RequestBudget(1e9),
       requests: new RequestMetrics(clock),
       quotas: undefined,
@@ -62,12 +62,12 @@ class World {
     const describe = handler('metadata', 6, metadata);
     const beat = handler('heartbeat', 0, { errorCode: 0, errorMessage: '' });
     const options = { versions: [0, 4], needs: nothing, onError: () => undefined } as const;
-    const served = [answeredApi(apis.metadata, options, describe), answeredApi(apis.heartbeat, options, beat)];
+    const served = [simpleApi(apis.metadata, options, describe), simpleApi(apis.heartbeat, options, beat)];
     const registry = new Map(served.map((one) => [one.api.key, one]));
     const limits = { idleMsMax: 1e9, frameBytesMax: 1e5, receivedBytesMax: 1e6 };
-    this.#listen(kafkaAddress, new KafkaFront({ registry, ...front, limits, clock, timers, logger: silentLogger }));
+    this.#listen(kafkaAddress, new KafkaListener({ registry, ...shared, limits, clock, timers, logger: silentLogger }));
     const entries = [entry(brokerMethods.metadata, describe, 1), entry(groupMethods.heartbeat, beat, 1)];
-    this.#listen(grpcAddress, createRpc(this.#server).host(unaryServices(entries, front)));
+    this.#listen(grpcAddress, createRpc(this.#server).host(unaryServices(entries, shared)));
   }
 
   async turn(): Promise<void> {
@@ -75,10 +75,10 @@ class World {
     await this.sim.runFor(50);
   }
 
-  #listen(address: Address, front: Pick<KafkaFront | RpcHost, 'accept'>): void {
+  #listen(address: Address, shared: Pick<KafkaListener | RpcHost, 'accept'>): void {
     void this.#server.network.listen(address, (connection: Connection) => {
       const session = new ClientSession(connection.remote.host, 'PLAINTEXT', anonymous);
-      front.accept(connection, [], { session, onClose: () => {} });
+      shared.accept(connection, [], { session, onClose: () => {} });
     });
   }
 }

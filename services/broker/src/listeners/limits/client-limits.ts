@@ -1,9 +1,9 @@
-import { answersRepeats, entriesOf, removeRepeats, repeatsMax } from '../../requests/limits/request-lists.ts';
+import { entriesOf, removeRepeats, repeatsMax, respondsToRepeats } from '../../requests/limits/request-lists.ts';
+import type { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { ResponseMemory } from '../../requests/limits/response-memory.ts';
-import type { Turns } from '../../requests/limits/turns.ts';
 
 export interface ClientLimitsOptions {
-  readonly turns: Turns;
+  readonly scheduler: RequestScheduler;
   readonly responses: ResponseMemory;
   /** `request.max.entries`. */
   readonly entriesMax: number;
@@ -15,13 +15,13 @@ export interface ClientLimitsOptions {
 
 /** What keeps the requests of clients from using up the event loop and the memory, on both protocols. */
 export class ClientLimits {
-  readonly turns: Turns;
+  readonly scheduler: RequestScheduler;
   readonly responses: ResponseMemory;
   readonly onClosed: ClientLimitsOptions['onClosed'];
   readonly #options: ClientLimitsOptions;
 
   constructor(options: ClientLimitsOptions) {
-    this.turns = options.turns;
+    this.scheduler = options.scheduler;
     this.responses = options.responses;
     this.onClosed = options.onClosed;
     this.#options = options;
@@ -41,7 +41,7 @@ export class ClientLimits {
   check(api: string, request: object, repeats: 'remove' | 'refuse'): string | undefined {
     const count = entriesOf(request);
     const problem = this.entriesProblem(api, count);
-    if (problem !== undefined || count <= repeatsMax || !answersRepeats(api)) return problem;
+    if (problem !== undefined || count <= repeatsMax || !respondsToRepeats(api)) return problem;
     if (removeRepeats(request) === 0 || repeats === 'remove') return undefined;
     return `${api} names the same thing more than ${repeatsMax} times; remove the repeated entries`;
   }

@@ -3,7 +3,7 @@ import { FadingSum } from '../../security/quotas/fading-sum.ts';
 const windowMs = 10_000;
 
 /** How many new connections a listener gets, and how long they wait; of about the last ten seconds. */
-export class Arrivals {
+export class ConnectionArrivals {
   readonly #nowMs: () => number;
   readonly #count = new FadingSum();
   readonly #waitedMs = new FadingSum();

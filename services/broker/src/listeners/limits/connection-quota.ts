@@ -1,5 +1,5 @@
 import type { DescriptorBudget } from '@naru/runtime';
-import type { Probation } from '../probation.ts';
+import type { ProvisionalConnection } from './provisional-connection.ts';
 
 export interface ConnectionLimits {
   /** `max.connections`: over all listeners. */
@@ -13,7 +13,7 @@ export interface ConnectionLimits {
 }
 
 /** The listener at which a connection arrives. */
-export interface Entrance {
+export interface ListenerRole {
   readonly name: string;
   /** Brokers only: clients have other listeners. */
   readonly isForBrokers: boolean;
@@ -29,7 +29,7 @@ export class ConnectionQuota {
   readonly #perListener = new Map<string, number>();
   readonly #descriptors: DescriptorBudget | undefined;
   /** The oldest first. */
-  readonly #probations = new Set<Probation>();
+  readonly #provisionals = new Set<ProvisionalConnection>();
   #count = 0;
 
   constructor(limits: ConnectionLimits, descriptors?: DescriptorBudget) {
@@ -45,7 +45,7 @@ export class ConnectionQuota {
    * Counts a connection from `host`, or returns the reason why it is refused. `max.connections` does not apply to a
    * listener for brokers only: otherwise clients with enough connections could stop the replication.
    */
-  open(host: string, { name, isForBrokers }: Entrance): string | undefined {
+  open(host: string, { name, isForBrokers }: ListenerRole): string | undefined {
     const { connectionsMax, perAddressMax, perAddressOverrides, ofListener } = this.#limits;
     const ofHost = this.#perAddress.get(host) ?? 0;
     const ofHostMax = perAddressOverrides.get(host) ?? perAddressMax;
@@ -65,7 +65,7 @@ export class ConnectionQuota {
    * Why there is no file descriptor for the connection that was counted last, unless it comes from a broker; undefined
    * if there is one.
    */
-  shortageAt({ isForBrokers }: Entrance): string | undefined {
+  shortageAt({ isForBrokers }: ListenerRole): string | undefined {
     if (isForBrokers || this.#descriptors === undefined) return undefined;
     const { limit, shares } = this.#descriptors;
     if (this.#count <= shares.clients) return undefined;
@@ -73,11 +73,11 @@ export class ConnectionQuota {
   }
 
   /** Clients that keep reconnecting must not occupy the descriptors for brokers, so the oldest probation fails. */
-  addProbation(probation: Probation): void {
-    for (const other of this.#probations) if (other.isOver) this.#probations.delete(other);
-    const [oldest] = this.#probations;
-    if (this.#probations.size >= (this.#descriptors?.shares.peers ?? 0) / 2) oldest?.fail();
-    this.#probations.add(probation);
+  addProvisional(provisional: ProvisionalConnection): void {
+    for (const other of this.#provisionals) if (other.isOver) this.#provisionals.delete(other);
+    const [oldest] = this.#provisionals;
+    if (this.#provisionals.size >= (this.#descriptors?.shares.peers ?? 0) / 2) oldest?.fail();
+    this.#provisionals.add(provisional);
   }
 
   /** Called when a connection is refused for the reason of `shortageAt`. */
@@ -86,7 +86,7 @@ export class ConnectionQuota {
   }
 
   /** Called when a counted connection is closed. */
-  closed(host: string, { name }: Entrance): void {
+  closed(host: string, { name }: ListenerRole): void {
     this.#count--;
     change(this.#perAddress, host, -1);
     change(this.#perListener, name, -1);

@@ -1,7 +1,7 @@
 import { CallBudget } from '../grpc/call-budget.ts';
 
 /** A connection or stream that can be paused. */
-export interface Source {
+export interface Pausable {
   pause(): void;
   resume(): void;
 }
@@ -15,7 +15,7 @@ export class RequestBudget {
   /** Budget for unary requests, which cannot be paused. */
   readonly calls: CallBudget;
   readonly #bytesMax: number;
-  readonly #paused = new Set<Source>();
+  readonly #paused = new Set<Pausable>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -33,7 +33,7 @@ export class RequestBudget {
   }
 
   /** `source` is paused when the budget is exceeded; undefined: nothing is paused. */
-  take(bytes: number, source: Source | undefined): void {
+  take(bytes: number, source: Pausable | undefined): void {
     this.#bytes += bytes;
     if (source === undefined || this.#bytes <= this.#bytesMax || this.#paused.has(source)) return;
     this.#paused.add(source);
@@ -49,7 +49,7 @@ export class RequestBudget {
     for (const source of waiting) source.resume();
   }
 
-  forget(source: Source): void {
+  forget(source: Pausable): void {
     this.#paused.delete(source);
   }
 }

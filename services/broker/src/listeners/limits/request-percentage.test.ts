@@ -6,19 +6,19 @@ import { createSimulation, type SimulatedNode, type Simulation } from '@naru/run
 import { expect, test } from 'vitest';
 import { type QuotaEntity, quotaKey } from '../../metadata/client-quota.ts';
 import { RequestMetrics } from '../../observability/traffic/request-metrics.ts';
-import { checkWith } from '../../requests/authorization/client-call.ts';
-import { nothing } from '../../requests/authorization/needs.ts';
-import { answeredApi } from '../../requests/kafka/kafka-api.ts';
+import { checkWith } from '../../requests/authorization/authorized-call.ts';
+import { nothing } from '../../requests/authorization/required-acls.ts';
+import { simpleApi } from '../../requests/kafka/kafka-api.ts';
 import { metadataRule } from '../../requests/metadata.ts';
 import { entry } from '../../requests/unary-entry.ts';
 import { everythingAllowed } from '../../security/authorizer.ts';
 import { ClientSession } from '../../security/caller.ts';
 import { anonymous } from '../../security/principal.ts';
 import { ClientQuotas } from '../../security/quotas/client-quotas.ts';
-import { QuotaFront } from '../grpc/grpc-quotas.ts';
 import { unaryServices } from '../grpc/grpc-services.ts';
-import { KafkaFront } from '../kafka/kafka-listener.ts';
+import { KafkaListener } from '../kafka/kafka-listener.ts';
 import { KafkaPeer } from '../testing/kafka-peer.ts';
+import { QuotaEnforcer } from './quota-enforcer.ts';
 import { RequestBudget } from './request-budget.ts';
 
 const kafkaAddress = { host: 'b1', port: 9092 };
@@ -43,10 +43,10 @@ class BusyBroker {
     const quotas = new Map([[quotaKey(entity), { entity, limits: new Map([['request_percentage', percent]]) }]]);
     const windows = { samples: 2, sampleSeconds: 1, mutationSamples: 2, mutationSampleSeconds: 1 };
     const accounts = new ClientQuotas({ quotas: () => quotas, nowMs: clock.monotonicMs, ...windows });
-    const front = {
+    const shared = {
       budget: new RequestBudget(1e9),
       requests: this.requests,
-      quotas: new QuotaFront(accounts, { clock, timers }),
+      quotas: new QuotaEnforcer(accounts, { clock, timers }),
     };
     const logger = { info: () => {}, warn: () => {}, error: () => {}, child: () => logger } as unknown as Logger;
     const work = (): typeof metadata => {
@@ -54,24 +54,24 @@ class BusyBroker {
       return metadata;
     };
     const options = { versions: [0, 9], needs: nothing, onError: () => undefined } as const;
-    const kafka = new KafkaFront({
-      registry: new Map([[apis.metadata.key, answeredApi(apis.metadata, options, work)]]),
-      ...front,
+    const kafka = new KafkaListener({
+      registry: new Map([[apis.metadata.key, simpleApi(apis.metadata, options, work)]]),
+      ...shared,
       limits: { idleMsMax: 1e9, frameBytesMax: 1e5, receivedBytesMax: 1e6 },
       clock,
       timers,
       logger,
     });
     const call = entry(brokerMethods.metadata, checkWith(everythingAllowed)(metadataRule, work), 1);
-    const grpc = createRpc(this.#server).host(unaryServices([call], front));
+    const grpc = createRpc(this.#server).host(unaryServices([call], shared));
     this.#listen(kafkaAddress, kafka);
     this.#listen(grpcAddress, grpc);
   }
 
-  #listen(address: Address, front: Pick<KafkaFront | RpcHost, 'accept'>): void {
+  #listen(address: Address, shared: Pick<KafkaListener | RpcHost, 'accept'>): void {
     const accept = (connection: Connection): void => {
       const session = new ClientSession(connection.remote.host, 'PLAINTEXT', anonymous);
-      front.accept(connection, [], { session, onClose: () => {} });
+      shared.accept(connection, [], { session, onClose: () => {} });
     };
     void this.#server.network.listen(address, accept);
   }

@@ -1,5 +1,5 @@
 import { sleep, type Timer, type Timers } from '@naru/runtime';
-import type { Source } from './request-budget.ts';
+import type { Pausable } from './request-budget.ts';
 
 /** A changed quota ends waits after at most this time. */
 const checkMs = 1_000;
@@ -24,7 +24,7 @@ export interface ThrottlesOptions {
  */
 export class Throttles {
   readonly #options: ThrottlesOptions;
-  readonly #holds = new Map<Source, Hold>();
+  readonly #holds = new Map<Pausable, Hold>();
 
   constructor(options: ThrottlesOptions) {
     this.#options = options;
@@ -35,7 +35,7 @@ export class Throttles {
   }
 
   /** Pauses `source` for `ms`, or for longer if it waits already. */
-  hold(source: Source, ms: number): void {
+  hold(source: Pausable, ms: number): void {
     const untilMs = this.#options.nowMs() + ms;
     const hold = this.#holds.get(source);
     if (hold !== undefined) {
@@ -53,16 +53,16 @@ export class Throttles {
   }
 
   /** To be called when `source` is closed. */
-  forget(source: Source): void {
+  forget(source: Pausable): void {
     this.#holds.get(source)?.timer.cancel();
     this.#holds.delete(source);
   }
 
-  #checkLater(source: Source, ms: number): Timer {
+  #checkLater(source: Pausable, ms: number): Timer {
     return this.#options.timers.after(Math.min(ms, checkMs), () => this.#check(source));
   }
 
-  #check(source: Source): void {
+  #check(source: Pausable): void {
     const hold = this.#holds.get(source);
     if (hold === undefined) return;
     const leftMs = hold.untilMs - this.#options.nowMs();

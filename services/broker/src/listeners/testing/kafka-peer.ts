@@ -12,7 +12,7 @@ import type { Address, Connection, Network } from '@naru/runtime';
 
 const frameBytesMax = 64 * 1024 * 1024;
 /** The answer to a client that begins TLS, which is no frame. */
-const noTlsHere = 'This port does not use TLS';
+const noTlsMessage = 'This port does not use TLS';
 
 /** A client connection in Kafka's protocol for tests: sends what the test specifies and stores the responses. */
 export class KafkaPeer {
@@ -27,7 +27,7 @@ export class KafkaPeer {
     this.connection = connection;
     connection.handle({
       onData: (bytes) => {
-        if (Buffer.from(bytes).toString('latin1').startsWith(noTlsHere)) return;
+        if (Buffer.from(bytes).toString('latin1').startsWith(noTlsMessage)) return;
         this.#splitter.push(bytes);
         for (let frame = this.#splitter.next(); frame !== undefined; frame = this.#splitter.next())
           this.frames.push(frame);

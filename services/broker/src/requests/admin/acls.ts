@@ -8,16 +8,16 @@ import type { AclChange, AclPlan, AclWriter, WrittenAcls } from '../../metadata/
 import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
 import type { SharedMap } from '../../metadata/shared-map.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type AclBinding, AclFilter, parseAcl, toWire } from './acl-values.ts';
 import { deadlineOf } from './admin-dependencies.ts';
-import type { BrokersInSync } from './brokers-in-sync.ts';
+import type { MetadataPropagation } from './metadata-propagation.ts';
 
 export interface AclDependencies {
   readonly publisher: MetadataPublisher;
   readonly writer: AclWriter;
-  readonly brokers: BrokersInSync;
+  readonly brokers: MetadataPropagation;
   readonly clock: Clock;
 }
 

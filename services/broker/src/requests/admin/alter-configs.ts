@@ -12,8 +12,8 @@ import {
   type MetadataImage,
   noConfig,
 } from '../../metadata/metadata-image.ts';
-import { needOnNamed } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { needOnNamed } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

@@ -7,8 +7,8 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import { type ClientQuota, type QuotaEntity, quotaEntityTypes } from '../../metadata/client-quota.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

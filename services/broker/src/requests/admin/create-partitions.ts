@@ -3,8 +3,8 @@ import { type broker, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

@@ -5,8 +5,8 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { isAlive, topicById } from '../../metadata/metadata-image.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, mapAnswer, type Rule } from '../authorization/rule.ts';
+import { eachItem, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,
@@ -36,7 +36,7 @@ const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = 
 export const createTopicsRule: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
   needs: creation.needs,
   apply: (access, request, handle) =>
-    mapAnswer(creation.apply(access, request, handle), ({ topics }) => ({
+    mapAwaitable(creation.apply(access, request, handle), ({ topics }) => ({
       topics: topics.map((result) => {
         const refusal =
           result.errorCode === errorCodes.TOPIC_ALREADY_EXISTS

@@ -9,8 +9,8 @@ import { codeOf } from '../../replication/error-codes.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Watcher } from '../../replication/watchers.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 
 export interface DeleteRecordsDependencies {
   readonly replicas: ReplicaManager;
@@ -28,7 +28,7 @@ export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteR
   {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
-    refused: (asked, { error, message }) => refused(asked, errorCodes[error], message),
+    refused: (requested, { error, message }) => refused(requested, errorCodes[error], message),
   },
 );
 
@@ -46,49 +46,56 @@ export async function deleteRecords(
   request: broker.DeleteRecordsRequest,
 ): Promise<broker.DeleteRecordsResponse> {
   const timeoutMs = Math.min(Math.max(0, request.timeoutMs), timeoutMsMax);
-  return { partitions: await Promise.all(request.partitions.map((asked) => deleteFrom(deps, asked, timeoutMs))) };
+  return {
+    partitions: await Promise.all(request.partitions.map((requested) => deleteFrom(deps, requested, timeoutMs))),
+  };
 }
 
 async function deleteFrom(
   deps: DeleteRecordsDependencies,
-  asked: broker.RecordsToDelete,
+  requested: broker.RecordsToDelete,
   timeoutMs: number,
 ): Promise<broker.RecordsDeleted> {
-  if (isInternalTopic(asked.topic)) return refused(asked, errorCodes.INVALID_TOPIC_EXCEPTION, 'The topic is internal.');
-  await deps.replicas.leadership.settled(asked.topic, asked.partition);
-  const found = deps.replicas.find(asked.topic, '', asked.partition);
-  if (found.kind !== 'partition') return refused(asked, codeOf[found.kind]);
+  if (isInternalTopic(requested.topic))
+    return refused(requested, errorCodes.INVALID_TOPIC_EXCEPTION, 'The topic is internal.');
+  await deps.replicas.leadership.settled(requested.topic, requested.partition);
+  const found = deps.replicas.find(requested.topic, '', requested.partition);
+  if (found.kind !== 'partition') return refused(requested, codeOf[found.kind]);
   const { partition } = found;
   const check = partition.checkLeader(unknown);
-  if (check !== 'leader') return refused(asked, codeOf[check]);
+  if (check !== 'leader') return refused(requested, codeOf[check]);
   const policy = partition.log.config['cleanup.policy'];
   if (!policy.includes('delete')) {
     return refused(
-      asked,
+      requested,
       errorCodes.POLICY_VIOLATION,
       `Records of this topic cannot be deleted: its cleanup.policy is ${policy}.`,
     );
   }
   await partition.acknowledgedIsCommitted();
-  const offset = asked.beforeOffset === highWatermark ? partition.highWatermark : asked.beforeOffset;
+  const offset = requested.beforeOffset === highWatermark ? partition.highWatermark : requested.beforeOffset;
   if (offset < 0)
-    return refused(asked, codeOf['out-of-range'], `${offset} is not a valid offset; use -1 for the high watermark.`);
-  if (offset > partition.highWatermark || asked.beforeOffset === highWatermark) {
+    return refused(
+      requested,
+      codeOf['out-of-range'],
+      `${offset} is not a valid offset; use -1 for the high watermark.`,
+    );
+  if (offset > partition.highWatermark || requested.beforeOffset === highWatermark) {
     // A new leader's high watermark may be lower than the one that clients have seen.
-    if (!partition.state.knowsLatestOffset) return refused(asked, codeOf['offset-not-available']);
+    if (!partition.state.knowsLatestOffset) return refused(requested, codeOf['offset-not-available']);
     if (offset > partition.highWatermark) {
-      return refused(asked, codeOf['out-of-range'], `The partition ends at offset ${partition.highWatermark}.`);
+      return refused(requested, codeOf['out-of-range'], `The partition ends at offset ${partition.highWatermark}.`);
     }
   }
   try {
     await partition.deleteRecordsBefore(offset);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
-    return refused(asked, codeOf['storage-failed'], error.message);
+    return refused(requested, codeOf['storage-failed'], error.message);
   }
   const outcome = await new LowWatermarkWait(deps, partition, offset).within(timeoutMs);
-  if (outcome !== 'reached') return refused(asked, codeOf[outcome]);
-  return { ...refused(asked, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
+  if (outcome !== 'reached') return refused(requested, codeOf[outcome]);
+  return { ...refused(requested, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
 }
 
 /** The lowest log start offset of all live replicas; -1 while one of them has not reported it. */
@@ -146,6 +153,6 @@ class LowWatermarkWait implements Watcher, Expiring {
   }
 }
 
-function refused(asked: broker.RecordsToDelete, errorCode: number, errorMessage = ''): broker.RecordsDeleted {
-  return { topic: asked.topic, partition: asked.partition, errorCode, errorMessage, lowWatermark: unknown };
+function refused(requested: broker.RecordsToDelete, errorCode: number, errorMessage = ''): broker.RecordsDeleted {
+  return { topic: requested.topic, partition: requested.partition, errorCode, errorMessage, lowWatermark: unknown };
 }

@@ -2,8 +2,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, controllerMethods } from '@naru/rpc';
 import type { Controller } from '../../controller/controller.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

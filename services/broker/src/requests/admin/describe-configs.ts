@@ -5,8 +5,8 @@ import type { broker } from '@naru/rpc';
 import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type Resources, theCluster } from '../authorization/access.ts';
-import { needOnNamed } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { needOnNamed } from '../authorization/required-acls.ts';
 import { describeLoggers, type LogThreshold } from './logger-configs.ts';
 import { describeResourceConfig, hasOwnConfig, missingNameMessage } from './resource-configs.ts';
 

@@ -2,8 +2,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { type Rule, wholeRequest } from '../authorization/rule.ts';
+import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { sizesOf, type Volume } from './volume.ts';
 
 export interface DescribeLogDirsDependencies {
@@ -27,12 +27,12 @@ export async function describeLogDirs(
   deps: DescribeLogDirsDependencies,
   request: broker.DescribeLogDirsRequest,
 ): Promise<broker.DescribeLogDirsResponse> {
-  const asked = new Set(request.partitions.map(({ topic, partition }) => `${topic}/${partition}`));
+  const requested = new Set(request.partitions.map(({ topic, partition }) => `${topic}/${partition}`));
   const replicas: broker.LogDirReplica[] = [];
   for (const { partition } of deps.replicas.hosted) {
     if (partition === undefined) continue;
     const { topic, index, log, highWatermark } = partition;
-    if (asked.size > 0 && !asked.has(`${topic}/${index}`)) continue;
+    if (requested.size > 0 && !requested.has(`${topic}/${index}`)) continue;
     const offsetLag = Math.max(0, highWatermark - log.logEndOffset);
     replicas.push({ topic, partition: index, sizeBytes: log.sizeBytes, offsetLag });
   }

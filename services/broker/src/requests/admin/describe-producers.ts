@@ -2,8 +2,8 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 
 export const describeProducersRule: Rule<broker.DescribeProducersRequest, broker.DescribeProducersResponse> = eachItem(
   [need('read', 'topic')],

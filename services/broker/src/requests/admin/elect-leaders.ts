@@ -7,8 +7,8 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { type Rule, wholeRequest } from '../authorization/rule.ts';
+import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

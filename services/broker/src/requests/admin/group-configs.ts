@@ -1,6 +1,6 @@
 import { defineConfig, type Settings } from '@naru/config';
 import { type BrokerValues, boundedGroupSettings, boundsProblem, groupBounds } from '../../config/group-bounds.ts';
-import { streamsGroupSettings } from '../../config/streams-group-settings.ts';
+import { streamsGroupSettings } from '../../config/settings/streams-group-settings.ts';
 import type { ServerAssignedGroupTimes } from '../../groups/server-assigned/group-types.ts';
 import type { StreamsGroupSettings } from '../../groups/streams/group-types.ts';
 import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-image.ts';

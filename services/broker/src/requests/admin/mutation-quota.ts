@@ -57,17 +57,17 @@ export function mutationLimit(quotas: ClientQuotas, imageNow: () => MetadataImag
     if (!mutation.isActive || (request as { readonly validateOnly?: boolean }).validateOnly) return handle(request);
     const client = { principal: caller.principal, clientId: caller.clientId ?? '' };
     const refusals = new Map<number, broker.TopicResult>();
-    const booked: number[] = [];
+    const recorded: number[] = [];
     const admitted = items(request).filter((item, i) => {
       const waitMs = knowsError ? mutation.waitMs(client) : 0;
       if (waitMs > 0) refusals.set(i, refusal(nameOf(item), waitMs));
-      else booked.push(partitionsOf(item, imageNow()));
-      if (waitMs === 0) mutation.use(client, booked.at(-1) ?? 0);
+      else recorded.push(partitionsOf(item, imageNow()));
+      if (waitMs === 0) mutation.use(client, recorded.at(-1) ?? 0);
       return waitMs === 0;
     });
     const answer = admitted.length === 0 ? { topics: [] } : await handle(withItems(request, admitted));
     for (const [i, { errorCode }] of answer.topics.entries()) {
-      if (errorCode !== errorCodes.NONE) mutation.use(client, -(booked[i] ?? 0));
+      if (errorCode !== errorCodes.NONE) mutation.use(client, -(recorded[i] ?? 0));
     }
     if (refusals.size === 0) return answer;
     let next = 0;

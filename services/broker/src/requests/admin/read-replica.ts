@@ -7,8 +7,8 @@ import { readStoredBatches } from '../../log/scrub/stored-batches.ts';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaLookup } from '../../replication/replica-lookup.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 
 /** Limit of the batches in one response, apart from a single larger batch. */
 export const readReplicaBytesMax = 1_048_576;

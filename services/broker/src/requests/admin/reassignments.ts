@@ -7,8 +7,8 @@ import { refuse } from '../../controller/core/refusal.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { permissionDenied, type Rule, wholeRequest } from '../authorization/rule.ts';
+import { permissionDenied, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,

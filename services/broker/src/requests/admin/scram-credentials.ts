@@ -17,8 +17,8 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { formatCredential } from '../../metadata/user-image.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import {
   type AdminDependencies,
   asController,
@@ -177,11 +177,11 @@ const alterCall: ControllerCall<broker.AlterUserScramCredentialsRequest, broker.
 /** Which passwords users have, but nothing of the passwords. */
 export function describeScramCredentials(
   { publisher }: Pick<AdminDependencies, 'publisher'>,
-  { users: asked }: broker.DescribeUserScramCredentialsRequest,
+  { users: requested }: broker.DescribeUserScramCredentialsRequest,
 ): broker.DescribeUserScramCredentialsResponse {
   const { users } = publisher.image;
   const all = [...users].filter(([, { credentials }]) => credentials.size > 0).map(([name]) => name);
-  const names = asked.length === 0 ? all.toSorted() : asked;
+  const names = requested.length === 0 ? all.toSorted() : requested;
   const twice = duplicatesOf(names);
   return {
     ...noError,

@@ -4,8 +4,8 @@ import type { Controller } from '../../controller/controller.ts';
 import type { Refusal } from '../../controller/core/refusal.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import { theCluster } from '../authorization/access.ts';
-import { type Need, need } from '../authorization/needs.ts';
-import type { Rule } from '../authorization/rule.ts';
+import type { Rule } from '../authorization/acl-rule.ts';
+import { type Need, need } from '../authorization/required-acls.ts';
 import { type AdminDependencies, asController, deadlineOf, unanswered } from './admin-dependencies.ts';
 
 const forwarded: Need = { ...need('cluster-action', 'cluster'), when: 'from a broker' };

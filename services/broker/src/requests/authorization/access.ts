@@ -2,7 +2,7 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type Authorizer, clusterName, type Operation, type ResourceType } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
-import { anyText, type Need, type Needs } from './needs.ts';
+import { anyText, type Need, type Needs } from './required-acls.ts';
 
 /** The resources that a request, or an item of it, names. */
 export type Resources = { readonly [Type in ResourceType]?: string };
@@ -37,9 +37,9 @@ export class Access {
     const named = missing.oneOf.filter(({ type, isAny }) => isAny || resources[type] !== undefined);
     // Kafka's error is that of the resource; of several, the first.
     const error = errorOf[named[0]?.type ?? 'cluster'];
-    const right = anyText(named, resources);
-    this.#authorizer.onDenied?.(this.#caller, right);
-    return refuse(error, `${this.#caller.principal} needs ${right}.`);
+    const permission = anyText(named, resources);
+    this.#authorizer.onDenied?.(this.#caller, permission);
+    return refuse(error, `${this.#caller.principal} needs ${permission}.`);
   }
 
   /** For lists that show only what the client may see: nothing is refused. */

@@ -62,8 +62,15 @@ class Leader {
 
   ask(fetchOffset: number, fields: Partial<broker.FetchRequest & broker.PartitionFetch> = {}): boolean {
     const { wantData = true, maxWaitMs = 500, minBytes = 1, maxBytes = 1_000_000, lastFetchedEpoch = -1 } = fields;
-    const asked = { topic: 'topic', topicId: '', partition: 0, fetchOffset, currentLeaderEpoch: -1, lastFetchedEpoch };
-    const partitions = fields.partitions ?? [{ ...asked, maxBytes: 100_000 }];
+    const requested = {
+      topic: 'topic',
+      topicId: '',
+      partition: 0,
+      fetchOffset,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch,
+    };
+    const partitions = fields.partitions ?? [{ ...requested, maxBytes: 100_000 }];
     const terms = { wantData, maxWaitMs, minBytes, maxBytes, isolationLevel: fields.isolationLevel ?? 0 };
     return this.session.handle({ ...terms, forgotten: fields.forgotten ?? [], partitions });
   }
@@ -91,7 +98,7 @@ class Leader {
     expect(this.answers).toHaveLength(0);
   }
 
-  removeRight(): void {
+  revokePermission(): void {
     this.authorizer.isOpen = false;
     this.authorizer.version++;
   }
@@ -222,7 +229,7 @@ describe('a client that loses its right to read', () => {
   test('gets nothing that is written later', async () => {
     const leader = await Leader.start(1_000_000);
     leader.ask(0);
-    leader.removeRight();
+    leader.revokePermission();
     await leader.write(1);
     expect(leader.answers).toMatchObject([[refused]]);
   });
@@ -231,7 +238,7 @@ describe('a client that loses its right to read', () => {
     const leader = await Leader.start(1);
     await leader.write(20);
     await leader.askSlowDisk(0);
-    leader.removeRight();
+    leader.revokePermission();
     await leader.run();
     expect(leader.answers).toMatchObject([[refused]]);
   });
@@ -239,14 +246,14 @@ describe('a client that loses its right to read', () => {
   test('learns it when its fetch ends, even if nothing is written', async () => {
     const leader = await Leader.start(1_000_000);
     leader.ask(0);
-    leader.removeRight();
+    leader.revokePermission();
     await leader.run(600);
     expect(leader.answers).toMatchObject([[refused]]);
   });
 
   test('cannot name the partition again', async () => {
     const leader = await Leader.start(1_000_000);
-    leader.removeRight();
+    leader.revokePermission();
     leader.ask(0);
     expect(leader.answers).toMatchObject([[refused]]);
   });

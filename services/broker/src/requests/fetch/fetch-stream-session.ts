@@ -10,7 +10,7 @@ import type { Watcher } from '../../replication/watchers.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
 import { Access } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
+import { need } from '../authorization/required-acls.ts';
 import { isolationOf } from '../isolation.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
@@ -39,13 +39,13 @@ export interface FetchStreamSessionOptions {
  */
 class StreamPartition implements Watcher {
   readonly partition: Partition;
-  readonly asked: broker.PartitionFetch;
+  readonly requested: broker.PartitionFetch;
   readonly #leaderEpoch: number;
   readonly #onWake: (entry: StreamPartition) => void;
 
-  constructor(partition: Partition, asked: broker.PartitionFetch, onWake: (entry: StreamPartition) => void) {
+  constructor(partition: Partition, requested: broker.PartitionFetch, onWake: (entry: StreamPartition) => void) {
     this.partition = partition;
-    this.asked = asked;
+    this.requested = requested;
     this.#leaderEpoch = partition.leaderEpoch;
     this.#onWake = onWake;
   }
@@ -63,7 +63,7 @@ class StreamPartition implements Watcher {
   }
 
   hasRecords(isolation: Isolation): boolean {
-    return this.asked.fetchOffset < this.partition.endFor(isolation);
+    return this.requested.fetchOffset < this.partition.endFor(isolation);
   }
 
   watch(): void {
@@ -121,14 +121,14 @@ export class FetchStreamSession implements Expiring {
   #slot: number | undefined;
   #isExpired = false;
   /** Of the authorizer, when all partitions were checked. */
-  #rightsVersion: unknown;
+  #aclVersion: unknown;
   #isReading = false;
   #isClosed = false;
 
   constructor(options: FetchStreamSessionOptions) {
     this.#options = options;
     this.#waiting = new WaitingPositions(options);
-    this.#rightsVersion = options.authorizer.version;
+    this.#aclVersion = options.authorizer.version;
   }
 
   get partitionsCount(): number {
@@ -149,13 +149,13 @@ export class FetchStreamSession implements Expiring {
       this.#waiting.remove({ topic, partition });
       this.#forget(topic, partition);
     }
-    for (const asked of request.partitions) this.#add(asked);
+    for (const requested of request.partitions) this.#add(requested);
     if (request.wantData) {
       if (this.#want !== undefined) return false;
       this.#want = request;
       this.#isExpired = request.maxWaitMs <= 0 || request.minBytes <= 0;
     }
-    this.#answerIfDue();
+    this.#respondIfDue();
     const isWaiting = request.wantData && this.#want === request && !this.#isExpired;
     if (isWaiting) this.#slot = this.#options.deadlines.set(this, request.maxWaitMs);
     return true;
@@ -164,7 +164,7 @@ export class FetchStreamSession implements Expiring {
   expired(): void {
     this.#slot = undefined;
     this.#isExpired = true;
-    this.#answerIfDue();
+    this.#respondIfDue();
   }
 
   close(): void {
@@ -186,39 +186,39 @@ export class FetchStreamSession implements Expiring {
    * - FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH when the client names another epoch than this leader's; a divergence
    *   when the records that it has read are not in this log (KIP-320).
    */
-  #add(asked: broker.PartitionFetch, waitedFor?: Wait): void {
+  #add(requested: broker.PartitionFetch, waitedFor?: Wait): void {
     const { replicas } = this.#options;
-    this.#waiting.remove(asked);
-    if (!this.#mayRead(asked.topic)) {
-      this.#forget(asked.topic, asked.partition);
-      this.#deny(asked);
+    this.#waiting.remove(requested);
+    if (!this.#mayRead(requested.topic)) {
+      this.#forget(requested.topic, requested.partition);
+      this.#deny(requested);
       return;
     }
-    const found = replicas.find(asked.topic, asked.topicId, asked.partition);
-    const outcome = found.kind === 'partition' ? found.partition.checkLeader(asked.currentLeaderEpoch) : found.kind;
+    const found = replicas.find(requested.topic, requested.topicId, requested.partition);
+    const outcome = found.kind === 'partition' ? found.partition.checkLeader(requested.currentLeaderEpoch) : found.kind;
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
     if (found.kind !== 'partition' || outcome !== 'leader') {
       const isEarly = outcome !== 'fenced-leader-epoch' && outcome !== 'storage-failed';
       const mayWait = isEarly && waitedFor === undefined;
-      if (mayWait && replicas.leadership.isDue(asked.topic, asked.partition)) this.#expect(asked);
-      else this.#refuse(asked, outcome as Exclude<typeof outcome, 'leader' | 'partition'>);
+      if (mayWait && replicas.leadership.isDue(requested.topic, requested.partition)) this.#expect(requested);
+      else this.#refuse(requested, outcome as Exclude<typeof outcome, 'leader' | 'partition'>);
       return;
     }
     const { partition } = found;
-    const position = partition.checkPosition(asked);
-    const isInLog = position.kind === 'consistent' && asked.fetchOffset <= partition.log.logEndOffset;
-    if (!isInLog && asked.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {
-      this.#confirm(asked, partition);
+    const position = partition.checkPosition(requested);
+    const isInLog = position.kind === 'consistent' && requested.fetchOffset <= partition.log.logEndOffset;
+    if (!isInLog && requested.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {
+      this.#confirm(requested, partition);
       return;
     }
     partition.traffic.fetchRequests.add();
     if (position.kind === 'diverging') {
-      this.#failed.push({ ...answerTo(asked, partition), diverging: position.end });
+      this.#failed.push({ ...answerTo(requested, partition), diverging: position.end });
     } else if (!isInLog) {
       partition.traffic.failedFetchRequests.add();
-      this.#failed.push({ ...answerTo(asked, partition), errorCode: codeOf['out-of-range'] });
+      this.#failed.push({ ...answerTo(requested, partition), errorCode: codeOf['out-of-range'] });
     } else {
-      const entry = new StreamPartition(partition, asked, this.#onWake);
+      const entry = new StreamPartition(partition, requested, this.#onWake);
       this.#partitions.set(partition, entry);
       this.#ready.add(entry);
       this.#unreported.add(entry);
@@ -228,13 +228,13 @@ export class FetchStreamSession implements Expiring {
   readonly #onWake = (entry: StreamPartition): void => {
     this.#ready.add(entry);
     this.#unreported.add(entry);
-    if (this.#want !== undefined) this.#options.turnEnd.schedule(this.#answerIfDue);
+    if (this.#want !== undefined) this.#options.turnEnd.schedule(this.#respondIfDue);
   };
 
-  #expect(asked: broker.PartitionFetch): void {
-    this.#waiting.awaitElection(asked, () => {
-      this.#add(asked, 'election');
-      this.#options.turnEnd.schedule(this.#answerIfDue);
+  #expect(requested: broker.PartitionFetch): void {
+    this.#waiting.awaitElection(requested, () => {
+      this.#add(requested, 'election');
+      this.#options.turnEnd.schedule(this.#respondIfDue);
     });
   }
 
@@ -242,11 +242,11 @@ export class FetchStreamSession implements Expiring {
    * The client may have its position from a successor of this leader, and would give it up after an error (row 65). The
    * response waits meanwhile. Otherwise a busy partition would keep the client from ever getting the error.
    */
-  #confirm(asked: broker.PartitionFetch, partition: Partition): void {
-    this.#waiting.awaitConfirmation(asked, partition, (isLeader) => {
-      if (isLeader) this.#add(asked, 'confirmation');
-      else this.#refuse(asked, 'not-leader');
-      this.#options.turnEnd.schedule(this.#answerIfDue);
+  #confirm(requested: broker.PartitionFetch, partition: Partition): void {
+    this.#waiting.awaitConfirmation(requested, partition, (isLeader) => {
+      if (isLeader) this.#add(requested, 'confirmation');
+      else this.#refuse(requested, 'not-leader');
+      this.#options.turnEnd.schedule(this.#respondIfDue);
     });
   }
 
@@ -255,22 +255,22 @@ export class FetchStreamSession implements Expiring {
     return authorizer.allows(caller, 'read', 'topic', topic);
   }
 
-  #deny(asked: broker.PartitionFetch): void {
+  #deny(requested: broker.PartitionFetch): void {
     const { authorizer, caller } = this.#options;
-    const errorMessage = new Access(authorizer, caller).refusal(fetchNeeds, { topic: asked.topic })?.message ?? '';
+    const errorMessage = new Access(authorizer, caller).refusal(fetchNeeds, { topic: requested.topic })?.message ?? '';
     const errorCode = errorCodes.TOPIC_AUTHORIZATION_FAILED;
-    this.#failed.push({ ...answerTo(asked, undefined), errorCode, errorMessage });
+    this.#failed.push({ ...answerTo(requested, undefined), errorCode, errorMessage });
   }
 
   /** A right can be removed while the client waits: after that, its partitions are refused. */
-  #checkRights(): void {
+  #checkPermissions(): void {
     const { version } = this.#options.authorizer;
-    if (version === this.#rightsVersion) return;
-    this.#rightsVersion = version;
+    if (version === this.#aclVersion) return;
+    this.#aclVersion = version;
     for (const entry of this.#partitions.values()) {
-      if (this.#mayRead(entry.asked.topic)) continue;
+      if (this.#mayRead(entry.requested.topic)) continue;
       this.#remove(entry);
-      this.#deny(entry.asked);
+      this.#deny(entry.requested);
     }
   }
 
@@ -279,9 +279,9 @@ export class FetchStreamSession implements Expiring {
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
   }
 
-  #refuse(asked: broker.PartitionFetch, outcome: Outcome): void {
-    const hint = this.#options.replicas.leaderOf(asked.topic, asked.partition);
-    this.#failed.push({ ...answerTo(asked, undefined), errorCode: codeOf[outcome], ...hint });
+  #refuse(requested: broker.PartitionFetch, outcome: Outcome): void {
+    const hint = this.#options.replicas.leaderOf(requested.topic, requested.partition);
+    this.#failed.push({ ...answerTo(requested, undefined), errorCode: codeOf[outcome], ...hint });
   }
 
   #remove(entry: StreamPartition | undefined): void {
@@ -292,9 +292,9 @@ export class FetchStreamSession implements Expiring {
     this.#unreported.delete(entry);
   }
 
-  readonly #answerIfDue = (): void => {
+  readonly #respondIfDue = (): void => {
     if (this.#want === undefined || this.#isReading || this.#waiting.isConfirming) return;
-    this.#checkRights();
+    this.#checkPermissions();
     const isolation = isolationOf(this.#want);
     for (const entry of this.#ready) {
       if (!entry.isLeader) this.#leaderLost(entry);
@@ -320,11 +320,11 @@ export class FetchStreamSession implements Expiring {
 
   #leaderLost(entry: StreamPartition): void {
     this.#remove(entry);
-    const check = entry.partition.checkLeader(entry.asked.currentLeaderEpoch);
-    this.#refuse(entry.asked, check === 'leader' ? 'not-leader' : check);
+    const check = entry.partition.checkLeader(entry.requested.currentLeaderEpoch);
+    this.#refuse(entry.requested, check === 'leader' ? 'not-leader' : check);
   }
 
-  #answerBytesMax(want: broker.FetchRequest): number {
+  #responseBytesMax(want: broker.FetchRequest): number {
     return Math.min(want.maxBytes, this.#options.responseBytesMax);
   }
 
@@ -333,7 +333,7 @@ export class FetchStreamSession implements Expiring {
     const { share } = this.#options;
     if (share === undefined || this.#ready.size === 0) return Number.POSITIVE_INFINITY;
     const bytes = share.memory.fetchBytesFor(share.reader);
-    if (bytes === 0) share.memory.retry(this.#answerIfDue);
+    if (bytes === 0) share.memory.retry(this.#respondIfDue);
     return bytes;
   }
 
@@ -343,14 +343,14 @@ export class FetchStreamSession implements Expiring {
     const isolation = isolationOf(want);
     const { share, responseBytesMax } = this.#options;
     const roomBytes = Math.min(this.#roomBytes(), Math.max(responseBytesMax, readBytesMax));
-    let left = Math.min(this.#answerBytesMax(want), roomBytes);
+    let left = Math.min(this.#responseBytesMax(want), roomBytes);
     let bytes = 0;
     let diskBytes = 0;
     for (const entry of this.#ready) {
       if (left <= 0 || bytes + diskBytes >= roomBytes) break;
-      const { partition, asked } = entry;
-      const limit = Math.min(asked.maxBytes, left);
-      const now = partition.readNow(asked.fetchOffset, limit, isolation);
+      const { partition, requested } = entry;
+      const limit = Math.min(requested.maxBytes, left);
+      const now = partition.readNow(requested.fetchOffset, limit, isolation);
       left -= now?.sizeBytes ?? limit;
       bytes += now?.sizeBytes ?? 0;
       read.set(entry, now ?? nothingRead);
@@ -361,9 +361,9 @@ export class FetchStreamSession implements Expiring {
     // More records would not fit, so the response does not wait for them.
     const isFull = roomBytes > 0 && bytes + diskBytes >= roomBytes && read.size < this.#ready.size;
     const minBytes = Math.min(want.minBytes, isFull ? 1 : Math.max(1, roomBytes / 2));
-    const asked = minBytes === want.minBytes ? want : { ...want, minBytes };
+    const requested = minBytes === want.minBytes ? want : { ...want, minBytes };
     if (fromDisk.length === 0) {
-      this.#decide(asked, read, bytes);
+      this.#decide(requested, read, bytes);
       return;
     }
     this.#isReading = true;
@@ -372,7 +372,7 @@ export class FetchStreamSession implements Expiring {
       this.#isReading = false;
       share?.memory.reserve(-(bytes + diskBytes));
       const total = sizes.reduce((sum, size) => sum + size, bytes);
-      if (!this.#isClosed) this.#decide(asked, read, total);
+      if (!this.#isClosed) this.#decide(requested, read, total);
     });
   }
 
@@ -382,10 +382,10 @@ export class FetchStreamSession implements Expiring {
     { maxBytes, isolation }: { readonly maxBytes: number; readonly isolation: Isolation },
     read: Read,
   ): Promise<number> {
-    const { partition, asked } = entry;
+    const { partition, requested } = entry;
     let outcome: Outcome = 'storage-failed';
     try {
-      const result = await partition.read(asked.fetchOffset, maxBytes, isolation);
+      const result = await partition.read(requested.fetchOffset, maxBytes, isolation);
       if (result.kind === 'batches') {
         read.set(entry, result);
         return result.sizeBytes;
@@ -401,7 +401,7 @@ export class FetchStreamSession implements Expiring {
   #fail(entry: StreamPartition, outcome: Outcome): void {
     this.#remove(entry);
     entry.partition.traffic.failedFetchRequests.add();
-    this.#failed.push({ ...answerTo(entry.asked, entry.partition), errorCode: codeOf[outcome] });
+    this.#failed.push({ ...answerTo(entry.requested, entry.partition), errorCode: codeOf[outcome] });
   }
 
   /**
@@ -413,14 +413,15 @@ export class FetchStreamSession implements Expiring {
    * the first one in the next response.
    */
   #decide(want: broker.FetchRequest, read: Read, bytes: number): void {
-    this.#checkRights();
-    let left = this.#answerBytesMax(want);
+    this.#checkPermissions();
+    let left = this.#responseBytesMax(want);
     let isFirst = true;
     for (const [entry, { records, sizeBytes }] of read) {
-      const { partition, asked } = entry;
+      const { partition, requested } = entry;
       const isCurrent = this.#partitions.get(partition) === entry;
-      const isGood = isCurrent && entry.isLeader && asked.fetchOffset >= partition.logStartOffset && records.length > 0;
-      if (isGood && (isFirst || sizeBytes <= Math.min(left, asked.maxBytes))) {
+      const isGood =
+        isCurrent && entry.isLeader && requested.fetchOffset >= partition.logStartOffset && records.length > 0;
+      if (isGood && (isFirst || sizeBytes <= Math.min(left, requested.maxBytes))) {
         isFirst = false;
         left -= sizeBytes;
         continue;
@@ -444,7 +445,7 @@ export class FetchStreamSession implements Expiring {
       bytes += sizeBytes;
       this.#remove(entry);
       entry.partition.traffic.bytesOut.add(sizeBytes);
-      const answer = { ...answerTo(entry.asked, entry.partition), records: records as Uint8Array[] };
+      const answer = { ...answerTo(entry.requested, entry.partition), records: records as Uint8Array[] };
       // KafkaJS needs them in this order to find those that overlap.
       if (aborted !== undefined) {
         answer.abortedTransactions = aborted.map(abortedOf).sort((a, b) => a.firstOffset - b.firstOffset);
@@ -452,12 +453,12 @@ export class FetchStreamSession implements Expiring {
       answers.push(answer);
     }
     for (const entry of this.#unreported) {
-      if (entry.isLeader) answers.push(answerTo(entry.asked, entry.partition));
+      if (entry.isLeader) answers.push(answerTo(entry.requested, entry.partition));
       else this.#leaderLost(entry);
     }
     this.#unreported.clear();
     // A response in Kafka's protocol must contain all requested partitions.
-    for (const asked of this.#waiting.removeAll()) this.#refuse(asked, 'not-leader');
+    for (const requested of this.#waiting.removeAll()) this.#refuse(requested, 'not-leader');
     answers.push(...this.#failed);
     this.#failed = [];
     this.#options.send(answers, bytes);

@@ -22,10 +22,10 @@ beforeEach(() => {
 });
 
 function start(wait: Wait, fetchOffset: number): broker.PartitionFetch {
-  const asked = { topic: 'orders', partition: 0, fetchOffset } as broker.PartitionFetch;
-  if (wait === 'election') positions.awaitElection(asked, () => done.push(fetchOffset));
-  else positions.awaitConfirmation(asked, {} as Partition, () => done.push(fetchOffset));
-  return asked;
+  const requested = { topic: 'orders', partition: 0, fetchOffset } as broker.PartitionFetch;
+  if (wait === 'election') positions.awaitElection(requested, () => done.push(fetchOffset));
+  else positions.awaitConfirmation(requested, {} as Partition, () => done.push(fetchOffset));
+  return requested;
 }
 
 async function endWaits(): Promise<void> {
@@ -42,8 +42,8 @@ describe.each(['election', 'confirmation'] as const)('during the wait for the %s
   });
 
   test('a response or the end of the session removes the position', async () => {
-    const asked = start(wait, 1);
-    expect(positions.removeAll()).toEqual([asked]);
+    const requested = start(wait, 1);
+    expect(positions.removeAll()).toEqual([requested]);
     await endWaits();
     expect([done, positions.isEmpty]).toEqual([[], true]);
   });

@@ -12,7 +12,7 @@ export interface WaitingPositionsOptions {
 }
 
 interface WaitingPosition {
-  readonly asked: broker.PartitionFetch;
+  readonly requested: broker.PartitionFetch;
   readonly waitsFor: Wait;
   readonly cancel?: () => void;
 }
@@ -34,20 +34,20 @@ export class WaitingPositions {
     return !this.isEmpty && [...this.#waiting.values()].some(({ waitsFor }) => waitsFor === 'confirmation');
   }
 
-  awaitElection(asked: broker.PartitionFetch, done: () => void): void {
-    const cancel = this.#options.replicas.leadership.add(asked.topic, asked.partition, () => {
-      this.remove(asked);
+  awaitElection(requested: broker.PartitionFetch, done: () => void): void {
+    const cancel = this.#options.replicas.leadership.add(requested.topic, requested.partition, () => {
+      this.remove(requested);
       done();
     });
-    this.#waiting.set(keyOf(asked), { asked, waitsFor: 'election', cancel });
+    this.#waiting.set(keyOf(requested), { requested, waitsFor: 'election', cancel });
   }
 
-  awaitConfirmation(asked: broker.PartitionFetch, partition: Partition, done: (isLeader: boolean) => void): void {
-    const position: WaitingPosition = { asked, waitsFor: 'confirmation' };
-    this.#waiting.set(keyOf(asked), position);
+  awaitConfirmation(requested: broker.PartitionFetch, partition: Partition, done: (isLeader: boolean) => void): void {
+    const position: WaitingPosition = { requested, waitsFor: 'confirmation' };
+    this.#waiting.set(keyOf(requested), position);
     void this.#options.leaders.confirm(partition).then((isLeader) => {
-      if (this.#waiting.get(keyOf(asked)) !== position) return;
-      this.remove(asked);
+      if (this.#waiting.get(keyOf(requested)) !== position) return;
+      this.remove(requested);
       done(isLeader);
     });
   }
@@ -61,8 +61,8 @@ export class WaitingPositions {
 
   /** Ends all waits, and returns their positions. */
   removeAll(): readonly broker.PartitionFetch[] {
-    const positions = [...this.#waiting.values()].map(({ asked }) => asked);
-    for (const asked of positions) this.remove(asked);
+    const positions = [...this.#waiting.values()].map(({ requested }) => requested);
+    for (const requested of positions) this.remove(requested);
     return positions;
   }
 }

@@ -1,7 +1,7 @@
 import type { groups } from '@naru/rpc';
 import { describeServerAssignedGroup } from '../../groups/coordinator/group-descriptions.ts';
-import { type Need, need } from '../authorization/needs.ts';
-import { eachItem, errorFields, mapAnswer, type Rule } from '../authorization/rule.ts';
+import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { type Need, need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { memberPartitions } from './member-partitions.ts';
 
@@ -22,7 +22,7 @@ export const consumerGroupDescribeRule: Rule<
 > = {
   needs: [...ofGroups.needs, ofTopics],
   apply: (access, request, handle) =>
-    mapAnswer(ofGroups.apply(access, request, handle), (described) => ({
+    mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
       groups: described.groups.map((group) => {
         const assigned = group.members.flatMap((member) => [...member.assignment, ...member.targetAssignment]);
         const names = new Set(assigned.map(({ topic }) => topic).filter((topic) => topic !== ''));

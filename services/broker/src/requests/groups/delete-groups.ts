@@ -1,7 +1,7 @@
 import type { groups } from '@naru/rpc';
 import { deleteGroup } from '../../groups/coordinator/group-offsets.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 
 export const deleteGroupsRule: Rule<groups.DeleteGroupsRequest, groups.DeleteGroupsResponse> = eachItem(

@@ -1,7 +1,7 @@
 import type { groups } from '@naru/rpc';
 import { describeGroup } from '../../groups/coordinator/group-descriptions.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, type Rule } from '../authorization/rule.ts';
+import { eachItem, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 export const describeGroupsRule: Rule<groups.DescribeGroupsRequest, groups.DescribeGroupsResponse> = eachItem(

@@ -1,6 +1,6 @@
 import type { OwnRetentionMs } from '../../groups/coordinator/group-offsets.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
-import type { Check } from '../authorization/client-call.ts';
+import type { Check } from '../authorization/authorized-call.ts';
 import { consumerGroupDescribe, consumerGroupDescribeRule } from './consumer-group-describe.ts';
 import { consumerGroupHeartbeat, consumerGroupHeartbeatRule, memberOf } from './consumer-group-heartbeat.ts';
 import { deleteGroups, deleteGroupsRule } from './delete-groups.ts';

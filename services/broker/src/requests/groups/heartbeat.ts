@@ -1,6 +1,6 @@
 import type { groups } from '@naru/rpc';
-import { need } from '../authorization/needs.ts';
-import { type Rule, wholeRequest } from '../authorization/rule.ts';
+import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 import { mayBeReplaced } from './replaced-coordinator.ts';
 

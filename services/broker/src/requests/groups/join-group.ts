@@ -1,7 +1,7 @@
 import type { groups } from '@naru/rpc';
 import { isTooLong } from '../../groups/coordinator/coordinator-settings.ts';
-import { need } from '../authorization/needs.ts';
-import { type Rule, wholeRequest } from '../authorization/rule.ts';
+import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const protocolsMax = 100;

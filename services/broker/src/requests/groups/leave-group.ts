@@ -1,6 +1,6 @@
 import type { groups } from '@naru/rpc';
-import { need } from '../authorization/needs.ts';
-import { type Rule, wholeRequest } from '../authorization/rule.ts';
+import { type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 export const leaveGroupRule: Rule<groups.LeaveGroupRequest, groups.LeaveGroupResponse> = wholeRequest(

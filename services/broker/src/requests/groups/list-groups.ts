@@ -1,15 +1,15 @@
 import type { groups } from '@naru/rpc';
 import { listGroups as groupsOf } from '../../groups/coordinator/group-descriptions.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { mapAnswer, type Rule } from '../authorization/rule.ts';
+import { mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 
 /** Leaves out the groups that the client may not describe. */
 export const listGroupsRule: Rule<groups.ListGroupsRequest, groups.ListGroupsResponse> = {
   needs: [need('describe', 'group', 'cluster')],
   apply: (access, request, handle) =>
-    mapAnswer(handle(request), (listed) => ({
+    mapAwaitable(handle(request), (listed) => ({
       ...listed,
       groups: listed.groups.filter(({ groupId }) => {
         return access.meets(listGroupsRule.needs, { group: groupId, ...theCluster });

@@ -1,8 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
 import { commitOffsets, type OwnRetentionMs } from '../../groups/coordinator/group-offsets.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, errorFields, inGroup, type Rule } from '../authorization/rule.ts';
+import { eachItem, errorFields, inGroup, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 export const offsetCommitRule: Rule<groups.OffsetCommitRequest, groups.OffsetCommitResponse> = inGroup(

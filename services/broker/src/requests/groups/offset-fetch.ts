@@ -1,8 +1,8 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { groups } from '@naru/rpc';
 import { fetchOffsets, noOffset } from '../../groups/coordinator/group-offsets.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, errorFields, inGroup, mapAnswer, type Rule } from '../authorization/rule.ts';
+import { eachItem, errorFields, inGroup, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 
 const ofPartitions: Rule<groups.OffsetFetchRequest, groups.OffsetFetchResponse> = eachItem(
@@ -25,7 +25,7 @@ export const offsetFetchRule: Rule<groups.OffsetFetchRequest, groups.OffsetFetch
     needs: ofPartitions.needs,
     apply: (access, request, handle) => {
       if (!request.allPartitions) return ofPartitions.apply(access, request, handle);
-      return mapAnswer(handle(request), (found) => {
+      return mapAwaitable(handle(request), (found) => {
         return { ...found, offsets: found.offsets.filter(({ topic }) => access.allows('describe', 'topic', topic)) };
       });
     },

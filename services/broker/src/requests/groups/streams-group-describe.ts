@@ -1,8 +1,8 @@
 import type { groups } from '@naru/rpc';
 import type { StreamsGroup } from '../../groups/streams/streams-group.ts';
 import { taskLists } from '../../groups/streams/task-set.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, errorFields, mapAnswer, type Rule } from '../authorization/rule.ts';
+import { eachItem, errorFields, mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from './group-dependencies.ts';
 import { topologyNeed, topologyRefusal } from './streams-group-heartbeat.ts';
 
@@ -19,7 +19,7 @@ const ofGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], 
 export const streamsGroupDescribeRule: Rule<Request, Response> = {
   needs: [...ofGroups.needs, topologyNeed],
   apply: (access, request, handle) =>
-    mapAnswer(ofGroups.apply(access, request, handle), (described) => ({
+    mapAwaitable(ofGroups.apply(access, request, handle), (described) => ({
       groups: described.groups.map((group) => {
         if (topologyRefusal(access, group.topology) === undefined) return group;
         const message = 'The description of a streams group needs Describe on all topics of its topology.';

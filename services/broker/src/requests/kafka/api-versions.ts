@@ -1,9 +1,9 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
-import { nothing } from '../authorization/needs.ts';
+import { nothing } from '../authorization/required-acls.ts';
 import { features } from './admin/features.ts';
-import { answeredApi, type KafkaApi } from './kafka-api.ts';
+import { type KafkaApi, simpleApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
-import { unexpected } from './unexpected.ts';
+import { unexpected } from './unexpected-error.ts';
 
 /** Allowed characters of software names and versions (KIP-511). */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -20,7 +20,7 @@ type Response = ResponseOf<typeof apis.apiVersions>;
  */
 export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<KafkaApi>): KafkaApi {
   const options = { versions: [0, 5], needs: nothing, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.apiVersions, options, (request, version): Response => {
+  return simpleApi(apis.apiVersions, options, (request, version): Response => {
     const errorCode = version < softwareVersion ? errorCodes.NONE : errorOf(deps, request);
     if (errorCode !== errorCodes.NONE) return { errorCode, apiKeys: [] };
     return { errorCode, apiKeys: apiKeysOf(served()), ...features };

@@ -1,11 +1,11 @@
 import type { Api, Decoded, Encodable, Fields, VersionRange } from '@naru/kafka-protocol';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { Needs } from '../authorization/needs.ts';
+import type { Needs } from '../authorization/required-acls.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 
 /** The result of a request. */
-export type KafkaAnswer<Response> =
+export type KafkaResult<Response> =
   | {
       readonly kind: 'response';
       readonly response: Response;
@@ -30,7 +30,7 @@ export interface KafkaCall<Request, Response> {
   /** The broker's memory for responses, which limits the records of a fetch. */
   readonly share?: ResponseShare | undefined;
   /** Called once, possibly before `serve` returns. */
-  readonly answer: (answer: KafkaAnswer<Response>) => void;
+  readonly answer: (answer: KafkaResult<Response>) => void;
 }
 
 /**
@@ -88,7 +88,7 @@ export function kafkaApi<Request extends Fields, Response extends Fields>(
 type ErrorHandler = (error: unknown, name: string) => string | undefined;
 
 /** An API whose handler returns its response. */
-export function answeredApi<Request extends Fields, Response extends Fields>(
+export function simpleApi<Request extends Fields, Response extends Fields>(
   api: Api<Request, Response>,
   options: KafkaApiOptions & { readonly onError: ErrorHandler },
   handle: (

@@ -2,9 +2,8 @@ import { apis, errorCodes, kafkaError, type RequestOf, type ResponseOf } from '@
 import { attributeBits, batchHeaderBytes, batchLayout, batchSizeAt, compressions, currentMagic } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
-import { Access } from '../authorization/access.ts';
-import { endOnRefusal } from '../produce/end-on-refusal.ts';
-import { produceNeeds, writeTransaction } from '../produce/produce.ts';
+import { closeOnError } from '../produce/close-on-error.ts';
+import { produceNeeds, transactionalIdDenial } from '../produce/produce-authorization.ts';
 import { type KafkaApi, type KafkaCall, kafkaApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { type LeaderHint, nodeEndpointsOf, orNull, wireTopicId } from './wire-values.ts';
@@ -61,7 +60,7 @@ class KafkaProduce {
 
   run(): void {
     const { request, caller } = this.#call;
-    const asked: broker.PartitionRecords[] = [];
+    const requested: broker.PartitionRecords[] = [];
     const refused = this.#transactionError();
     request.topics.forEach(({ name, topicId, partitions }, topic) => {
       const topicName = this.#nameOf(name, topicId);
@@ -69,17 +68,17 @@ class KafkaProduce {
         const earlyError = refused || this.#errorOf(topicName, records);
         this.#slots.push({ topic, index, earlyError });
         if (earlyError !== errorCodes.NONE) continue;
-        asked.push({ topic: topicName ?? '', topicId: '', partition: index, records: records ?? noBytes });
+        requested.push({ topic: topicName ?? '', topicId: '', partition: index, records: records ?? noBytes });
       }
     });
     const { acks, timeoutMs, transactionalId } = request;
-    if (asked.length === 0) this.#finish([], undefined);
+    if (requested.length === 0) this.#finish([], undefined);
     else {
       this.#deps.produce.handle(
-        { correlationId: 0, acks, timeoutMs, transactionalId: transactionalId ?? '', partitions: asked },
+        { correlationId: 0, acks, timeoutMs, transactionalId: transactionalId ?? '', partitions: requested },
         caller,
         ({ partitions }, work) => this.#finish(partitions, work),
-        { isOfKafka: true, registersPartitions: this.#call.version < registeringVersion },
+        { isKafkaClient: true, registersPartitions: this.#call.version < registeringVersion },
       );
     }
   }
@@ -92,9 +91,7 @@ class KafkaProduce {
   #transactionError(): number {
     const { request, caller } = this.#call;
     if (request.transactionalId === null) return errorCodes.NONE;
-    const access = new Access(this.#deps.authorizer, caller);
-    const refusal = access.refusal([writeTransaction], { 'transactional-id': request.transactionalId });
-    return errorCodes[refusal?.error ?? 'NONE'];
+    return errorCodes[transactionalIdDenial(this.#deps.authorizer, caller, request.transactionalId)?.error ?? 'NONE'];
   }
 
   #errorOf(topicName: string | undefined, records: Uint8Array | null): number {
@@ -114,7 +111,7 @@ class KafkaProduce {
       answer({ kind: 'response', response: this.#response(answers), work });
       return;
     }
-    const isEnded = endOnRefusal(answers, (_, errorName) => {
+    const isEnded = closeOnError(answers, (_, errorName) => {
       answer({ kind: 'close', reason: `acks=0 and ${errorName}` });
     });
     if (!isEnded) answer({ kind: 'none', work });

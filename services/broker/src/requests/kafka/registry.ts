@@ -29,7 +29,7 @@ import { describeClusterApi } from './metadata/cluster.ts';
 import { describeTopicPartitionsApi } from './metadata/describe-topic-partitions.ts';
 import { metadataApi } from './metadata/metadata.ts';
 import { produceApi } from './produce.ts';
-import { loginApis } from './sasl.ts';
+import { saslApis } from './sasl.ts';
 import { initProducerIdApi } from './transactions/init-producer-id.ts';
 import { transactionApis } from './transactions/transactions.ts';
 
@@ -69,7 +69,7 @@ export function kafkaRegistry(deps: KafkaDependencies): KafkaRegistry {
     updateFeaturesApi(deps),
     ...aclApis(deps),
     ...clientQuotaApis(deps),
-    ...loginApis(deps),
+    ...saslApis(deps),
     ...scramCredentialApis(deps),
     ...transactionApis(deps),
     unregisterBrokerApi(deps),

@@ -1,24 +1,28 @@
 import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
 import { type Login, type LoginAnswer, refusedLogin } from '../../security/sasl/login.ts';
-import { nothing } from '../authorization/needs.ts';
-import { answeredApi, type KafkaAnswer, type KafkaApi, kafkaApi } from './kafka-api.ts';
+import { nothing } from '../authorization/required-acls.ts';
+import { type KafkaApi, type KafkaResult, kafkaApi, simpleApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
-import { unexpected } from './unexpected.ts';
+import { unexpected } from './unexpected-error.ts';
 
 type Handshake = ResponseOf<typeof apis.saslHandshake>;
 type Authenticated = ResponseOf<typeof apis.saslAuthenticate>;
 
-const loginKeys: readonly number[] = [apis.apiVersions.key, apis.saslHandshake.key, apis.saslAuthenticate.key];
+const authenticationApiKeys: readonly number[] = [
+  apis.apiVersions.key,
+  apis.saslHandshake.key,
+  apis.saslAuthenticate.key,
+];
 
 export const saslHandshakeKey = apis.saslHandshake.key;
 
 /** Whether a client may send the API before it has logged in. */
-export function isForLogin(apiKey: number): boolean {
-  return loginKeys.includes(apiKey);
+export function isAllowedBeforeAuthentication(apiKey: number): boolean {
+  return authenticationApiKeys.includes(apiKey);
 }
 
 /** SaslHandshake 0–1, SaslAuthenticate 0–2, and DescribeDelegationToken 1–3, which is always refused. */
-export function loginApis(deps: KafkaDependencies): readonly KafkaApi[] {
+export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const onError = unexpected(deps.logger);
   const tokens = { versions: [1, 3], needs: nothing, onError } as const;
   return [
@@ -33,7 +37,7 @@ export function loginApis(deps: KafkaDependencies): readonly KafkaApi[] {
       });
       return undefined;
     }),
-    answeredApi(apis.describeDelegationToken, tokens, () => ({
+    simpleApi(apis.describeDelegationToken, tokens, () => ({
       errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED,
       tokens: [],
     })),
@@ -44,7 +48,7 @@ export function loginApis(deps: KafkaDependencies): readonly KafkaApi[] {
  * On a listener without logins, a client that wants to log in is told that there is no mechanism for it. Without that
  * response it would see a broken connection and retry.
  */
-function handshake(login: Login | undefined, mechanism: string): KafkaAnswer<Handshake> {
+function handshake(login: Login | undefined, mechanism: string): KafkaResult<Handshake> {
   const mechanisms = [...(login?.rules.mechanisms.keys() ?? [])];
   if (login?.begin(mechanism)) return { kind: 'response', response: { errorCode: errorCodes.NONE, mechanisms } };
   return {
@@ -54,7 +58,7 @@ function handshake(login: Login | undefined, mechanism: string): KafkaAnswer<Han
   };
 }
 
-async function authenticate(login: Login | undefined, token: Uint8Array): Promise<KafkaAnswer<Authenticated>> {
+async function authenticate(login: Login | undefined, token: Uint8Array): Promise<KafkaResult<Authenticated>> {
   if (!login?.isUnderWay) {
     const errorMessage = login ? 'SaslHandshake has to come first.' : 'This listener has no logins.';
     const response = { errorCode: errorCodes.ILLEGAL_SASL_STATE, errorMessage, authBytes: new Uint8Array() };

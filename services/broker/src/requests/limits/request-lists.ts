@@ -32,7 +32,7 @@ export function entriesOf(message: unknown): number {
 export const repeatsMax = 3;
 
 /** APIs that return the state of each entry in full, however often it is named. The others merge or refuse repeats. */
-export function answersRepeats(api: string): boolean {
+export function respondsToRepeats(api: string): boolean {
   return describingApis.has(api);
 }
 

@@ -18,13 +18,13 @@ export class PendingProduce implements Expiring {
   readonly #replicas: ReplicaManager;
   readonly #deadlines: Deadlines;
   readonly #done: Produced;
-  readonly #answers: broker.PartitionAppended[] = [];
+  readonly #results: broker.PartitionAppended[] = [];
   readonly #waiting = new Set<broker.PartitionAppended>();
   #slot: number | undefined;
   #work: LaterWork | undefined;
   /** Partitions without a result, plus one until all partitions were processed. */
   #openCount = 1;
-  #placesCount = 0;
+  #positionsCount = 0;
 
   constructor(
     request: broker.ProduceRequest,
@@ -42,24 +42,24 @@ export class PendingProduce implements Expiring {
   /** Reserves the position of a partition in the response; `fill` is called once for it. */
   reserve(): number {
     this.#openCount++;
-    return this.#placesCount++;
+    return this.#positionsCount++;
   }
 
-  fill(place: number, answer: broker.PartitionAppended): void {
-    this.#answers[place] = answer;
+  fill(position: number, result: broker.PartitionAppended): void {
+    this.#results[position] = result;
     this.#settled();
   }
 
   /** Called after each append. */
-  worked(work: LaterWork): void {
+  addWork(work: LaterWork): void {
     const busyMs = work.busyMs + (this.#work?.busyMs ?? 0);
     this.#work = this.#work === undefined ? work : { ...work, busyMs };
   }
 
-  /** The response waits until `answer` is acknowledged by the replicas. */
-  await(partition: Partition, endOffset: number, answer: broker.PartitionAppended): void {
-    this.#waiting.add(answer);
-    partition.awaitReplication(endOffset, new PartitionAck(this, answer));
+  /** The response waits until `result` is acknowledged by the replicas. */
+  awaitReplication(partition: Partition, endOffset: number, result: broker.PartitionAppended): void {
+    this.#waiting.add(result);
+    partition.awaitReplication(endOffset, new PartitionAck(this, result));
   }
 
   /** Called when all partitions have reserved their positions. */
@@ -75,30 +75,30 @@ export class PendingProduce implements Expiring {
     else this.#slot = this.#deadlines.set(this, Math.max(0, this.#timeoutMs));
   }
 
-  acknowledged(answer: broker.PartitionAppended, outcome: AckOutcome): void {
-    if (!this.#waiting.delete(answer)) return;
-    if (outcome !== 'replicated') this.#fail(answer, ackCodeOf[outcome]);
+  acknowledged(result: broker.PartitionAppended, outcome: AckOutcome): void {
+    if (!this.#waiting.delete(result)) return;
+    if (outcome !== 'replicated') this.#fail(result, ackCodeOf[outcome]);
     if (this.#waiting.size === 0 && this.#openCount === 0) this.#finish();
   }
 
   expired(): void {
-    for (const answer of this.#waiting) this.#fail(answer, codeOf['timed-out']);
+    for (const result of this.#waiting) this.#fail(result, codeOf['timed-out']);
     this.#waiting.clear();
     this.#finish();
   }
 
-  #fail(answer: broker.PartitionAppended, errorCode: number): void {
-    answer.errorCode = errorCode;
-    answer.baseOffset = noOffset;
-    answer.batchBaseOffsets = [];
-    answer.appended = true;
-    Object.assign(answer, this.#replicas.leaderOf(answer.topic, answer.partition));
+  #fail(result: broker.PartitionAppended, errorCode: number): void {
+    result.errorCode = errorCode;
+    result.baseOffset = noOffset;
+    result.batchBaseOffsets = [];
+    result.appended = true;
+    Object.assign(result, this.#replicas.leaderOf(result.topic, result.partition));
   }
 
   #finish(): void {
     if (this.#slot !== undefined) this.#deadlines.clear(this, this.#slot);
     this.#done(
-      { correlationId: this.#correlationId, partitions: this.#answers, requestBytesMax: undefined },
+      { correlationId: this.#correlationId, partitions: this.#results, requestBytesMax: undefined },
       this.#work,
     );
   }
@@ -106,27 +106,27 @@ export class PendingProduce implements Expiring {
 
 class PartitionAck implements AckWaiter {
   readonly #pending: PendingProduce;
-  readonly #answer: broker.PartitionAppended;
+  readonly #result: broker.PartitionAppended;
 
-  constructor(pending: PendingProduce, answer: broker.PartitionAppended) {
+  constructor(pending: PendingProduce, result: broker.PartitionAppended) {
     this.#pending = pending;
-    this.#answer = answer;
+    this.#result = result;
   }
 
   acknowledged(outcome: AckOutcome): void {
-    this.#pending.acknowledged(this.#answer, outcome);
+    this.#pending.acknowledged(this.#result, outcome);
   }
 }
 
 /** A result for a partition without appended records. */
-export function answerOf(
-  asked: broker.PartitionRecords,
+export function partitionResult(
+  requested: broker.PartitionRecords,
   errorCode: number,
   errorMessage = '',
 ): broker.PartitionAppended {
   return {
-    topic: asked.topic,
-    partition: asked.partition,
+    topic: requested.topic,
+    partition: requested.partition,
     errorCode,
     errorMessage,
     baseOffset: noOffset,

@@ -1,26 +1,26 @@
 import type { Deadlines, Expiring } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
-import type { Append } from './gathered-appends.ts';
 
 /** How long to wait for preceding batches, in milliseconds: enough for some retries of Kafka's clients. */
-export const predecessorWaitMs = 500;
+const predecessorWaitMs = 500;
 /** Limit for the bytes of waiting batches; further ones are refused. */
-const heldBytesMax = 8 * 1024 * 1024;
+const waitingBytesMax = 8 * 1024 * 1024;
 
-/** Batches that can wait: the client may lose its right to write meanwhile. */
-export interface HoldableAppend extends Append {
-  /** `isAccepted`: the preceding batches did not arrive, and these may begin the sequence. */
-  resume(partition: Partition, isAccepted: boolean): void;
+export interface UnknownProducerAppend {
+  readonly records: Uint8Array;
+  /** Set before `resume`. True if the preceding batches did not arrive, so that these may begin the sequence. */
+  beginsSequence: boolean;
+  resume(): void;
 }
 
 /** Batches that wait for preceding ones. */
-class HeldAppend implements Expiring {
-  readonly append: HoldableAppend;
+class WaitingAppend implements Expiring {
+  readonly append: UnknownProducerAppend;
   readonly partition: Partition;
-  readonly #onExpired: (held: HeldAppend) => void;
+  readonly #onExpired: (waiting: WaitingAppend) => void;
   slot = 0;
 
-  constructor(append: HoldableAppend, partition: Partition, onExpired: (held: HeldAppend) => void) {
+  constructor(append: UnknownProducerAppend, partition: Partition, onExpired: (waiting: WaitingAppend) => void) {
     this.append = append;
     this.partition = partition;
     this.#onExpired = onExpired;
@@ -45,47 +45,49 @@ class HeldAppend implements Expiring {
  */
 export class UnknownProducers {
   readonly #deadlines: Deadlines;
-  readonly #held = new Map<Partition, HeldAppend[]>();
+  readonly #waiting = new Map<Partition, WaitingAppend[]>();
   #bytes = 0;
 
   constructor(deadlines: Deadlines) {
     this.#deadlines = deadlines;
   }
 
-  /** Returns false when too many bytes are waiting already: the batches are refused then. */
-  hold(append: HoldableAppend, partition: Partition): boolean {
-    const { length } = append.records;
-    if (this.#bytes + length > heldBytesMax) return false;
-    const held = new HeldAppend(append, partition, this.#accept);
-    const queue = this.#held.get(partition);
-    if (queue === undefined) this.#held.set(partition, [held]);
-    else queue.push(held);
-    this.#bytes += length;
-    held.slot = this.#deadlines.set(held, predecessorWaitMs);
-    return true;
+  /** False if too many bytes are waiting already. */
+  hasRoomFor({ records }: UnknownProducerAppend): boolean {
+    return this.#bytes + records.length <= waitingBytesMax;
+  }
+
+  add(partition: Partition, append: UnknownProducerAppend): void {
+    const waiting = new WaitingAppend(append, partition, this.#accept);
+    const queue = this.#waiting.get(partition);
+    if (queue === undefined) this.#waiting.set(partition, [waiting]);
+    else queue.push(waiting);
+    this.#bytes += append.records.length;
+    waiting.slot = this.#deadlines.set(waiting, predecessorWaitMs);
   }
 
   /** Called after an append, which may be the one that batches wait for. */
   appended(partition: Partition): void {
-    if (this.#held.size === 0) return;
-    for (const held of [...(this.#held.get(partition) ?? [])]) {
-      const verdict = partition.log.producers.check(held.append.records);
-      if (verdict.kind !== 'unknown-producer-id') this.#continue(held);
+    if (this.#waiting.size === 0) return;
+    for (const waiting of [...(this.#waiting.get(partition) ?? [])]) {
+      const verdict = partition.log.producers.check(waiting.append.records);
+      if (verdict.kind !== 'unknown-producer-id') this.#continue(waiting);
     }
   }
 
-  readonly #accept = (held: HeldAppend): void => this.#continue(held, true);
+  readonly #accept = (waiting: WaitingAppend): void => this.#continue(waiting, true);
 
-  #continue(held: HeldAppend, isAccepted = false): void {
-    const { append, partition, slot } = held;
-    const queue = this.#held.get(partition) ?? [];
-    const at = queue.indexOf(held);
+  #continue(waiting: WaitingAppend, beginsSequence = false): void {
+    const { append, partition, slot } = waiting;
+    const queue = this.#waiting.get(partition) ?? [];
+    const at = queue.indexOf(waiting);
     // An append in this loop may already have continued the batches behind it.
     if (at < 0) return;
     queue.splice(at, 1);
-    if (queue.length === 0) this.#held.delete(partition);
+    if (queue.length === 0) this.#waiting.delete(partition);
     this.#bytes -= append.records.length;
-    this.#deadlines.clear(held, slot);
-    append.resume(partition, isAccepted);
+    this.#deadlines.clear(waiting, slot);
+    append.beginsSequence = beginsSequence;
+    append.resume();
   }
 }

@@ -3,8 +3,8 @@ import { commitOffsetsInTransaction } from '../../groups/coordinator/group-offse
 import { offsetsTopic } from '../../groups/coordinator/offsets-topic.ts';
 import { partitionOf } from '../../state-topics/key-partition.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, type Rule } from '../authorization/rule.ts';
+import { errorFields, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, wireError } from '../groups/group-dependencies.ts';
 import { offsetCommitRule } from '../groups/offset-commit.ts';
 

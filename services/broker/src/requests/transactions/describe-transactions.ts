@@ -1,7 +1,7 @@
 import type { transactions } from '@naru/rpc';
 import { withTopics } from '../../transactions/core/transaction.ts';
-import { need } from '../authorization/needs.ts';
-import { eachItem, errorFields, type Rule } from '../authorization/rule.ts';
+import { eachItem, errorFields, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import { isOpen, stateNames } from './list-transactions.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';

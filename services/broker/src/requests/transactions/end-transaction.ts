@@ -1,6 +1,6 @@
 import type { transactions } from '@naru/rpc';
-import { need } from '../authorization/needs.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
@@ -11,17 +11,21 @@ export const endTransactionRule: Rule<transactions.EndTransactionRequest, transa
     (refusal) => ({ ...errorFields(refusal), next: undefined }),
   );
 
+/**
+ * The transaction protocol of a client (KIP-890). Protocol 1 keeps the producer epoch across transactions, so the
+ * coordinator recognizes a delayed request by the time at which its connection was accepted.
+ */
+export type TransactionProtocol = { readonly version: 1; readonly connectedMs: number } | { readonly version: 2 };
+
 /** EndTxn: answers when the decision is replicated. The markers follow. */
 export async function endTransaction(
   { coordinator }: TransactionDependencies,
   { transactionalId, producer, committed }: transactions.EndTransactionRequest,
-  /** Since when the client has been connected, if it uses Kafka's first transaction protocol. */
-  connectedMs?: number,
+  protocol: TransactionProtocol = { version: 2 },
 ): Promise<transactions.EndTransactionResponse> {
   if (transactionalId === '' || producer === undefined) return { ...wireError('INVALID_REQUEST'), next: undefined };
-  const isFirst = connectedMs !== undefined;
-  const request = { producer, isCommit: committed, protocol: isFirst ? 1 : 2 } as const;
-  const sender = isFirst ? { producer, connectedMs } : undefined;
+  const request = { producer, isCommit: committed, protocol: protocol.version };
+  const sender = protocol.version === 1 ? { producer, connectedMs: protocol.connectedMs } : undefined;
   const result = await coordinator.endTransaction(transactionalId, request, sender);
   return 'error' in result ? { ...wireError(result.error), next: undefined } : { ...noError, next: result };
 }

@@ -2,8 +2,8 @@ import type { transactions } from '@naru/rpc';
 import { topicPattern as linearPattern } from '../../groups/server-assigned/topic-pattern.ts';
 import type { Transaction, TransactionStatus } from '../../transactions/core/transaction.ts';
 import type { Access } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { mapAnswer, type Rule } from '../authorization/rule.ts';
+import { mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
@@ -24,7 +24,7 @@ const needs = [need('describe', 'transactional-id')];
 export const listTransactionsRule: Rule<transactions.ListTransactionsRequest, transactions.ListTransactionsResponse> = {
   needs,
   apply: (access: Access, request, handle) =>
-    mapAnswer(handle(request), (response) => ({
+    mapAwaitable(handle(request), (response) => ({
       ...response,
       transactions: response.transactions.filter(({ transactionalId }) =>
         access.meets(needs, { 'transactional-id': transactionalId }),

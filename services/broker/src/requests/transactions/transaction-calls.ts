@@ -1,8 +1,8 @@
-import type { Check } from '../authorization/client-call.ts';
+import type { Check } from '../authorization/authorized-call.ts';
 import type { GroupDependencies } from '../groups/group-dependencies.ts';
 import { commitTransactionOffsets, commitTransactionOffsetsRule } from './commit-offsets.ts';
 import { describeTransactions, describeTransactionsRule } from './describe-transactions.ts';
-import { endTransaction, endTransactionRule } from './end-transaction.ts';
+import { endTransaction, endTransactionRule, type TransactionProtocol } from './end-transaction.ts';
 import { listTransactions, listTransactionsRule } from './list-transactions.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 import { writeMarkers, writeMarkersRule } from './write-markers.ts';
@@ -18,8 +18,8 @@ export function transactionCalls(
     commitTransactionOffsets: check(commitTransactionOffsetsRule, (request, _, isRegistered?: boolean) =>
       commitTransactionOffsets({ groups, links: deps.links }, request, isRegistered),
     ),
-    endTransaction: check(endTransactionRule, (request, _, connectedMs?: number) =>
-      endTransaction(deps, request, connectedMs),
+    endTransaction: check(endTransactionRule, (request, _, protocol?: TransactionProtocol) =>
+      endTransaction(deps, request, protocol),
     ),
     listTransactions: check(listTransactionsRule, (request) => listTransactions(deps, request, nowMs())),
     describeTransactions: check(describeTransactionsRule, (request) => describeTransactions(deps, request)),

@@ -4,8 +4,8 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { transactionsTopic } from '../../transactions/coordinator/transactions-topic.ts';
 import { type MarkerWriter, unnumbered } from '../../transactions/partitions/marker-writer.ts';
 import { theCluster } from '../authorization/access.ts';
-import { need } from '../authorization/needs.ts';
-import { errorFields, type Rule, wholeRequest } from '../authorization/rule.ts';
+import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
+import { need } from '../authorization/required-acls.ts';
 import { wireError } from '../groups/group-dependencies.ts';
 
 export interface WriteMarkersDependencies {

@@ -2,9 +2,9 @@ import { apis, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { createAclsRule, deleteAclsRule, describeAclsRule } from '../../admin/acls.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 import { aclFromKafka, aclToKafka, filterFromKafka } from './acl-codes.ts';
 
@@ -15,19 +15,19 @@ const timeoutMs = 0;
 export function aclApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const options = { versions: [0, 3], onError: unexpected(deps.logger) } as const;
   return [
-    answeredApi(apis.describeAcls, { ...options, needs: describeAclsRule.needs }, async (filter, _, caller) => {
+    simpleApi(apis.describeAcls, { ...options, needs: describeAclsRule.needs }, async (filter, _, caller) => {
       const { errorCode, errorMessage, acls } = await deps.calls.describeAcls(
         { filter: filterFromKafka(filter) },
         caller,
       );
       return { errorCode, errorMessage: orNull(errorMessage), resources: byResource(acls) };
     }),
-    answeredApi(apis.createAcls, { ...options, needs: createAclsRule.needs }, async ({ creations }, _, caller) => {
+    simpleApi(apis.createAcls, { ...options, needs: createAclsRule.needs }, async ({ creations }, _, caller) => {
       const acls = creations.map((one) => aclFromKafka({ ...one, patternType: one.resourcePatternType }));
       const { results } = await deps.calls.createAcls({ acls, timeoutMs }, caller);
       return { results: results.map(resultOf) };
     }),
-    answeredApi(apis.deleteAcls, { ...options, needs: deleteAclsRule.needs }, async (request, _, caller) => {
+    simpleApi(apis.deleteAcls, { ...options, needs: deleteAclsRule.needs }, async (request, _, caller) => {
       const filters = request.filters.map(filterFromKafka);
       const { results } = await deps.calls.deleteAcls({ filters, timeoutMs }, caller);
       return {

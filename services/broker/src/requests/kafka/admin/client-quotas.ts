@@ -1,8 +1,8 @@
 import { apis } from '@naru/kafka-protocol';
 import { alterClientQuotasRule, describeClientQuotasRule } from '../../admin/client-quotas.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 /** DescribeClientQuotas and AlterClientQuotas 0–1 (KIP-546). */
@@ -11,7 +11,7 @@ export function clientQuotaApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const describe = { ...options, needs: describeClientQuotasRule.needs };
   const alter = { ...options, needs: alterClientQuotasRule.needs };
   return [
-    answeredApi(apis.describeClientQuotas, describe, async ({ components, strict }, _, caller) => {
+    simpleApi(apis.describeClientQuotas, describe, async ({ components, strict }, _, caller) => {
       const filters = components.map(({ entityType, matchType, match }) => {
         return { type: entityType, match: matchType, name: match ?? '' };
       });
@@ -25,7 +25,7 @@ export function clientQuotaApis(deps: KafkaDependencies): readonly KafkaApi[] {
         })),
       };
     }),
-    answeredApi(apis.alterClientQuotas, alter, async ({ entries, validateOnly }, _, caller) => {
+    simpleApi(apis.alterClientQuotas, alter, async ({ entries, validateOnly }, _, caller) => {
       const alterations = entries.map(({ entity, ops }) => ({
         entity: entity.map(({ entityType, entityName }) => ({ type: entityType, name: entityName ?? undefined })),
         operations: ops.map(({ key, value, remove }) => ({ key, value, remove })),

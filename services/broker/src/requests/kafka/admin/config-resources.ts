@@ -1,10 +1,10 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { need } from '../../authorization/needs.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { need } from '../../authorization/required-acls.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 /** In version 0, only client metrics can be listed. */
 const typesVersion = 1;
@@ -36,7 +36,7 @@ export function listConfigResourcesApi(deps: KafkaDependencies): KafkaApi {
     needs: describeConfigs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.listConfigResources, options, ({ resourceTypes }, version, caller) => {
+  return simpleApi(apis.listConfigResources, options, ({ resourceTypes }, version, caller) => {
     const refusal = clusterRefusal(deps, describeConfigs, caller);
     if (refusal !== undefined) return { errorCode: errorCodes[refusal.error], configResources: [] };
     const all = version < typesVersion ? [clientMetrics] : Object.keys(namesOf).map(Number);

@@ -4,9 +4,9 @@ import type { broker } from '@naru/rpc';
 import { alterConfigsRule, overridesOf } from '../../admin/alter-configs.ts';
 import { describeConfigs, describeConfigsRule } from '../../admin/describe-configs.ts';
 import { resourceSettingsOf } from '../../admin/resource-configs.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 /** Kafka's ConfigResource.Type. */
@@ -45,22 +45,22 @@ export function describeConfigsApi(deps: KafkaDependencies): KafkaApi {
     needs: describeConfigsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeConfigs, options, async (request, _, caller) => {
+  return simpleApi(apis.describeConfigs, options, async (request, _, caller) => {
     const described = await deps.calls.describeConfigs({ resources: request.resources.map(resourceOf) }, caller);
     // Topics share the entries of their defaults.
     const translated = new Map<broker.ConfigEntry, Description['configs'][number]>();
     return {
-      results: request.resources.map((asked, i) => {
+      results: request.resources.map((requested, i) => {
         const { errorCode, errorMessage, entries } = described.results[i] as broker.ConfigDescription;
-        const keys = asked.configurationKeys?.length ? new Set(asked.configurationKeys) : undefined;
+        const keys = requested.configurationKeys?.length ? new Set(requested.configurationKeys) : undefined;
         // Both null and an empty list stand for all keys.
         const wanted = keys === undefined ? entries : entries.filter(({ name }) => keys.has(name));
-        const settings = wanted.length === 0 ? {} : settingsOf(deps, resourceOf(asked).type);
+        const settings = wanted.length === 0 ? {} : settingsOf(deps, resourceOf(requested).type);
         return {
           errorCode,
           errorMessage: orNull(errorMessage),
-          resourceType: asked.resourceType,
-          resourceName: asked.resourceName,
+          resourceType: requested.resourceType,
+          resourceName: requested.resourceName,
           configs: wanted.map((entry) => {
             const known = translated.get(entry);
             if (known !== undefined) return known;
@@ -122,7 +122,7 @@ export function incrementalAlterConfigsApi(deps: KafkaDependencies): KafkaApi {
     needs: alterConfigsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.incrementalAlterConfigs, options, (request, _, caller) =>
+  return simpleApi(apis.incrementalAlterConfigs, options, (request, _, caller) =>
     alter(deps, request, caller, (resource) => incremental(deps, resource as Alterations[number])),
   );
 }
@@ -135,7 +135,7 @@ export function alterConfigsApi(deps: KafkaDependencies): KafkaApi {
     needs: alterConfigsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.alterConfigs, options, (request, _, caller) =>
+  return simpleApi(apis.alterConfigs, options, (request, _, caller) =>
     alter(deps, request, caller, (resource) => replacement(deps, resource)),
   );
 }
@@ -153,9 +153,9 @@ interface InvalidChange {
 /** A change, or the reason why it is invalid. */
 type Planned = Change | InvalidChange;
 
-function incremental(deps: KafkaDependencies, asked: Alterations[number]): Planned {
-  const { configs } = asked;
-  const resource = resourceOf(asked);
+function incremental(deps: KafkaDependencies, requested: Alterations[number]): Planned {
+  const { configs } = requested;
+  const resource = resourceOf(requested);
   const change: Change = { set: {}, remove: [] };
   const names = new Set<string>();
   for (const { name, configOperation, value } of configs) {
@@ -201,9 +201,11 @@ function listOf(text: string): string[] {
     .filter((one) => one !== '');
 }
 
-function replacement(deps: KafkaDependencies, asked: ReplacedResource): Planned {
-  const set = Object.fromEntries(asked.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
-  const overrides = overridesOf(deps.admin.publisher.image, resourceOf(asked))?.keys() ?? [];
+function replacement(deps: KafkaDependencies, requested: ReplacedResource): Planned {
+  const set = Object.fromEntries(
+    requested.configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])),
+  );
+  const overrides = overridesOf(deps.admin.publisher.image, resourceOf(requested))?.keys() ?? [];
   return { set, remove: [...overrides].filter((name) => !Object.hasOwn(set, name)) };
 }
 

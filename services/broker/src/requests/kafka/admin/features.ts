@@ -1,10 +1,10 @@
 import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { need } from '../../authorization/needs.ts';
-import { errorFields } from '../../authorization/rule.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { errorFields } from '../../authorization/acl-rule.ts';
+import { need } from '../../authorization/required-acls.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 /**
  * The supported features of Kafka, each with its only level: server-assigned groups (KIP-848), eligible leader replicas
@@ -34,7 +34,7 @@ const alterCluster = [need('alter', 'cluster')];
 /** UpdateFeatures 0–2: succeeds only if the requested level is the current one. */
 export function updateFeaturesApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: alterCluster, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.updateFeatures, options, ({ featureUpdates }, version, caller) => {
+  return simpleApi(apis.updateFeatures, options, ({ featureUpdates }, version, caller) => {
     const refusal = clusterRefusal(deps, alterCluster, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), results: [] };
     const results = featureUpdates.map(({ feature, maxVersionLevel }) => {

@@ -5,10 +5,10 @@ import { deleteRecordsRule } from '../../admin/delete-records.ts';
 import { describeLogDirsRule } from '../../admin/describe-log-dirs.ts';
 import { describeProducersRule } from '../../admin/describe-producers.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { need } from '../../authorization/needs.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { need } from '../../authorization/required-acls.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 const costBytes = 65_536;
 const alterCluster = [need('alter', 'cluster')];
@@ -21,7 +21,7 @@ export function deleteRecordsApi(deps: KafkaDependencies): KafkaApi {
     needs: deleteRecordsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.deleteRecords, options, async ({ topics, timeoutMs }, _, caller) => {
+  return simpleApi(apis.deleteRecords, options, async ({ topics, timeoutMs }, _, caller) => {
     const partitions = topics.flatMap((topic) =>
       topic.partitions.map(({ partitionIndex, offset }) => {
         return { topic: topic.name, partition: partitionIndex, beforeOffset: offset };
@@ -49,7 +49,7 @@ export function describeLogDirsApi(deps: KafkaDependencies): KafkaApi {
     needs: describeLogDirsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeLogDirs, options, async ({ topics }, _, caller) => {
+  return simpleApi(apis.describeLogDirs, options, async ({ topics }, _, caller) => {
     const refusal = clusterRefusal(deps, describeLogDirsRule.needs, caller);
     if (refusal !== undefined) return { errorCode: errorCodes[refusal.error], results: [] };
     const partitions = (topics ?? []).flatMap(({ topic, partitions: indexes }) =>
@@ -94,7 +94,7 @@ function wireDirectory({
  */
 export function alterReplicaLogDirsApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [1, 2], needs: alterCluster, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.alterReplicaLogDirs, options, ({ dirs }, _, caller) => {
+  return simpleApi(apis.alterReplicaLogDirs, options, ({ dirs }, _, caller) => {
     const refusal = clusterRefusal(deps, alterCluster, caller);
     const codeIn = (path: string, topic: string, partition: number): number => {
       if (refusal !== undefined) return errorCodes[refusal.error];
@@ -115,7 +115,7 @@ export function alterReplicaLogDirsApi(deps: KafkaDependencies): KafkaApi {
   });
 }
 
-type AskedProducers = RequestOf<typeof apis.describeProducers>['topics'];
+type RequestedProducers = RequestOf<typeof apis.describeProducers>['topics'];
 
 /** DescribeProducers 0. */
 export function describeProducersApi(deps: KafkaDependencies): KafkaApi {
@@ -125,18 +125,18 @@ export function describeProducersApi(deps: KafkaDependencies): KafkaApi {
     needs: describeProducersRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeProducers, options, async ({ topics }, _, caller) => ({
+  return simpleApi(apis.describeProducers, options, async ({ topics }, _, caller) => ({
     topics: await Promise.all(topics.map((one) => producersOf(deps, one, caller))),
   }));
 }
 
 async function producersOf(
   { calls }: KafkaDependencies,
-  { name, partitionIndexes }: AskedProducers[number],
+  { name, partitionIndexes }: RequestedProducers[number],
   caller: KafkaCaller,
 ): Promise<ResponseOf<typeof apis.describeProducers>['topics'][number]> {
-  const asked = partitionIndexes.map((partition) => ({ topic: name, partition }));
-  const { partitions } = await calls.describeProducers({ partitions: asked }, caller);
+  const requested = partitionIndexes.map((partition) => ({ topic: name, partition }));
+  const { partitions } = await calls.describeProducers({ partitions: requested }, caller);
   return {
     name,
     partitions: partitions.map(({ partition, errorCode, producers }) => ({

@@ -1,11 +1,11 @@
 import { apis, errorCodes, type KafkaErrorName, type ResponseOf } from '@naru/kafka-protocol';
 import type { coordinator } from '@naru/rpc';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { need } from '../../authorization/needs.ts';
-import { errorFields } from '../../authorization/rule.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { errorFields } from '../../authorization/acl-rule.ts';
+import { need } from '../../authorization/required-acls.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { CoordinatorAccess, KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 /** Tools ask for the log of Kafka's own quorum; the coordinators' log is described under that name. */
 const quorumTopic = '__cluster_metadata';
@@ -21,11 +21,11 @@ type Status = coordinator.StatusResponse;
 /** DescribeQuorum 0–2: describes the coordinators. The log end offset of a node that does not answer is -1. */
 export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: describeCluster, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.describeQuorum, options, async ({ topics }, _, caller) => {
+  return simpleApi(apis.describeQuorum, options, async ({ topics }, _, caller) => {
     const refusal = clusterRefusal(deps, describeCluster, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), topics: [], nodes: [] };
-    const isAsked = topics.some(({ topicName }) => topicName === quorumTopic);
-    const statuses = isAsked ? await statusesOf(deps.coordinators) : [];
+    const isRequested = topics.some(({ topicName }) => topicName === quorumTopic);
+    const statuses = isRequested ? await statusesOf(deps.coordinators) : [];
     const leader = statuses.find(({ role }) => role === 'leader');
     return {
       errorCode: errorCodes.NONE,
@@ -52,8 +52,8 @@ export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
 /** The status of all coordinators that answer: the configured ones, then others that these know. */
 async function statusesOf({ servers, status }: CoordinatorAccess): Promise<readonly Status[]> {
   const ask = async (addresses: Iterable<string>): Promise<Status[]> => {
-    const asked = [...new Set(addresses)].map((address) => status(address).catch(() => undefined));
-    return (await Promise.all(asked)).filter((one) => one !== undefined);
+    const requested = [...new Set(addresses)].map((address) => status(address).catch(() => undefined));
+    return (await Promise.all(requested)).filter((one) => one !== undefined);
   };
   const first = await ask(servers);
   const known = new Set(first.map(({ nodeId }) => nodeId));

@@ -4,10 +4,10 @@ import { groupBy } from '@naru/runtime';
 import { electLeadersRule } from '../../admin/elect-leaders.ts';
 import { alterPartitionReassignmentsRule, listPartitionReassignmentsRule } from '../../admin/reassignments.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { errorFields } from '../../authorization/rule.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { errorFields } from '../../authorization/acl-rule.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const costBytes = 65_536;
@@ -20,7 +20,7 @@ export function electLeadersApi(deps: KafkaDependencies): KafkaApi {
     needs: electLeadersRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(
+  return simpleApi(
     apis.electLeaders,
     options,
     async ({ electionType, topicPartitions, timeoutMs }, version, caller) => {
@@ -64,7 +64,7 @@ export function alterPartitionReassignmentsApi(deps: KafkaDependencies): KafkaAp
     needs: alterPartitionReassignmentsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.alterPartitionReassignments, options, async (request, _, caller) => {
+  return simpleApi(apis.alterPartitionReassignments, options, async (request, _, caller) => {
     const refusal = clusterRefusal(deps, alterPartitionReassignmentsRule.needs, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), responses: [] };
     const { topics, timeoutMs, allowReplicationFactorChange } = request;
@@ -99,7 +99,7 @@ export function listPartitionReassignmentsApi(deps: KafkaDependencies): KafkaApi
     needs: listPartitionReassignmentsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.listPartitionReassignments, options, async ({ topics }, _, caller) => {
+  return simpleApi(apis.listPartitionReassignments, options, async ({ topics }, _, caller) => {
     const refusal = clusterRefusal(deps, listPartitionReassignmentsRule.needs, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), topics: [] };
     const named = topics?.flatMap(({ name: topic, partitionIndexes }) =>

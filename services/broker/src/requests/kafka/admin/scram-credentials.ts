@@ -1,8 +1,8 @@
 import { apis } from '@naru/kafka-protocol';
 import { alterScramCredentialsRule, describeScramCredentialsRule } from '../../admin/scram-credentials.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const noCredential = { iterations: 0, salt: new Uint8Array(), saltedPassword: new Uint8Array() } as const;
@@ -13,9 +13,9 @@ export function scramCredentialApis(deps: KafkaDependencies): readonly KafkaApi[
   const describe = { versions: [0, 0], needs: describeScramCredentialsRule.needs, onError } as const;
   const alter = { versions: [0, 0], needs: alterScramCredentialsRule.needs, onError } as const;
   return [
-    answeredApi(apis.describeUserScramCredentials, describe, async ({ users }, _, caller) => {
-      const asked = { users: (users ?? []).map(({ name }) => name) };
-      const described = await deps.calls.describeUserScramCredentials(asked, caller);
+    simpleApi(apis.describeUserScramCredentials, describe, async ({ users }, _, caller) => {
+      const requested = { users: (users ?? []).map(({ name }) => name) };
+      const described = await deps.calls.describeUserScramCredentials(requested, caller);
       const results = described.users.map(({ errorMessage, credentials, ...result }) => ({
         ...result,
         errorMessage: orNull(errorMessage),
@@ -23,7 +23,7 @@ export function scramCredentialApis(deps: KafkaDependencies): readonly KafkaApi[
       }));
       return { errorCode: described.errorCode, errorMessage: orNull(described.errorMessage), results };
     }),
-    answeredApi(apis.alterUserScramCredentials, alter, async ({ deletions, upsertions }, _, caller) => {
+    simpleApi(apis.alterUserScramCredentials, alter, async ({ deletions, upsertions }, _, caller) => {
       const alterations = [
         ...deletions.map(({ name: user, mechanism }) => ({ user, mechanism, remove: true, ...noCredential })),
         ...upsertions.map(({ name: user, ...credential }) => ({ user, remove: false, ...credential })),

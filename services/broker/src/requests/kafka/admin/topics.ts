@@ -5,9 +5,9 @@ import { createPartitionsRule } from '../../admin/create-partitions.ts';
 import { createTopicsRule } from '../../admin/create-topics.ts';
 import { deleteTopicsRule } from '../../admin/delete-topics.ts';
 import { Access } from '../../authorization/access.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull, wireTopicId } from '../wire-values.ts';
 
 const costBytes = 65_536;
@@ -20,7 +20,7 @@ export function createTopicsApi(deps: KafkaDependencies): KafkaApi {
     needs: createTopicsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.createTopics, options, async (request, version, caller) => {
+  return simpleApi(apis.createTopics, options, async (request, version, caller) => {
     const invalid = new Map(request.topics.map((topic, i) => [i, newTopicError(topic)] as const));
     const accepted = request.topics.filter((_, i) => invalid.get(i) === undefined);
     const created = await deps.calls.createTopics(
@@ -35,7 +35,7 @@ export function createTopicsApi(deps: KafkaDependencies): KafkaApi {
     let next = 0;
     const results = request.topics.map((_, i) => invalid.get(i) ?? (created.topics[next++] as broker.TopicResult));
     return {
-      topics: await deps.turns.map(results, (result) => createdTopic(deps, result, request.validateOnly, caller)),
+      topics: await deps.scheduler.map(results, (result) => createdTopic(deps, result, request.validateOnly, caller)),
     };
   });
 }
@@ -110,18 +110,18 @@ export function deleteTopicsApi(deps: KafkaDependencies): KafkaApi {
     needs: deleteTopicsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.deleteTopics, options, async ({ topics, topicNames, timeoutMs }, version, caller) => {
+  return simpleApi(apis.deleteTopics, options, async ({ topics, topicNames, timeoutMs }, version, caller) => {
     const { image } = deps.admin.publisher;
-    const asked =
+    const requested =
       version >= 6
         ? topics.map(({ name, topicId }) => ({ name: name ?? image.topicNames.get(topicId), topicId }))
         : topicNames.map((name) => ({ name, topicId: '' }));
-    const names = asked.flatMap(({ name }) => name ?? []);
+    const names = requested.flatMap(({ name }) => name ?? []);
     const access = new Access(deps.authorizer, caller);
     const deleted = await deps.calls.deleteTopics({ names, timeoutMs }, caller, version >= 5);
     const results = new Map(deleted.topics.map((result) => [result.name, result]));
     return {
-      topics: asked.map(({ name, topicId }) => {
+      topics: requested.map(({ name, topicId }) => {
         const result = name === undefined ? undefined : results.get(name);
         if (name === undefined || result === undefined) {
           return { name: null, topicId, errorCode: errorCodes.UNKNOWN_TOPIC_ID };
@@ -144,13 +144,17 @@ export function createPartitionsApi(deps: KafkaDependencies): KafkaApi {
     needs: createPartitionsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.createPartitions, options, async ({ topics, timeoutMs, validateOnly }, version, caller) => {
-    const asked = topics.map(({ name, count, assignments }) => ({
+  return simpleApi(apis.createPartitions, options, async ({ topics, timeoutMs, validateOnly }, version, caller) => {
+    const requested = topics.map(({ name, count, assignments }) => ({
       name,
       count,
       assignments: (assignments ?? []).map(({ brokerIds }) => ({ brokerIds: [...brokerIds] })),
     }));
-    const added = await deps.calls.createPartitions({ topics: asked, timeoutMs, validateOnly }, caller, version >= 3);
+    const added = await deps.calls.createPartitions(
+      { topics: requested, timeoutMs, validateOnly },
+      caller,
+      version >= 3,
+    );
     return {
       results: added.topics.map(({ name, errorCode, errorMessage }) => ({
         name,

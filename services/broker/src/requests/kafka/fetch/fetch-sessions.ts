@@ -27,7 +27,7 @@ export interface SessionPartition {
   logStartOffset: number;
 }
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly topic: string;
   readonly topicId: string;
   readonly partitions: readonly Pick<
@@ -39,7 +39,7 @@ interface AskedTopic {
 interface SessionRequest {
   readonly sessionId: number;
   readonly sessionEpoch: number;
-  readonly topics: readonly AskedTopic[];
+  readonly topics: readonly RequestedTopic[];
   readonly forgottenTopics: readonly {
     readonly topic: string;
     readonly topicId: string;
@@ -177,11 +177,11 @@ export class KafkaFetchSessions {
 
   #update(session: KafkaFetchSession, { topics, forgottenTopics }: SessionRequest): void {
     const before = session.partitions.size;
-    for (const asked of partitionsOf(topics)) {
-      const known = session.partitions.get(keyOf(asked));
-      if (known === undefined) session.partitions.set(keyOf(asked), asked);
+    for (const requested of partitionsOf(topics)) {
+      const known = session.partitions.get(keyOf(requested));
+      if (known === undefined) session.partitions.set(keyOf(requested), requested);
       else {
-        const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes } = asked;
+        const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes } = requested;
         Object.assign(known, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, partitionMaxBytes });
       }
     }
@@ -216,7 +216,7 @@ function keyOf({ topic, topicId, partition }: Pick<SessionPartition, 'topic' | '
   return `${topic}\n${topicId}\n${partition}`;
 }
 
-function partitionsOf(topics: readonly AskedTopic[]): SessionPartition[] {
+function partitionsOf(topics: readonly RequestedTopic[]): SessionPartition[] {
   return topics.flatMap(({ topic, topicId, partitions }) =>
     partitions.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes }) => ({
       topic,

@@ -67,24 +67,24 @@ class KafkaFetch {
     const { quotas } = this.#deps;
     const quotaBytesMax = quotas.isActive ? quotas.fetch.windowOf(caller) : Number.POSITIVE_INFINITY;
     const maxBytes = Math.min(request.maxBytes, quotaBytesMax);
-    const asked = this.#asked();
-    const isRefused = asked.length < this.#plan.partitions.length;
+    const requested = this.#requested();
+    const isRefused = requested.length < this.#plan.partitions.length;
     const fetch: SingleFetch = {
       // Errors are returned at once, as in Kafka; so is the response to a fetch without partitions.
-      maxWaitMs: isRefused || asked.length === 0 ? 0 : request.maxWaitMs,
+      maxWaitMs: isRefused || requested.length === 0 ? 0 : request.maxWaitMs,
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
       isolationLevel: request.isolationLevel,
-      partitions: asked,
+      partitions: requested,
     };
     const done = (answers: broker.PartitionFetched[]): void =>
       answer({ kind: 'response', response: this.#response(answers) });
     return this.#deps.fetch.handle(fetch, caller, done, share);
   }
 
-  #asked(): broker.PartitionFetch[] {
+  #requested(): broker.PartitionFetch[] {
     const { request } = this.#call;
-    const asked: broker.PartitionFetch[] = [];
+    const requested: broker.PartitionFetch[] = [];
     // Followers fetch through the listener for brokers. A client that claims to be a replica must not get into the ISR
     // (CVE-2018-1288).
     const replicaId = request.replicaState?.replicaId ?? request.replicaId;
@@ -95,7 +95,7 @@ class KafkaFetch {
       this.#earlyErrors.push(code);
       if (name === undefined || code !== errorCodes.NONE) continue;
       const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = position;
-      asked.push({
+      requested.push({
         topic: name,
         topicId: '',
         partition,
@@ -105,7 +105,7 @@ class KafkaFetch {
         maxBytes: partitionMaxBytes,
       });
     }
-    return asked;
+    return requested;
   }
 
   #nameOf(name: string, topicId: string): string | undefined {
@@ -118,15 +118,15 @@ class KafkaFetch {
     const topics = new Map<string, { topic: string; topicId: string; partitions: Answer[] }>();
     const hints: LeaderHint[] = [];
     const byName = new Map(fetched.map((one) => [`${one.topic}\n${one.partition}`, one]));
-    for (const [i, asked] of partitions.entries()) {
+    for (const [i, requested] of partitions.entries()) {
       const earlyError = this.#earlyErrors[i] as number;
-      const name = this.#nameOf(asked.topic, asked.topicId);
-      const one = earlyError === errorCodes.NONE ? byName.get(`${name}\n${asked.partition}`) : undefined;
-      const answer = one === undefined ? refused(asked.partition, earlyError) : answerOf(one, isolationLevel);
-      const isNews = session?.update(asked, statusOf(answer)) ?? true;
+      const name = this.#nameOf(requested.topic, requested.topicId);
+      const one = earlyError === errorCodes.NONE ? byName.get(`${name}\n${requested.partition}`) : undefined;
+      const answer = one === undefined ? refused(requested.partition, earlyError) : answerOf(one, isolationLevel);
+      const isNews = session?.update(requested, statusOf(answer)) ?? true;
       if (isIncremental && !isNews) continue;
       if (answer.currentLeader) hints.push(answer.currentLeader as LeaderHint);
-      const { topic, topicId } = asked;
+      const { topic, topicId } = requested;
       const key = `${topic}\n${topicId}`;
       const group = topics.get(key) ?? { topic, topicId, partitions: [] };
       topics.set(key, group);

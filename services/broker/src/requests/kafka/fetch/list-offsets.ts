@@ -1,9 +1,9 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { listOffsetsRule } from '../../list-offsets.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 type Request = RequestOf<typeof apis.listOffsets>;
 type Response = ResponseOf<typeof apis.listOffsets>;
@@ -22,7 +22,7 @@ const offsetNotAvailableVersion = 5;
  */
 export function listOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [1, 11], needs: listOffsetsRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.listOffsets, options, (request, version, caller) =>
+  return simpleApi(apis.listOffsets, options, (request, version, caller) =>
     listOffsets(deps, request, version, caller),
   );
 }
@@ -33,7 +33,7 @@ async function listOffsets(
   version: number,
   caller: KafkaCaller,
 ): Promise<Response> {
-  const asked: broker.PartitionTimestamp[] = request.topics.flatMap(({ name, partitions }) =>
+  const requested: broker.PartitionTimestamp[] = request.topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ timestamp }) => !isTiered(timestamp))
       .map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
@@ -43,7 +43,7 @@ async function listOffsets(
         timestamp: timestamp === earliestLocal ? earliest : timestamp,
       })),
   );
-  const found = await deps.calls.listOffsets({ isolationLevel: request.isolationLevel, partitions: asked }, caller);
+  const found = await deps.calls.listOffsets({ isolationLevel: request.isolationLevel, partitions: requested }, caller);
   let next = 0;
   return {
     topics: request.topics.map(({ name, partitions }) => ({

@@ -1,13 +1,13 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { codeOf } from '../../../replication/error-codes.ts';
 import { Access, theCluster } from '../../authorization/access.ts';
-import { need } from '../../authorization/needs.ts';
-import { eachItem, type Rule } from '../../authorization/rule.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { eachItem, type Rule } from '../../authorization/acl-rule.ts';
+import { need } from '../../authorization/required-acls.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
-interface Asked {
+interface Requested {
   readonly partition: number;
   readonly currentLeaderEpoch: number;
   readonly leaderEpoch: number;
@@ -32,12 +32,12 @@ const rule: Rule<RequestOf<typeof apis.offsetForLeaderEpoch>, ResponseOf<typeof 
  */
 export function offsetForLeaderEpochApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [2, 4], needs: rule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.offsetForLeaderEpoch, options, (request, _, caller) =>
+  return simpleApi(apis.offsetForLeaderEpoch, options, (request, _, caller) =>
     rule.apply(new Access(deps.authorizer, caller), request, async ({ topics }) => ({
       topics: await Promise.all(
         topics.map(async ({ topic, partitions }) => ({
           topic,
-          partitions: await deps.turns.map(partitions, (asked) => endOf(deps, topic, asked)),
+          partitions: await deps.scheduler.map(partitions, (requested) => endOf(deps, topic, requested)),
         })),
       ),
     })),
@@ -48,7 +48,11 @@ function refused(partition: number, errorCode: number) {
   return { errorCode, partition, leaderEpoch: -1, endOffset: -1 };
 }
 
-async function endOf(deps: KafkaDependencies, topic: string, { partition, currentLeaderEpoch, leaderEpoch }: Asked) {
+async function endOf(
+  deps: KafkaDependencies,
+  topic: string,
+  { partition, currentLeaderEpoch, leaderEpoch }: Requested,
+) {
   await deps.replicas.leadership.settled(topic, partition);
   const found = deps.replicas.find(topic, '', partition);
   const outcome = found.kind === 'partition' ? found.partition.checkLeader(currentLeaderEpoch) : found.kind;

@@ -3,14 +3,14 @@ import { randomUuid } from '@naru/runtime';
 import { timesOf } from '../../../groups/server-assigned/group-types.ts';
 import { partitionSet, topicPartitions } from '../../../groups/server-assigned/partition-set.ts';
 import { Access } from '../../authorization/access.ts';
-import { errorFields } from '../../authorization/rule.ts';
+import { errorFields } from '../../authorization/acl-rule.ts';
 import { consumerGroupDescribeRule } from '../../groups/consumer-group-describe.ts';
 import { heartbeatNeeds, heartbeatOrLeave, heartbeatRefusal, memberOf } from '../../groups/consumer-group-heartbeat.ts';
 import { wireError } from '../../groups/group-dependencies.ts';
 import { authorizedOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const costBytes = 65_536;
@@ -26,7 +26,7 @@ export function consumerGroupApis(deps: KafkaDependencies): readonly KafkaApi[] 
 
 function heartbeatApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 1], needs: heartbeatNeeds, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.consumerGroupHeartbeat, options, async (request, version, caller) => {
+  return simpleApi(apis.consumerGroupHeartbeat, options, async (request, version, caller) => {
     const access = new Access(deps.authorizer, caller);
     const refusal = heartbeatRefusal(access, request.groupId, request.subscribedTopicNames ?? undefined);
     if (refusal !== undefined) return { ...errorFields(refusal), memberEpoch: 0, heartbeatIntervalMs: 0 };
@@ -67,7 +67,7 @@ function describeApi(deps: KafkaDependencies): KafkaApi {
     needs: consumerGroupDescribeRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(
+  return simpleApi(
     apis.consumerGroupDescribe,
     options,
     async ({ groupIds, includeAuthorizedOperations }, _, caller) => {

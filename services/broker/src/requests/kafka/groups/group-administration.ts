@@ -4,9 +4,9 @@ import { deleteGroupsRule } from '../../groups/delete-groups.ts';
 import { describeGroupsRule } from '../../groups/describe-groups.ts';
 import { listGroupsRule } from '../../groups/list-groups.ts';
 import { authorizedOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const costBytes = 65_536;
@@ -25,7 +25,7 @@ function describeGroupsApi(deps: KafkaDependencies): KafkaApi {
     needs: describeGroupsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeGroups, options, async (request, version, caller) => {
+  return simpleApi(apis.describeGroups, options, async (request, version, caller) => {
     const described = await deps.calls.describeGroups({ groupIds: [...request.groups] }, caller);
     const access = new Access(deps.authorizer, caller);
     return {
@@ -63,7 +63,7 @@ function listGroupsApi(deps: KafkaDependencies): KafkaApi {
     needs: listGroupsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.listGroups, options, async ({ statesFilter, typesFilter }, _, caller) => {
+  return simpleApi(apis.listGroups, options, async ({ statesFilter, typesFilter }, _, caller) => {
     const listed = await deps.calls.listGroups({ states: [...statesFilter], types: [...typesFilter] }, caller);
     return {
       errorCode: listed.errorCode,
@@ -81,7 +81,7 @@ function deleteGroupsApi(deps: KafkaDependencies): KafkaApi {
     needs: deleteGroupsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.deleteGroups, options, async ({ groupsNames }, _, caller) => {
+  return simpleApi(apis.deleteGroups, options, async ({ groupsNames }, _, caller) => {
     const deleted = await deps.calls.deleteGroups({ groupIds: [...groupsNames] }, caller);
     return {
       results: deleted.groups.map(({ groupId, errorCode, errorMessage }) => {

@@ -3,9 +3,9 @@ import type { groups } from '@naru/rpc';
 import { offsetCommitRule } from '../../groups/offset-commit.ts';
 import { offsetDeleteRule } from '../../groups/offset-delete.ts';
 import { offsetFetchRule } from '../../groups/offset-fetch.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 const costBytes = 65_536;
 const fetchesManyVersion = 8;
@@ -16,7 +16,7 @@ const errorOfRequestVersion = 2;
 const none = -1;
 
 type FetchedTopics = ResponseOf<typeof apis.offsetFetch>['groups'];
-type AskedTopics = readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null;
+type RequestedTopics = readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null;
 
 /** OffsetCommit 2–10, OffsetFetch 1–10, OffsetDelete 0. */
 export function groupOffsetApis(deps: KafkaDependencies): readonly KafkaApi[] {
@@ -30,7 +30,7 @@ function offsetCommitApi(deps: KafkaDependencies): KafkaApi {
     needs: offsetCommitRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.offsetCommit, options, async ({ topics, ...request }, version, caller) => {
+  return simpleApi(apis.offsetCommit, options, async ({ topics, ...request }, version, caller) => {
     const { groupId, generationId, memberId } = request;
     const known = topics.map((topic) => ({ ...topic, name: nameOf(deps, topic, version) }));
     const offsets = known.flatMap(({ name, partitions }) =>
@@ -71,15 +71,16 @@ function offsetFetchApi(deps: KafkaDependencies): KafkaApi {
     needs: offsetFetchRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.offsetFetch, options, async (request, version, caller) => {
+  return simpleApi(apis.offsetFetch, options, async (request, version, caller) => {
     const { requireStable } = request;
     if (version >= fetchesManyVersion) {
       const found = request.groups.map(async ({ groupId, memberId, memberEpoch, topics }) => {
         // Only members of server-assigned groups have a member epoch; classic members are not identified here.
         const claim = { memberId: memberEpoch >= 0 ? (memberId ?? '') : '', generationId: memberEpoch };
-        const asked = topics?.map((topic) => ({ ...topic, name: nameOf(deps, topic, version) })) ?? null;
-        const known = asked?.flatMap(({ name, ...topic }) => (name === undefined ? [] : [{ ...topic, name }])) ?? null;
-        const unknown = asked?.filter(({ name }) => name === undefined) ?? [];
+        const requested = topics?.map((topic) => ({ ...topic, name: nameOf(deps, topic, version) })) ?? null;
+        const known =
+          requested?.flatMap(({ name, ...topic }) => (name === undefined ? [] : [{ ...topic, name }])) ?? null;
+        const unknown = requested?.filter(({ name }) => name === undefined) ?? [];
         const { topics: fetched, errorCode } = await fetchOf(
           deps,
           { groupId, ...claim, topics: known, requireStable },
@@ -110,15 +111,15 @@ async function fetchOf(
   deps: KafkaDependencies,
   {
     topics,
-    ...asked
-  }: Omit<groups.OffsetFetchRequest, 'partitions' | 'allPartitions'> & { readonly topics: AskedTopics },
+    ...requested
+  }: Omit<groups.OffsetFetchRequest, 'partitions' | 'allPartitions'> & { readonly topics: RequestedTopics },
   caller: KafkaCaller,
 ): Promise<{ readonly topics: FetchedTopic[]; readonly errorCode: number }> {
   const partitions = (topics ?? []).flatMap(({ name, partitionIndexes }) =>
     partitionIndexes.map((partition) => ({ topic: name, partition })),
   );
   const { errorCode, offsets } = await deps.calls.offsetFetch(
-    { ...asked, partitions, allPartitions: topics === null },
+    { ...requested, partitions, allPartitions: topics === null },
     caller,
   );
   const byTopic = new Map<string, FetchedTopic>();
@@ -143,7 +144,7 @@ interface FetchedTopic {
   readonly partitions: NonNullable<FetchedTopics>[number]['topics'][number]['partitions'][number][];
 }
 
-function refusedTopics(topics: AskedTopics, errorCode: number): FetchedTopic[] {
+function refusedTopics(topics: RequestedTopics, errorCode: number): FetchedTopic[] {
   return (topics ?? []).map(({ name, partitionIndexes }) => refusedTopic(name, partitionIndexes, errorCode));
 }
 
@@ -163,17 +164,17 @@ function offsetDeleteApi(deps: KafkaDependencies): KafkaApi {
     needs: offsetDeleteRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.offsetDelete, options, async ({ groupId, topics }, _, caller) => {
-    const partitions = topics.flatMap(({ name, partitions: asked }) =>
-      asked.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
+  return simpleApi(apis.offsetDelete, options, async ({ groupId, topics }, _, caller) => {
+    const partitions = topics.flatMap(({ name, partitions: requested }) =>
+      requested.map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
     );
     const deleted = await deps.calls.offsetDelete({ groupId, partitions }, caller);
     if (deleted.errorCode !== 0) return { errorCode: deleted.errorCode, topics: [] };
     let next = 0;
     return {
-      topics: topics.map(({ name, partitions: asked }) => ({
+      topics: topics.map(({ name, partitions: requested }) => ({
         name,
-        partitions: asked.map(({ partitionIndex }) => {
+        partitions: requested.map(({ partitionIndex }) => {
           return { partitionIndex, errorCode: deleted.partitions[next++]?.errorCode ?? 0 };
         }),
       })),

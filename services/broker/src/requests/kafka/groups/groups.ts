@@ -3,10 +3,10 @@ import { heartbeatRule } from '../../groups/heartbeat.ts';
 import { joinGroupRule } from '../../groups/join-group.ts';
 import { leaveGroupRule } from '../../groups/leave-group.ts';
 import { syncGroupRule } from '../../groups/sync-group.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { findCoordinatorApi } from '../metadata/find-coordinator.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 import { consumerGroupApis } from './consumer-groups.ts';
 import { groupAdministrationApis } from './group-administration.ts';
@@ -40,7 +40,7 @@ export function groupApis(deps: KafkaDependencies): readonly KafkaApi[] {
 
 function joinGroupApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 9], needs: joinGroupRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.joinGroup, options, async (request, version, caller) => {
+  return simpleApi(apis.joinGroup, options, async (request, version, caller) => {
     const joined = await deps.calls.joinGroup(
       {
         ...request,
@@ -66,7 +66,7 @@ function joinGroupApi(deps: KafkaDependencies): KafkaApi {
 
 function syncGroupApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 5], needs: syncGroupRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.syncGroup, options, async (request, _, caller) => {
+  return simpleApi(apis.syncGroup, options, async (request, _, caller) => {
     const synced = await deps.calls.syncGroup(
       {
         ...request,
@@ -84,7 +84,7 @@ function syncGroupApi(deps: KafkaDependencies): KafkaApi {
 
 function heartbeatApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 4], needs: heartbeatRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.heartbeat, options, async (request, _, caller) => {
+  return simpleApi(apis.heartbeat, options, async (request, _, caller) => {
     const { errorCode } = await deps.calls.heartbeat(
       {
         ...request,
@@ -99,7 +99,7 @@ function heartbeatApi(deps: KafkaDependencies): KafkaApi {
 
 function leaveGroupApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 5], needs: leaveGroupRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.leaveGroup, options, async ({ groupId, memberId, members }, version, caller) => {
+  return simpleApi(apis.leaveGroup, options, async ({ groupId, memberId, members }, version, caller) => {
     const leaving = version >= leavesManyVersion ? members : [{ memberId, groupInstanceId: null, reason: null }];
     const left = await deps.calls.leaveGroup(
       {

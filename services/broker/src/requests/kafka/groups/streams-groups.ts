@@ -2,7 +2,7 @@ import { apis, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { StreamsHeartbeat } from '../../../groups/streams/group-types.ts';
 import { noTasks, taskLists, taskSet } from '../../../groups/streams/task-set.ts';
 import { Access } from '../../authorization/access.ts';
-import { errorFields } from '../../authorization/rule.ts';
+import { errorFields } from '../../authorization/acl-rule.ts';
 import { type WireError, wireError } from '../../groups/group-dependencies.ts';
 import { streamsGroupDescribeRule } from '../../groups/streams-group-describe.ts';
 import {
@@ -13,9 +13,9 @@ import {
   wireStatus,
 } from '../../groups/streams-group-heartbeat.ts';
 import { authorizedOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 type Request = RequestOf<typeof apis.streamsGroupHeartbeat>;
@@ -33,7 +33,7 @@ export function streamsGroupApis(deps: KafkaDependencies): readonly KafkaApi[] {
 function heartbeatApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = streamsGroupHeartbeatRule;
   const options = { versions: [0, 0], needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.streamsGroupHeartbeat, options, async (request, _, caller): Promise<Response> => {
+  return simpleApi(apis.streamsGroupHeartbeat, options, async (request, _, caller): Promise<Response> => {
     const { groupId, memberId } = request;
     const refusal = streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined);
     if (refusal !== undefined) return failed(errorFields(refusal));
@@ -87,7 +87,7 @@ function failed(error: WireError): Response {
 function describeApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = streamsGroupDescribeRule;
   const options = { versions: [0, 0], costBytes, needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.streamsGroupDescribe, options, async (request, _, caller) => {
+  return simpleApi(apis.streamsGroupDescribe, options, async (request, _, caller) => {
     const described = await deps.calls.streamsGroupDescribe({ groupIds: [...request.groupIds] }, caller);
     const access = new Access(deps.authorizer, caller);
     return {

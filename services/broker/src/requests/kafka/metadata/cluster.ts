@@ -1,10 +1,10 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { Access } from '../../authorization/access.ts';
-import { nothing } from '../../authorization/needs.ts';
+import { nothing } from '../../authorization/required-acls.ts';
 import { clusterOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { controllerOf } from './metadata.ts';
 
 const brokersEndpoint = 1;
@@ -14,7 +14,7 @@ const unsupportedEndpointType = 115;
 /** DescribeCluster 0–2. Describes only brokers: the controller is one of them. */
 export function describeClusterApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: nothing, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.describeCluster, options, async (request, _, caller) => {
+  return simpleApi(apis.describeCluster, options, async (request, _, caller) => {
     if (request.endpointType !== brokersEndpoint) {
       const message = 'This cluster has only broker endpoints, no controller endpoints.';
       return { errorCode: unsupportedEndpointType, errorMessage: message, clusterId: '', brokers: [] };

@@ -3,9 +3,9 @@ import type { broker } from '@naru/rpc';
 import { Access } from '../../authorization/access.ts';
 import { metadataRule } from '../../metadata.ts';
 import { topicOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { wireTopicId } from '../wire-values.ts';
 
 type Request = RequestOf<typeof apis.describeTopicPartitions>;
@@ -27,7 +27,7 @@ export function describeTopicPartitionsApi(deps: KafkaDependencies): KafkaApi {
     needs: metadataRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeTopicPartitions, options, (request, _, caller) => page(deps, request, caller));
+  return simpleApi(apis.describeTopicPartitions, options, (request, _, caller) => page(deps, request, caller));
 }
 
 async function page(
@@ -37,11 +37,11 @@ async function page(
 ): Promise<Response> {
   const { publisher } = deps.admin;
   const access = new Access(deps.authorizer, caller);
-  const asked =
+  const requested =
     topics.length === 0
       ? [...publisher.image.topics.keys()].filter((name) => access.allows('describe', 'topic', name))
       : topics.map(({ name }) => name);
-  const names = [...new Set(asked)].filter((name) => cursor === null || name >= cursor.topicName).sort();
+  const names = [...new Set(requested)].filter((name) => cursor === null || name >= cursor.topicName).sort();
   const found: Topic[] = [];
   let left = Math.max(1, Math.min(responsePartitionLimit, partitionsMax));
   for (const name of names) {

@@ -4,12 +4,12 @@ import { isInternalTopic } from '../../../controller/core/topic-name.ts';
 import { offsetsTopic } from '../../../groups/coordinator/offsets-topic.ts';
 import { createTopicsRule } from '../../admin/create-topics.ts';
 import { Access } from '../../authorization/access.ts';
-import type { Needs } from '../../authorization/needs.ts';
+import type { Needs } from '../../authorization/required-acls.ts';
 import { metadataRule } from '../../metadata.ts';
 import { clusterOperations, topicOperations } from '../authorized-operations.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { wireTopicId } from '../wire-values.ts';
 
 type Request = RequestOf<typeof apis.metadata>;
@@ -35,10 +35,10 @@ export function metadataApi(deps: KafkaDependencies): KafkaApi {
     needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.metadata, options, (request, version, caller) => answer(deps, request, version, caller));
+  return simpleApi(apis.metadata, options, (request, version, caller) => answer(deps, request, version, caller));
 }
 
-type AskedTopic = NonNullable<Request['topics']>[number];
+type RequestedTopic = NonNullable<Request['topics']>[number];
 
 async function answer(
   deps: KafkaDependencies,
@@ -51,7 +51,7 @@ async function answer(
   const { topics } = request;
   const isAll = topics === null || (version === 0 && topics.length === 0);
   // The Java client sends '' as the name of a topic that it identifies by id, other clients send null.
-  const isById = ({ name, topicId }: AskedTopic): boolean => name === null || topicId !== zeroUuid;
+  const isById = ({ name, topicId }: RequestedTopic): boolean => name === null || topicId !== zeroUuid;
   const byId = (topics ?? []).filter(isById);
   const names = (topics ?? []).flatMap((topic) => (isById(topic) ? [] : (topic.name ?? [])));
   const mayCreate = deps.autoCreateTopics && request.allowAutoTopicCreation;

@@ -1,8 +1,8 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { initProducerIdRule } from '../../init-producer-id.ts';
-import { answeredApi, type KafkaApi } from '../kafka-api.ts';
+import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 import { fencedCode } from './transactions.ts';
 
 /** Since this version, clients know PRODUCER_FENCED. */
@@ -15,7 +15,7 @@ export function initProducerIdApi(deps: KafkaDependencies): KafkaApi {
     needs: initProducerIdRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.initProducerId, options, async (request, version, caller) => {
+  return simpleApi(apis.initProducerId, options, async (request, version, caller) => {
     const { transactionalId, transactionTimeoutMs, producerId: id, producerEpoch: epoch } = request;
     // An empty id is not the same as none.
     if (transactionalId === '' || id < 0 !== epoch < 0) return { errorCode: errorCodes.INVALID_REQUEST };

@@ -3,16 +3,16 @@ import { offsetsTopic } from '../../../groups/coordinator/offsets-topic.ts';
 import { partitionOf } from '../../../state-topics/key-partition.ts';
 import { OutdatedConnectionError, type Sender } from '../../../transactions/coordinator/newest-connections.ts';
 import { Access } from '../../authorization/access.ts';
-import { type Needs, need } from '../../authorization/needs.ts';
+import { type Needs, need } from '../../authorization/required-acls.ts';
 import { addPartitions, knownTopic } from '../../transactions/add-partitions.ts';
 import { commitTransactionOffsetsRule } from '../../transactions/commit-offsets.ts';
 import { describeTransactionsRule } from '../../transactions/describe-transactions.ts';
 import { endTransactionRule } from '../../transactions/end-transaction.ts';
 import { listTransactionsRule } from '../../transactions/list-transactions.ts';
 import { writeMarkersRule } from '../../transactions/write-markers.ts';
-import { answeredApi, type KafkaApi, type KafkaCaller } from '../kafka-api.ts';
+import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
-import { unexpected } from '../unexpected.ts';
+import { unexpected } from '../unexpected-error.ts';
 
 const writeTransaction = need('write', 'transactional-id');
 const writeTopic = need('write', 'topic');
@@ -62,7 +62,7 @@ function closing({ logger }: KafkaDependencies): (error: unknown, name: string) 
 function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
   const needs = [writeTransaction, writeTopic];
   const options = { versions: [0, 3], needs, onError: closing(deps) } as const;
-  return answeredApi(apis.addPartitionsToTxn, options, async (request, version, caller) => {
+  return simpleApi(apis.addPartitionsToTxn, options, async (request, version, caller) => {
     const { transactionalId, topics } = request;
     const sender = senderOf(request, caller);
     const { image } = deps.admin.publisher;
@@ -95,7 +95,7 @@ function isDefined<Value>(value: Value | undefined): value is Value {
 function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const needs = [writeTransaction, readGroup];
   const options = { versions: [0, 4], needs, onError: closing(deps) } as const;
-  return answeredApi(apis.addOffsetsToTxn, options, async (request, version, caller) => {
+  return simpleApi(apis.addOffsetsToTxn, options, async (request, version, caller) => {
     const { transactionalId, groupId } = request;
     const sender = senderOf(request, caller);
     const refused = refusalOf(deps, caller, needs, { 'transactional-id': transactionalId, group: groupId });
@@ -113,12 +113,12 @@ function addOffsetsApi(deps: KafkaDependencies): KafkaApi {
 
 function endApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 5], needs: endTransactionRule.needs, onError: closing(deps) } as const;
-  return answeredApi(apis.endTxn, options, async (request, version, caller) => {
+  return simpleApi(apis.endTxn, options, async (request, version, caller) => {
     const { transactionalId, producerId: id, producerEpoch: epoch, committed } = request;
     const ended = await deps.calls.endTransaction(
       { transactionalId, producer: { id, epoch }, committed },
       caller,
-      version < secondProtocolVersion ? (caller.connectedMs ?? 0) : undefined,
+      version < secondProtocolVersion ? { version: 1, connectedMs: caller.connectedMs ?? 0 } : { version: 2 },
     );
     return {
       errorCode: fencedCode(ended.errorCode, version >= fencedVersion),
@@ -136,7 +136,7 @@ const registeringVersion = 5;
 function commitOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = commitTransactionOffsetsRule;
   const options = { versions: [0, 5], needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.txnOffsetCommit, options, async ({ topics, ...request }, version, caller) => {
+  return simpleApi(apis.txnOffsetCommit, options, async ({ topics, ...request }, version, caller) => {
     const { transactionalId, groupId, generationId, memberId, producerId: id, producerEpoch: epoch } = request;
     const offsets = topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
@@ -172,7 +172,7 @@ function commitOffsetsApi(deps: KafkaDependencies): KafkaApi {
 
 function listApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: listTransactionsRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.listTransactions, options, async (request, _, caller) => {
+  return simpleApi(apis.listTransactions, options, async (request, _, caller) => {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request;
     const wanted = {
       states: [...stateFilters],
@@ -195,7 +195,7 @@ function describeApi(deps: KafkaDependencies): KafkaApi {
     needs: describeTransactionsRule.needs,
     onError: unexpected(deps.logger),
   } as const;
-  return answeredApi(apis.describeTransactions, options, async ({ transactionalIds }, _, caller) => {
+  return simpleApi(apis.describeTransactions, options, async ({ transactionalIds }, _, caller) => {
     const { transactions } = await deps.calls.describeTransactions({ transactionalIds: [...transactionalIds] }, caller);
     return {
       transactionStates: transactions.map((described) => ({
@@ -217,7 +217,7 @@ const raisingVersion = 2;
 
 function writeMarkersApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [1, 2], needs: writeMarkersRule.needs, onError: unexpected(deps.logger) } as const;
-  return answeredApi(apis.writeTxnMarkers, options, async (request, _, caller) => {
+  return simpleApi(apis.writeTxnMarkers, options, async (request, _, caller) => {
     const markers = request.markers.flatMap(({ topics, transactionResult: committed, ...marker }) => {
       const producer = { id: marker.producerId, epoch: marker.producerEpoch };
       const raisesEpoch = marker.transactionVersion >= raisingVersion;

@@ -1,0 +1,84 @@
+import { ConfigError, defineConfig } from '@naru/config';
+
+/** Kafka's classes that decide by ACLs. Both names select the same authorizer. */
+const authorizerClasses = [
+  'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'kafka.security.authorizer.AclAuthorizer',
+];
+
+/** The settings that say who may do what. */
+export const { settings: authorizationSettings } = defineConfig({
+  'authorizer.class.name': {
+    type: 'string',
+    default: '',
+    refuse: (name) => {
+      if (name === '' || authorizerClasses.includes(name)) return undefined;
+      return `Java classes cannot be loaded; write ${authorizerClasses[0]} to decide by ACLs`;
+    },
+    doc: `\`${authorizerClasses[0]}\`: ACLs decide what clients may do. Empty: everything is allowed.`,
+  },
+  'super.users': {
+    type: 'string',
+    default: '',
+    doc: 'Principals that may do everything, separated by semicolons, such as `User:admin;User:CN=ops,O=example`.',
+  },
+  'allow.everyone.if.no.acl.found': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether everything is allowed with a resource that has no ACL.',
+  },
+  'audit.log.file': {
+    type: 'string',
+    isStatic: true,
+    doc: 'File for refused clients and administrative changes. Default: `audit.log` in node.dir, if there is TLS, SASL or access control.',
+  },
+});
+
+/** The parsed settings. */
+export interface AccessConfig {
+  readonly superUsers: ReadonlySet<string>;
+  readonly allowsWithoutAcls: boolean;
+}
+
+/** How clients are protected from each other. */
+export interface SecurityConfig {
+  readonly access: AccessConfig | undefined;
+  /** By listener. */
+  readonly listenerTls: ReadonlyMap<string, unknown>;
+  readonly logins: ReadonlyMap<string, unknown>;
+}
+
+interface AccessValues {
+  readonly 'authorizer.class.name': string;
+  readonly 'super.users': string;
+  readonly 'allow.everyone.if.no.acl.found': boolean;
+}
+
+/** Undefined when there is no authorizer. */
+export function accessOf(values: AccessValues): AccessConfig | undefined {
+  const superUsers = superUsersOf(values['super.users']);
+  if (values['authorizer.class.name'] === '') return undefined;
+  return { superUsers, allowsWithoutAcls: values['allow.everyone.if.no.acl.found'] };
+}
+
+/** Kafka ignores these settings without an authorizer, too. */
+export function accessRemarks(access: AccessConfig | undefined, isGiven: (key: string) => boolean): readonly string[] {
+  const keys = ['super.users', 'allow.everyone.if.no.acl.found'].filter(isGiven);
+  if (access !== undefined || keys.length === 0) return [];
+  return [`without effect: ${keys.join(', ')} (authorizer.class.name is not set)`];
+}
+
+function superUsersOf(text: string): ReadonlySet<string> {
+  const principals = text
+    .split(';')
+    .map((one) => one.trim())
+    .filter((one) => one !== '');
+  const wrong = principals.find((one) => !/^User:./s.test(one));
+  if (wrong === undefined) return new Set(principals);
+  throw new ConfigError('super.users', `'super.users' has '${wrong}', which is not User:name, such as User:admin`);
+}
+
+/** Whether the settings ask for TLS, logins or access control. */
+export function isSecured({ access, listenerTls, logins }: SecurityConfig): boolean {
+  return access !== undefined || listenerTls.size > 0 || logins.size > 0;
+}

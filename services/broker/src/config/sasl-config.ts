@@ -1,0 +1,236 @@
+import { ConfigError, type ConfigInput, defineConfig, type ProblemCollector } from '@naru/config';
+import { jaasForm, parseJaas } from '@naru/kafka-protocol';
+import type { Endpoint } from '../metadata/endpoint.ts';
+import { isOauthKey, type OauthConfig, type OauthValues, oauthOf, oauthSettings } from './oauth-config.ts';
+
+export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
+export type SaslMechanism = (typeof saslMechanisms)[number];
+
+/** The settings that say how clients log in. */
+export const { settings: saslSettings } = defineConfig({
+  'sasl.enabled.mechanisms': {
+    type: 'list',
+    default: [],
+    doc: `How clients log in on SASL listeners: ${saslMechanisms.join(', ')}.`,
+  },
+  'sasl.server.max.receive.size': {
+    type: 'int',
+    default: 65_536,
+    min: 1_024,
+    doc: 'Limit of what a client may send before it has logged in, bytes.',
+  },
+  'connections.max.reauth.ms': {
+    type: 'long',
+    default: 0,
+    min: 0,
+    doc: 'A client has to log in again after this time, milliseconds; 0: never.',
+  },
+  'connection.failed.authentication.delay.ms': {
+    type: 'int',
+    default: 100,
+    min: 0,
+    doc: 'How long the answer to a failed login is held back, milliseconds.',
+  },
+  ...oauthSettings,
+});
+
+/** How clients log in on one listener. */
+export interface ListenerSasl {
+  readonly mechanisms: readonly SaslMechanism[];
+  /** The passwords of PLAIN by user; undefined: PLAIN checks the SCRAM credentials. */
+  readonly plainPasswords: ReadonlyMap<string, string> | undefined;
+  /** How OAUTHBEARER checks tokens; undefined without this mechanism. */
+  readonly oauth: OauthConfig | undefined;
+  readonly validMsMax: number;
+  readonly refusalDelayMs: number;
+  readonly receivedBytesMax: number;
+}
+
+interface SaslValues extends OauthValues {
+  readonly 'sasl.enabled.mechanisms': readonly string[];
+  readonly 'sasl.server.max.receive.size': number;
+  readonly 'connections.max.reauth.ms': number;
+  readonly 'connection.failed.authentication.delay.ms': number;
+}
+
+const ofListener =
+  /^listener\.name\.(?<listener>[^.]+)\.(?:(?<mechanism>plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?(?<name>sasl\.enabled\.mechanisms|sasl\.jaas\.config|connections\.max\.reauth\.ms|sasl\.oauthbearer\..+|sasl\.(?:server|login)\.callback\.handler\.class)$/;
+
+/** The modules that the entries of a `sasl.jaas.config` name. */
+const loginModules: Readonly<Record<SaslMechanism, string>> = {
+  PLAIN: 'PlainLoginModule',
+  'SCRAM-SHA-256': 'ScramLoginModule',
+  'SCRAM-SHA-512': 'ScramLoginModule',
+  OAUTHBEARER: 'OAuthBearerLoginModule',
+};
+
+/** Kafka's class that checks tokens, which it needs by name, and the one with which its brokers get their own. */
+const oauthHandler =
+  /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/;
+
+/** A setting of one listener, or of one mechanism there, such as `listener.name.clients.plain.sasl.jaas.config`. */
+export interface ListenerSaslSetting {
+  readonly key: string;
+  readonly listener: string;
+  readonly mechanism: string | undefined;
+  readonly name: string;
+  readonly value: string;
+}
+
+/** Takes the settings of single listeners out of the others. */
+export function separateListenerSasl(input: ConfigInput): {
+  readonly rest: ConfigInput;
+  readonly ofListeners: readonly ListenerSaslSetting[];
+} {
+  const rest: Record<string, unknown> = {};
+  const ofListeners: ListenerSaslSetting[] = [];
+  for (const [key, value] of Object.entries(input)) {
+    const { listener, mechanism, name } = ofListener.exec(key)?.groups ?? {};
+    if (listener === undefined || name === undefined) rest[key] = value;
+    else {
+      const text = String(value ?? '').trim();
+      ofListeners.push({
+        key,
+        listener: listener.toUpperCase(),
+        mechanism: mechanism?.toUpperCase(),
+        name,
+        value: text,
+      });
+    }
+  }
+  return { rest, ofListeners };
+}
+
+/** The logins of all SASL listeners by name. */
+export function saslOfListeners(
+  endpoints: readonly Endpoint[],
+  values: SaslValues,
+  settings: readonly ListenerSaslSetting[],
+  problems: ProblemCollector,
+): ReadonlyMap<string, ListenerSasl> {
+  for (const { key, listener } of settings) {
+    if (endpoints.some((endpoint) => endpoint.listener === listener)) continue;
+    problems.attempt(() => fail(key, `'${key}' is about a listener ${listener}, which 'listeners' does not have`));
+  }
+  const logins = new Map<string, ListenerSasl>();
+  for (const { listener, protocol } of endpoints) {
+    if (!protocol.startsWith('SASL_')) continue;
+    const own = settings.filter((setting) => setting.listener === listener);
+    const login = problems.attempt(() => saslOf(listener, values, own));
+    if (login !== undefined) logins.set(listener, login);
+  }
+  return logins;
+}
+
+function saslOf(listener: string, values: SaslValues, settings: readonly ListenerSaslSetting[]): ListenerSasl {
+  const key = 'sasl.enabled.mechanisms';
+  const given = settings.find(({ name, mechanism }) => name === key && mechanism === undefined)?.value.split(',');
+  const names = (given ?? values[key]).map((name) => name.trim()).filter((name) => name !== '');
+  const mechanisms = mechanismsOf(listener, names);
+  checkEntries(settings);
+  return {
+    mechanisms,
+    plainPasswords: plainPasswordsOf(settings),
+    oauth: mechanisms.includes('OAUTHBEARER') ? oauthOfListener(listener, values, settings) : undefined,
+    validMsMax: validMsOf(settings) ?? values['connections.max.reauth.ms'],
+    refusalDelayMs: values['connection.failed.authentication.delay.ms'],
+    receivedBytesMax: values['sasl.server.max.receive.size'],
+  };
+}
+
+/** What an operator should know of logins that are not safe, and of settings that are not used. */
+export function saslRemarks(
+  endpoints: readonly Endpoint[],
+  logins: ReadonlyMap<string, ListenerSasl>,
+  given: ConfigInput,
+): readonly string[] {
+  const isUsed = [...logins.values()].some(({ oauth }) => oauth !== undefined);
+  const unused = isUsed ? [] : Object.keys(given).filter((key) => isOauthKey(key));
+  const reason = "no listener has OAUTHBEARER in 'sasl.enabled.mechanisms'";
+  return [
+    ...(unused.length === 0 ? [] : [`without effect: ${unused.join(', ')} (${reason})`]),
+    ...openPasswords(endpoints, logins),
+  ];
+}
+
+/** Mechanisms with which a client that listens to the network could log in afterwards. */
+const readable: Readonly<Partial<Record<SaslMechanism, string>>> = { PLAIN: 'passwords', OAUTHBEARER: 'tokens' };
+
+function openPasswords(endpoints: readonly Endpoint[], logins: ReadonlyMap<string, ListenerSasl>): readonly string[] {
+  const open = endpoints.filter(({ protocol }) => protocol === 'SASL_PLAINTEXT');
+  return open.flatMap(({ listener }) => {
+    const mechanisms = logins.get(listener)?.mechanisms.filter((name) => readable[name] !== undefined) ?? [];
+    return mechanisms.map((name) => {
+      return `listener ${listener}: ${name} sends ${readable[name]} that the network can read; SCRAM does not`;
+    });
+  });
+}
+
+function mechanismsOf(listener: string, names: readonly string[]): readonly SaslMechanism[] {
+  const key = 'sasl.enabled.mechanisms';
+  const known = saslMechanisms.join(', ');
+  if (names.length === 0) fail(key, `listener ${listener} needs '${key}' with the ways to log in: ${known}`);
+  return names.map((name) => {
+    const mechanism = saslMechanisms.find((one) => one === name);
+    return mechanism ?? fail(key, `'${key}' has ${name}, which is not supported; there are ${known}`);
+  });
+}
+
+function validMsOf(settings: readonly ListenerSaslSetting[]): number | undefined {
+  const limits = settings
+    .filter(({ name }) => name === 'connections.max.reauth.ms')
+    .map(({ key, value }) => (/^\d{1,15}$/.test(value) ? Number(value) : fail(key, `'${key}' must be milliseconds`)));
+  const positive = limits.filter((limit) => limit > 0);
+  return limits.length === 0 ? undefined : Math.min(...positive, ...(positive.length === 0 ? [0] : []));
+}
+
+/** Settings of a mechanism are those of Kafka's classes for it. Others cannot be loaded. */
+function checkEntries(settings: readonly ListenerSaslSetting[]): void {
+  for (const { key, name, mechanism, value } of settings) {
+    if (name.endsWith('.class') && !(mechanism === 'OAUTHBEARER' && oauthHandler.test(value))) {
+      fail(key, `'${key}' cannot be used: Java classes cannot be loaded; logins are always checked, so remove it`);
+    }
+    if (name !== 'sasl.jaas.config') continue;
+    const module = loginModules[mechanism as SaslMechanism];
+    if (module === undefined) {
+      fail(key, `'${key}' needs the mechanism: ${key.replace('sasl.jaas', 'plain.sasl.jaas')}`);
+    }
+    if (parseJaas(value)?.module !== module) fail(key, `'${key}' must be ${jaasForm.replace('MODULE', module)}`);
+  }
+}
+
+/** The settings of the mechanism win over those of the listener, as in Kafka. */
+function oauthOfListener(
+  listener: string,
+  general: OauthValues,
+  settings: readonly ListenerSaslSetting[],
+): OauthConfig {
+  const own = settings
+    .filter(({ name }) => isOauthKey(name))
+    .toSorted((a, b) => Number(a.mechanism !== undefined) - Number(b.mechanism !== undefined));
+  return oauthOf({
+    listener,
+    general,
+    own: Object.fromEntries(own.map(({ name, value }) => [name, value])),
+    written: new Map(own.map(({ name, key }) => [name, key])),
+    jaas: settings.find(({ name, mechanism }) => name === 'sasl.jaas.config' && mechanism === 'OAUTHBEARER'),
+  });
+}
+
+function plainPasswordsOf(settings: readonly ListenerSaslSetting[]): ReadonlyMap<string, string> | undefined {
+  const plain = settings.find(({ name, mechanism }) => name === 'sasl.jaas.config' && mechanism === 'PLAIN');
+  if (plain === undefined) return undefined;
+  const options = [...(parseJaas(plain.value)?.options ?? [])];
+  const users = options
+    .filter(([name]) => name.startsWith('user_'))
+    .map(([name, password]) => [name.slice(5), password]);
+  if (users.length > 0) return new Map(users as [string, string][]);
+  return fail(
+    plain.key,
+    `'${plain.key}' has no users, such as user_alice="password"; without it, PLAIN checks the SCRAM credentials`,
+  );
+}
+
+function fail(key: string, message: string): never {
+  throw new ConfigError(key, message);
+}

@@ -1,0 +1,16 @@
+import type { Settings } from '@naru/config';
+
+/** The broker's session with the coordinators. */
+export const coordinatorSettings = {
+  'coordinator.connect': {
+    type: 'list',
+    default: ['127.0.0.1:2181'],
+    doc: "host:port of each coordinator's client port, separated by commas.",
+  },
+  'session.timeout.ms': {
+    type: 'int',
+    default: 6_000,
+    min: 500,
+    doc: 'The coordinators consider this broker dead after this time without a heartbeat, milliseconds.',
+  },
+} as const satisfies Settings;

@@ -1,0 +1,26 @@
+import type { Settings } from '@naru/config';
+import { securityProtocols } from '../../metadata/endpoint.ts';
+
+/** The identity and the addresses of a broker. */
+export const identitySettings = {
+  'broker.id': { type: 'int', min: 0, doc: 'Number of this broker, unique in its cluster.' },
+  'node.id': { type: 'int', min: 0, doc: 'The same as broker.id; Kafka 4 uses this name.' },
+  'broker.rack': {
+    type: 'string',
+    doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread over racks; with `zone/host`, over zones and hosts.',
+  },
+  listeners: {
+    type: 'list',
+    default: ['PLAINTEXT://127.0.0.1:9092'],
+    doc: 'NAME://host:port of every listener. An empty host binds all addresses of the machine; port 0 chooses a free port.',
+  },
+  'advertised.listeners': {
+    type: 'list',
+    doc: 'NAME://host:port under which clients and other brokers reach each listener; default: listeners.',
+  },
+  'listener.security.protocol.map': {
+    type: 'list',
+    default: securityProtocols.map((protocol) => `${protocol}:${protocol}`),
+    doc: 'NAME:PROTOCOL of every listener: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.',
+  },
+} as const satisfies Settings;

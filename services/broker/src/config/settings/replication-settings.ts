@@ -1,0 +1,75 @@
+import type { Settings } from '@naru/config';
+
+const mebibyte = 1024 * 1024;
+
+export const replicationSettings = {
+  'replica.lag.time.max.ms': {
+    type: 'long',
+    default: 30_000,
+    min: 1,
+    doc: 'A follower that has not caught up for this long is removed from the ISR, milliseconds.',
+  },
+  'replica.handover.timeout.ms': {
+    type: 'int',
+    default: 5_000,
+    min: 1_000,
+    doc: 'How long a sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, milliseconds. A full disk is acted on after 40 % of this time.',
+  },
+  'replica.fetch.max.bytes': {
+    type: 'int',
+    default: mebibyte,
+    min: 0,
+    doc: 'Limit of one partition in a replica fetch, bytes.',
+  },
+  'replica.fetch.response.max.bytes': {
+    type: 'int',
+    default: 10 * mebibyte,
+    min: 0,
+    doc: 'Limit of one replica fetch, bytes.',
+  },
+  'replica.fetch.wait.max.ms': {
+    type: 'int',
+    default: 500,
+    min: 1,
+    doc: 'How long a leader waits for records before it answers a replica fetch, milliseconds.',
+  },
+  'replica.fetch.backoff.ms': {
+    type: 'int',
+    default: 1_000,
+    min: 1,
+    doc: 'Longest pause after a failed replica fetch, milliseconds.',
+  },
+} as const satisfies Settings;
+
+/** Controlled shutdown and the election of preferred leaders. */
+export const leadershipSettings = {
+  'controlled.shutdown.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether leadership moves to other brokers before this one stops.',
+  },
+  'controlled.shutdown.timeout.ms': {
+    type: 'int',
+    default: 15_000,
+    min: 0,
+    doc: 'How long a stopping broker waits until other brokers lead its partitions, milliseconds.',
+  },
+  'auto.leader.rebalance.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether the controller moves leadership back to preferred replicas.',
+  },
+  'leader.imbalance.per.broker.percentage': {
+    type: 'int',
+    default: 10,
+    min: 0,
+    max: 100,
+    doc: 'Leadership moves back to the preferred replicas of a broker when more than this share of them does not lead, percent.',
+  },
+  'leader.imbalance.check.interval.seconds': {
+    type: 'int',
+    default: 300,
+    min: 1,
+    doc: 'Interval at which the controller checks the preferred leaders, seconds.',
+  },
+} as const satisfies Settings;

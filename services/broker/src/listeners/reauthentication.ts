@@ -1,0 +1,19 @@
+// Enforces re-authentication (KIP-368). A client must authenticate again before its SASL session expires, which is
+// after `connections.max.reauth.ms` or when its token expires. The exchange itself is in `security/sasl/`.
+
+import { type Api, ProtocolError } from '@naru/kafka-protocol';
+import { RpcError } from '@naru/rpc';
+import { isAllowedBeforeAuthentication } from '../requests/kafka/sasl.ts';
+import type { ClientSession } from '../security/caller.ts';
+
+/** Throws, which closes the connection, if a Kafka client sends a request after its session has expired. */
+export function checkKafkaSession({ login }: ClientSession, { key, name }: Api): void {
+  if (login?.isDue && !isAllowedBeforeAuthentication(key)) {
+    throw new ProtocolError('unsupported', `${name} after the login had expired`);
+  }
+}
+
+/** Throws if the session of a gRPC client has expired. The status tells the client to retry on a new connection. */
+export function checkGrpcSession({ login }: ClientSession): void {
+  if (login?.isExpired) throw new RpcError('unavailable', 'the login has expired');
+}

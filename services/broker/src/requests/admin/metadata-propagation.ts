@@ -1,0 +1,97 @@
+import type { Zxid } from '@naru/coordinator-client';
+import { peerMethods, type Rpc, type RpcChannel, RpcError, type replication } from '@naru/rpc';
+import { type Clock, sleep, type Timers } from '@naru/runtime';
+import { addressOf } from '../../metadata/endpoint.ts';
+import { type BrokerImage, isAlive } from '../../metadata/metadata-image.ts';
+import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
+
+/** How long a broker lets another one wait; then that one looks whether this broker is still alive. */
+const attemptMs = 1_000;
+const retryMs = 100;
+
+export interface MetadataPropagationOptions {
+  readonly rpc: Rpc;
+  /** The name of the listener that brokers use between each other. */
+  readonly interBrokerListener: string;
+  readonly brokerId: number;
+  readonly publisher: MetadataPublisher;
+  readonly timers: Timers;
+  readonly clock: Clock;
+}
+
+/**
+ * Finds out whether all live brokers know a change of the metadata. Among them are brokers that answer although their
+ * registration has ended: they have lost the coordinators, but may still serve clients.
+ */
+export class MetadataPropagation {
+  readonly #options: MetadataPropagationOptions;
+  /** Brokers without a registration that may be running. */
+  readonly #unregistered = new Map<number, BrokerImage>();
+
+  constructor(options: MetadataPropagationOptions) {
+    this.#options = options;
+    options.publisher.subscribe((image, { brokersGone }) => {
+      for (const broker of brokersGone) this.#unregistered.set(broker.id, broker);
+      for (const id of image.brokers.keys()) this.#unregistered.delete(id);
+    });
+  }
+
+  /** Waits for the brokers, and returns those that have not confirmed the change at the deadline. */
+  async behind(zxid: Zxid, deadlineMs: number): Promise<readonly number[]> {
+    const { publisher, brokerId } = this.#options;
+    const all = [...publisher.image.brokers.values(), ...this.#unregistered.values()];
+    const others = all.filter(({ id }) => id !== brokerId);
+    const confirmed = await Promise.all(others.map((broker) => this.#confirms(broker, zxid, deadlineMs)));
+    return others.filter((_, i) => !confirmed[i]).map(({ id }) => id);
+  }
+
+  async #confirms(broker: BrokerImage, zxid: Zxid, deadlineMs: number): Promise<boolean> {
+    const { publisher, timers, clock } = this.#options;
+    for (;;) {
+      const remainingMs = deadlineMs - clock.monotonicMs();
+      if (remainingMs <= 0) return false;
+      const answer = await this.#ask(broker, { zxid, timeoutMs: Math.ceil(Math.min(attemptMs, remainingMs)) });
+      if (answer === 'unsupported') return false;
+      if (answer !== 'no-answer' && answer.zxid >= zxid) return true;
+      const isRegistered = isAlive(publisher.image, { brokerId: broker.id, brokerEpoch: broker.epoch });
+      if (answer === 'no-answer' && !isRegistered) {
+        this.#unregistered.delete(broker.id);
+        return true;
+      }
+      await sleep(timers, retryMs);
+    }
+  }
+
+  async #ask(
+    broker: BrokerImage,
+    request: replication.AwaitMetadataRequest,
+  ): Promise<replication.AwaitMetadataResponse | 'no-answer' | 'unsupported'> {
+    const { rpc, interBrokerListener } = this.#options;
+    const address = addressOf(broker, interBrokerListener);
+    if (address === undefined) return 'no-answer';
+    let channel: RpcChannel | undefined;
+    try {
+      channel = await rpc.connect(address, { timeoutMs: attemptMs });
+      return await channel.call(peerMethods.awaitMetadata, request, { timeoutMs: request.timeoutMs + attemptMs });
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      // A broker of an earlier release.
+      return error.code === 'unimplemented' ? 'unsupported' : 'no-answer';
+    } finally {
+      await channel?.close();
+    }
+  }
+}
+
+/** Answers another broker. */
+export async function awaitMetadata(
+  publisher: MetadataPublisher,
+  { zxid, timeoutMs }: replication.AwaitMetadataRequest,
+): Promise<replication.AwaitMetadataResponse> {
+  try {
+    await publisher.waitFor(zxid, Math.max(0, Math.min(timeoutMs, 2 * attemptMs)));
+  } catch (error) {
+    if (!(error instanceof MetadataTimeoutError)) throw error;
+  }
+  return { zxid: publisher.image.zxid };
+}

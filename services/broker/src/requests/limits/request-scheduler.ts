@@ -1,0 +1,115 @@
+import type { Clock, Timers } from '@naru/runtime';
+
+/** Time for the requests of clients in one turn of the event loop. The step that exceeds it is completed. */
+const turnMsMax = 10;
+/** Entries of a list that take a few milliseconds together. */
+const sliceItems = 1_000;
+
+/**
+ * Shares the event loop between the requests of clients and everything else. When requests have used their time, the
+ * following steps wait for the next turn, so that timers, heartbeats and replication run in between.
+ */
+export class RequestScheduler {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #timers: Pick<Timers, 'nextTurn'>;
+  readonly #waiting: (() => void)[] = [];
+  #spentMs = 0;
+  #isScheduled = false;
+
+  constructor({ clock, timers }: { clock: Pick<Clock, 'monotonicMs'>; timers: Pick<Timers, 'nextTurn'> }) {
+    this.#clock = clock;
+    this.#timers = timers;
+  }
+
+  /** True when a step must wait, with `later`. */
+  get isSpent(): boolean {
+    return this.#spentMs >= turnMsMax;
+  }
+
+  /** Counts work that was done. */
+  spend(ms: number): void {
+    this.#spentMs += ms;
+    if (this.isSpent) this.#schedule();
+  }
+
+  /** Runs a step at once and counts its time. */
+  measure<Result>(step: () => Result): Result {
+    const startedMs = this.#clock.monotonicMs();
+    try {
+      return step();
+    } finally {
+      this.spend(this.#clock.monotonicMs() - startedMs);
+    }
+  }
+
+  /** Calls back in a later turn that has time left, in the order of the calls. The step counts its own time. */
+  later(step: () => void): void {
+    this.#waiting.push(step);
+    this.#schedule();
+  }
+
+  /** Like `later`, but ahead of the waiting steps: for work that has begun, and holds memory until it is done. */
+  first(step: () => void): void {
+    this.#waiting.unshift(step);
+    this.#schedule();
+  }
+
+  /**
+   * Runs the steps of `work` until it is done, over as many turns as it needs. `done` or `failed` is called once,
+   * possibly before this returns. The first step never waits.
+   */
+  complete<Result>(
+    work: Iterator<void, Result>,
+    done: (result: Result) => void,
+    failed: (error: unknown) => void,
+  ): void {
+    for (;;) {
+      let step: IteratorResult<void, Result>;
+      try {
+        step = this.measure(() => work.next());
+      } catch (error) {
+        failed(error);
+        return;
+      }
+      if (step.done) {
+        done(step.value);
+        return;
+      }
+      if (this.isSpent) break;
+    }
+    this.first(() => this.complete(work, done, failed));
+  }
+
+  /** Like `Promise.all` over `items.map`, but starts only a slice of a long list in each turn. */
+  async map<Item, Result>(items: readonly Item[], start: (item: Item) => Promise<Result>): Promise<Result[]> {
+    const slices: Promise<Result[]>[] = [];
+    for (let from = 0; from < items.length; from += sliceItems) {
+      const slice = (): Promise<Result[]> => Promise.all(items.slice(from, from + sliceItems).map(start));
+      slices.push(from === 0 ? slice() : this.next().then(slice));
+    }
+    return (await Promise.all(slices)).flat();
+  }
+
+  /** Resolves in a later turn, which it has for itself: what follows a promise cannot be measured. */
+  next(): Promise<void> {
+    return new Promise((resolve) => {
+      this.later(() => {
+        this.spend(turnMsMax);
+        resolve();
+      });
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#timers.nextTurn(this.#begin);
+  }
+
+  readonly #begin = (): void => {
+    this.#isScheduled = false;
+    this.#spentMs = 0;
+    for (let left = this.#waiting.length; left > 0 && !this.isSpent; left--) this.#waiting.shift()?.();
+    if (this.#waiting.length > 0) this.#schedule();
+  };
+}

@@ -1,0 +1,165 @@
+import { isTransactional, readInt64 } from '@naru/record';
+import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
+
+/** Maximum size of a joint write; a larger request is written without copying. */
+const combinedBytesMax = 64 * 1024;
+
+/**
+ * Bytes that are appended in one turn of the event loop, some milliseconds of work. The rest of a large request follows
+ * in the next turns, so that other clients are served in between.
+ */
+const turnBytesMax = 8 * 1024 * 1024;
+
+/** The validated batches of one request for one partition. */
+export interface Append {
+  readonly records: Uint8Array;
+  readonly requiresAll: boolean;
+  /** Called once. `work` is undefined when the records had to wait. */
+  settle(outcome: AppendOutcome, partition: Partition, work?: LaterWork): void;
+}
+
+/**
+ * Joins the appends that arrive together (pipelined requests of a client are read at once), in their order, so that
+ * small requests do not cost a write each.
+ *
+ * A joint write gives the same results as separate ones. It is made only if each of its requests would be appended on
+ * its own. Otherwise nothing has been written, and each request is appended, answered as a duplicate or refused
+ * separately. That is the case for:
+ *
+ * - a batch that is already in the log or is out of sequence (KIP-98). Checking the joined requests of a producer gives
+ *   the same result as checking each after the previous one.
+ * - acks=all below `min.insync.replicas`, together with an acks=1 that can be appended.
+ * - a transactional batch with acks=1, which is refused, together with others.
+ * - a full disk, which may have room for the first requests: a failed write leaves nothing behind.
+ */
+export class AppendBatcher {
+  readonly #nowMs: () => number;
+  readonly #nextTurn: (run: () => void) => void;
+  #queued = new Map<Partition, Append[]>();
+  /** What did not fit into this turn. */
+  #rest = new Map<Partition, Append[]>();
+  #sinceMs = 0;
+
+  constructor(nowMs: () => number, nextTurn: (run: () => void) => void) {
+    this.#nowMs = nowMs;
+    this.#nextTurn = nextTurn;
+  }
+
+  add(partition: Partition, append: Append): void {
+    const earlier = this.#rest.get(partition);
+    if (earlier !== undefined) {
+      earlier.push(append);
+      return;
+    }
+    if (this.#queued.size === 0) {
+      this.#sinceMs = this.#nowMs();
+      queueMicrotask(this.#run);
+    }
+    const appends = this.#queued.get(partition);
+    if (appends === undefined) this.#queued.set(partition, [append]);
+    else appends.push(append);
+  }
+
+  readonly #run = (): void => {
+    const queued = this.#queued;
+    this.#queued = new Map();
+    this.#append(queued, this.#sinceMs);
+  };
+
+  readonly #runRest = (): void => {
+    const rest = this.#rest;
+    this.#rest = new Map();
+    this.#append(rest, this.#nowMs());
+  };
+
+  #append(queued: Map<Partition, Append[]>, sinceMs: number): void {
+    const stopwatch = new Stopwatch(this.#nowMs, sinceMs);
+    let bytes = 0;
+    for (const [partition, appends] of queued) {
+      if (bytes >= turnBytesMax) {
+        this.#postpone(partition, appends);
+        continue;
+      }
+      const bytesMax = Math.min(combinedBytesMax, partition.log.config['segment.bytes']);
+      for (const run of runsOf(appends, bytesMax)) appendRun(partition, run, stopwatch);
+      for (const { records } of appends) bytes += records.length;
+    }
+  }
+
+  #postpone(partition: Partition, appends: readonly Append[]): void {
+    if (this.#rest.size === 0) this.#nextTurn(this.#runRest);
+    // An answer that was sent meanwhile can have let in further requests. They must not overtake.
+    const later = this.#queued.get(partition) ?? [];
+    this.#queued.delete(partition);
+    this.#rest.set(partition, [...appends, ...later]);
+  }
+}
+
+/** Splits the appends into runs that fit into one write. */
+function* runsOf(appends: readonly Append[], bytesMax: number): Generator<readonly Append[]> {
+  let from = 0;
+  let bytes = 0;
+  for (const [i, { records }] of appends.entries()) {
+    if (i > from && bytes + records.length > bytesMax) {
+      yield appends.slice(from, i);
+      from = i;
+      bytes = 0;
+    }
+    bytes += records.length;
+  }
+  yield from === 0 ? appends : appends.slice(from);
+}
+
+/** Measures what appends cost. */
+class Stopwatch {
+  readonly #nowMs: () => number;
+  readonly #sinceMs: number;
+  #startedMs = 0;
+
+  constructor(nowMs: () => number, sinceMs: number) {
+    this.#nowMs = nowMs;
+    this.#sinceMs = sinceMs;
+  }
+
+  start(): void {
+    this.#startedMs = this.#nowMs();
+  }
+
+  /** The work for each of `count` requests since the start. */
+  stop(count: number): LaterWork {
+    const endMs = this.#nowMs();
+    return { fromMs: this.#sinceMs, endMs, busyMs: (endMs - this.#startedMs) / count };
+  }
+}
+
+function appendRun(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): void {
+  if (run.length > 1 && appendTogether(partition, run, stopwatch)) return;
+  for (const append of run) {
+    stopwatch.start();
+    const outcome = partition.append(append.records, append.requiresAll);
+    append.settle(outcome, partition, stopwatch.stop(1));
+  }
+}
+
+/** Returns false when nothing was appended and no request was answered. */
+function appendTogether(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): boolean {
+  stopwatch.start();
+  const records = Buffer.concat(run.map((append) => append.records));
+  if (partition.log.producers.check(records).kind !== 'new') return false;
+  const requiresAll = run.some((append) => append.requiresAll);
+  if (requiresAll && isTransactional(records) && !run.every((append) => append.requiresAll)) return false;
+  const outcome = partition.append(records, requiresAll);
+  if (outcome.kind !== 'appended') return false;
+  const work = stopwatch.stop(run.length);
+  let at = 0;
+  let { baseOffset } = outcome;
+  for (const append of run) {
+    at += append.records.length;
+    const endOffset = at < records.length ? readInt64(records, at) : outcome.endOffset;
+    append.settle({ ...outcome, baseOffset, endOffset }, partition, work);
+    baseOffset = endOffset;
+  }
+  return true;
+}

@@ -1,0 +1,207 @@
+import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
+import { type DecodeBudget, isTransactional } from '@naru/record';
+import type { broker } from '@naru/rpc';
+import type { Clock } from '@naru/runtime';
+import { isInternalTopic } from '../../controller/core/topic-name.ts';
+import type { VerificationGuard } from '../../log/transactions/verifications.ts';
+import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
+import { codeOf, type Outcome } from '../../replication/error-codes.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Authorizer } from '../../security/authorizer.ts';
+import type { Caller } from '../../security/caller.ts';
+import type { Append, AppendBatcher } from './append-batcher.ts';
+import type { LeadershipQueue } from './leadership-queue.ts';
+import { type PendingProduce, partitionResult } from './pending-produce.ts';
+import { produceDenial } from './produce-authorization.ts';
+import { validateRecords } from './record-validation.ts';
+import type { ProducedTransaction, TransactionalAppend, TransactionVerifier } from './transaction-verifier.ts';
+import type { UnknownProducerAppend, UnknownProducers } from './unknown-producers.ts';
+import type { ValidationQueue } from './validation-queue.ts';
+
+/** The estimated work for each partition of a request with many partitions, in decoded bytes. */
+const partitionWorkBytes = 4_096;
+
+/** Shared by all produce requests. */
+export interface ProduceServices {
+  readonly authorizer: Authorizer;
+  readonly replicas: ReplicaManager;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly leadership: LeadershipQueue;
+  readonly validations: ValidationQueue;
+  readonly verifier: TransactionVerifier;
+  readonly batcher: AppendBatcher;
+  readonly unknownProducers: UnknownProducers;
+}
+
+/** Shared by the partitions of one request. */
+export interface ProduceContext {
+  readonly caller: Caller;
+  readonly requiresAll: boolean;
+  readonly expectsNoResponse: boolean;
+  readonly isKafkaClient: boolean;
+  readonly transaction: ProducedTransaction;
+  readonly response: PendingProduce;
+  readonly hasManyPartitions: boolean;
+  readonly budget: DecodeBudget;
+}
+
+/**
+ * The records of one request for one partition. They pass through these stages, whose methods follow in this order:
+ *
+ * 1. Authorize the client.
+ * 2. Find the partition. If this broker is about to become its leader, wait for that (`LeadershipQueue`).
+ * 3. Validate the records, over several turns of the event loop if that is expensive (`ValidationQueue`).
+ * 4. If the records begin a transaction in the partition, wait for its coordinator (`TransactionVerifier`).
+ * 5. Append the records, together with those of other requests (`AppendBatcher`).
+ * 6. Report the result. A batch of an unknown producer first waits for its predecessors (`UnknownProducers`), and
+ *    acks=all waits for replication (`PendingProduce`).
+ *
+ * Records that waited for leadership, the coordinator or their predecessors continue in `resume`.
+ */
+export class PartitionProduce implements Append, TransactionalAppend, UnknownProducerAppend {
+  verifiedGuard: VerificationGuard | undefined;
+  beginsSequence = false;
+  readonly #requested: broker.PartitionRecords;
+  readonly #context: ProduceContext;
+  readonly #services: ProduceServices;
+  /** Position of the partition in the response. */
+  readonly #position: number;
+  #hasAwaitedLeadership = false;
+  /** The partition for which the records were validated. Undefined until stage 3 has succeeded. */
+  #validatedFor: Partition | undefined;
+
+  constructor(requested: broker.PartitionRecords, context: ProduceContext, services: ProduceServices) {
+    this.#requested = requested;
+    this.#context = context;
+    this.#services = services;
+    this.#position = context.response.reserve();
+  }
+
+  get records(): Uint8Array {
+    return this.#requested.records;
+  }
+
+  get requiresAll(): boolean {
+    return this.#context.requiresAll;
+  }
+
+  get transaction(): ProducedTransaction {
+    return this.#context.transaction;
+  }
+
+  /** Stage 1. Also called after each wait, during which a permission may have been revoked. */
+  resume(): void {
+    const { caller, transaction } = this.#context;
+    const denial = produceDenial(this.#services.authorizer, caller, this.#requested.topic, transaction.transactionalId);
+    if (denial !== undefined) this.fail(denial.error, denial.message);
+    else if (this.#validatedFor === undefined) this.#findPartition();
+    else this.#verifyTransaction(this.#validatedFor, 'alone');
+  }
+
+  /** Stage 2. */
+  #findPartition(): void {
+    const { leadership, replicas, validations } = this.#services;
+    const { expectsNoResponse } = this.#context;
+    const { topic, topicId, partition } = this.#requested;
+    if (!this.#hasAwaitedLeadership && leadership.shouldWait(this.#requested, expectsNoResponse)) {
+      this.#hasAwaitedLeadership = true;
+      leadership.add(this.#requested, this, expectsNoResponse);
+      return;
+    }
+    // Brokers read their own state from these topics, and records from clients would corrupt it.
+    if (isInternalTopic(topic)) {
+      this.fail('INVALID_TOPIC_EXCEPTION', `clients cannot produce to ${topic}`);
+      return;
+    }
+    const found = replicas.find(topic, topicId, partition);
+    if (found.kind !== 'partition') this.#reject(found.kind);
+    else if (!found.partition.isLeader) this.#reject('not-leader');
+    else validations.add(found.partition, this.#validate(found.partition));
+  }
+
+  /** Stage 3. Yields the number of bytes that each step has decoded. */
+  *#validate(partition: Partition): Generator<number, void> {
+    const { hasManyPartitions, budget } = this.#context;
+    if (hasManyPartitions) yield partitionWorkBytes;
+    partition.traffic.produceRequests.add();
+    const nowMs = this.#services.clock.wallMs();
+    const invalid = yield* validateRecords(this.#requested, partition.log.config, nowMs, budget);
+    if (invalid !== undefined) this.#respondRejected(invalid, partition);
+    else if (!partition.isLeader) this.#reject('not-leader');
+    else {
+      this.#validatedFor = partition;
+      this.#verifyTransaction(partition, 'batched');
+    }
+  }
+
+  /** Stage 4. */
+  #verifyTransaction(partition: Partition, mode: AppendMode): void {
+    // A transaction with an epoch of its own always begins at sequence 0.
+    if (this.beginsSequence && isTransactional(this.records) && !this.transaction.isRegistered) {
+      this.#reject('out-of-order-sequence', partition);
+      return;
+    }
+    const verified = this.verifiedGuard;
+    this.verifiedGuard = undefined;
+    // If the coordinator waited for the previous transaction to end, that marker has invalidated the verified guard.
+    const guard = partition.prepareVerification(this.records);
+    if (guard !== undefined && guard !== verified) this.#services.verifier.add(partition, this, guard);
+    else this.#append(partition, mode, guard);
+  }
+
+  /** Stage 5. */
+  #append(partition: Partition, mode: AppendMode, guard: VerificationGuard | undefined): void {
+    if (mode === 'batched') {
+      this.#services.batcher.add(partition, this);
+      return;
+    }
+    if (this.beginsSequence && partition.isLeader) partition.log.producers.acceptUnknown(this.records);
+    this.settle(partition.append(this.records, this.requiresAll, guard), partition);
+  }
+
+  /** Stage 6. */
+  settle(outcome: AppendOutcome, partition: Partition, work?: LaterWork): void {
+    const { isKafkaClient, response, requiresAll } = this.#context;
+    const { unknownProducers } = this.#services;
+    if (work !== undefined) response.addWork(work);
+    if (outcome.kind === 'appended') {
+      const errorCode = outcome.baseOffset < 0 ? codeOf['duplicate-sequence'] : errorCodes.NONE;
+      const result = partitionResult(this.#requested, errorCode);
+      result.baseOffset = outcome.baseOffset;
+      result.logAppendTimeMs = outcome.logAppendTimeMs;
+      result.logStartOffset = outcome.logStartOffset;
+      result.batchBaseOffsets = outcome.batchBaseOffsets as number[];
+      if (requiresAll) response.awaitReplication(partition, outcome.endOffset, result);
+      response.fill(this.#position, result);
+      unknownProducers.appended(partition);
+    } else if (outcome.kind === 'unknown-producer-id' && isKafkaClient && unknownProducers.hasRoomFor(this)) {
+      unknownProducers.add(partition, this);
+    } else if (outcome.kind === 'storage-failed') {
+      this.#respondRejected(partitionResult(this.#requested, codeOf[outcome.kind], outcome.error.message), partition);
+    } else this.#reject(outcome.kind, outcome.kind === 'not-leader' ? undefined : partition);
+  }
+
+  fail(error: KafkaErrorName, message: string = kafkaError(errorCodes[error]).message): void {
+    this.#context.response.fill(this.#position, partitionResult(this.#requested, errorCodes[error], message));
+  }
+
+  /** Responds with an error and the current leader. `leader` is the local partition if this broker leads it. */
+  #reject(outcome: Outcome, leader?: Partition): void {
+    const currentLeader = this.#services.replicas.leaderOf(this.#requested.topic, this.#requested.partition);
+    const result = { ...partitionResult(this.#requested, codeOf[outcome]), ...currentLeader };
+    if (leader === undefined) this.#context.response.fill(this.#position, result);
+    else this.#respondRejected(result, leader);
+  }
+
+  /** An unknown producer uses the log start offset in the result to decide whether it can start a new epoch. */
+  #respondRejected(result: broker.PartitionAppended, { traffic, logStartOffset }: Partition): void {
+    traffic.failedProduceRequests.add();
+    traffic.bytesRejected.add(this.records.length);
+    this.#context.response.fill(this.#position, { ...result, logStartOffset });
+  }
+}
+
+/** Records that resume after validation are appended alone and immediately, while the outcome of their wait holds. */
+type AppendMode = 'batched' | 'alone';

@@ -1,0 +1,22 @@
+import { createSimulation } from '@naru/runtime/simulated';
+import { expect, test } from 'vitest';
+import { RequestScheduler } from '../limits/request-scheduler.ts';
+import { type Check, ValidationQueue } from './validation-queue.ts';
+
+test('row 75: a long check takes several turns; other partitions go first, later checks of its own do not', async () => {
+  const sim = createSimulation({ seed: 1 });
+  const checks = new ValidationQueue(new RequestScheduler(sim.addNode('b1').runtime));
+  const done: string[] = [];
+  function* check(name: string, batches: number): Check {
+    for (let i = 0; i < batches; i++) yield 16 * 1_048_576;
+    done.push(name);
+  }
+  const [busy, other] = [{}, {}];
+  checks.add(busy, check('long', 5));
+  checks.add(busy, check('behind it', 0));
+  checks.add(other, check('short', 1));
+  checks.add({}, check('without decoding', 0));
+  expect(done).toEqual(['without decoding']);
+  await sim.runFor(10);
+  expect(done).toEqual(['without decoding', 'short', 'long', 'behind it']);
+});
