@@ -7,7 +7,7 @@ import type { LogHealth } from './log-health.ts';
 import { emptyReadAt, type LogTail } from './log-tail.ts';
 import type { DamagedBatch, FetchedBatches, ReadResult, TimestampOffset } from './log-types.ts';
 import { isExpired, showsAge } from './retention.ts';
-import { confirmLargestTimestamp } from './segment/batch-lookup.ts';
+import { confirmLargestTimestamp, largestTimestamp } from './segment/batch-lookup.ts';
 import { findCorruptOffset } from './segment/offset-check.ts';
 import { logSuffix, type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
@@ -92,7 +92,7 @@ export class LogReader {
       this.#parts.health.assertReadable();
       if (segment.nextOffset <= this.#parts.bounds.logStartOffset || segment.isEmpty) continue;
       const found = await this.readDisk(segment, async () => {
-        if ((await segment.content()).maxTimestampMs < timestampMs) return undefined;
+        if ((await largestTimestamp(segment)) < timestampMs) return undefined;
         return findTimestamp(segment, timestampMs, this.#parts.bounds.logStartOffset);
       });
       if (found === undefined) {
@@ -113,8 +113,7 @@ export class LogReader {
     let largest = -1;
     for (const segment of this.#parts.segments.snapshot()) {
       if (segment.nextOffset <= this.#parts.bounds.logStartOffset || segment.isEmpty) continue;
-      const content = await this.readDisk(segment, () => segment.content());
-      largest = Math.max(largest, content?.maxTimestampMs ?? -1);
+      largest = Math.max(largest, (await this.readDisk(segment, () => largestTimestamp(segment))) ?? -1);
     }
     return largest < 0 ? undefined : this.offsetForTimestamp(largest);
   }

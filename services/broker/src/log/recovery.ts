@@ -266,12 +266,12 @@ class Recovery {
 
   /**
    * The last segment is always scanned, because no next one shows where it ends; the others if they may not have been
-   * durable.
+   * durable. A segment that ends exactly at the recovery point may still have the indexes of an earlier shutdown.
    */
   #mustScan(i: number): boolean {
     const next = this.#segments[i + 1];
     if (next === undefined || this.#mustBuildEpochs || this.#wasDamaged) return true;
-    return !this.#options.wasCleanShutdown && next.baseOffset > this.#options.recoveryPoint;
+    return !this.#options.wasCleanShutdown && next.baseOffset >= this.#options.recoveryPoint;
   }
 
   async #scan(i: number): Promise<void> {

@@ -1,4 +1,5 @@
 import { type BatchHeader, batchHeaderBytes } from '@naru/record';
+import { ignoreFullDisk } from '../files/checkpoint-file.ts';
 import { headerAt, type Segment } from './segment.ts';
 
 /**
@@ -20,9 +21,9 @@ export async function batchBefore(segment: Segment, offset: number): Promise<Bat
 }
 
 /**
- * Called before a segment is deleted for its age. Its largest timestamp comes from the time index, a file without a
- * checksum. The batch at the offset in the index and the last batch of the segment must confirm it; otherwise the
- * indexes are rebuilt from all batches (row 64). Returns false if they were rebuilt.
+ * Checks the largest timestamp of a closed segment, which comes from the time index, a file without a checksum. The
+ * batch at the offset in the index and the last batch of the segment must confirm it; otherwise the indexes are rebuilt
+ * from all batches (row 64). Returns false if they were rebuilt.
  */
 export async function confirmLargestTimestamp(segment: Segment): Promise<boolean> {
   const { maxTimestampMs, maxTimestampOffset } = await segment.content();
@@ -34,6 +35,16 @@ export async function confirmLargestTimestamp(segment: Segment): Promise<boolean
     last === 'unreadable' || (last !== undefined && last.recordsCount > 0 && last.maxTimestampMs > maxTimestampMs);
   if (isNamed && !isNewer) return true;
   await segment.rebuildIndexes();
-  await segment.writeIndexes();
+  await ignoreFullDisk(segment.writeIndexes());
   return false;
+}
+
+/** The largest timestamp of a segment. It is confirmed once after the indexes were read from their files (L8). */
+export async function largestTimestamp(segment: Segment): Promise<number> {
+  const content = await segment.content();
+  if (!content.isMaxTimestampConfirmed && !(await confirmLargestTimestamp(segment))) {
+    return (await segment.content()).maxTimestampMs;
+  }
+  content.isMaxTimestampConfirmed = true;
+  return content.maxTimestampMs;
 }

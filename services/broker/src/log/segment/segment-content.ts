@@ -27,6 +27,8 @@ export class SegmentContent {
   maxTimestampOffset = -1;
   /** See `addToOffsetsSum`. Undefined unless all batches of the segment were added. */
   offsetsSum: number | undefined;
+  /** Whether `maxTimestampMs` has been compared with the batches. A time index file may be stale or corrupt. */
+  isMaxTimestampConfirmed: boolean;
   #bytesSinceEntry = 0;
 
   constructor(baseOffset: number, loaded?: { readonly offsets: OffsetIndex; readonly times: TimeIndex }) {
@@ -34,6 +36,7 @@ export class SegmentContent {
     this.times = loaded?.times ?? new TimeIndex(baseOffset);
     this.nextOffset = baseOffset;
     this.offsetsSum = loaded === undefined ? 0 : undefined;
+    this.isMaxTimestampConfirmed = loaded === undefined;
     this.maxTimestampMs = loaded?.times.last?.timestampMs ?? -1;
     this.maxTimestampOffset = loaded?.times.last?.offset ?? -1;
   }
@@ -64,6 +67,7 @@ export class SegmentContent {
   /** Continues loaded indexes after the batches between their last entry and the end of the file were read. */
   resumeAt(end: { readonly sizeBytes: number; readonly nextOffset: number; readonly bytesSinceEntry: number }): void {
     this.offsetsSum = undefined;
+    this.isMaxTimestampConfirmed = true;
     this.sizeBytes = end.sizeBytes;
     this.nextOffset = end.nextOffset;
     this.#bytesSinceEntry = end.bytesSinceEntry;

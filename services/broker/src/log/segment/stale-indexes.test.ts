@@ -1,0 +1,46 @@
+// L8: a clean shutdown writes the indexes of the active segment, and later appends make those files stale.
+import { expect, test } from 'vitest';
+import type { PartitionLog } from '../partition-log.ts';
+import { batch, LogWorld } from '../testing/log-world.ts';
+
+const timeIndex = '00000000000000000000.timeindex';
+const append = (log: PartitionLog, timestampMs: number, valueBytes = 50) =>
+  log.appendAsLeader(batch(1, { timestampMs, valueBytes }), 1, 0);
+
+/** The segment has the timestamps 1,000 and 2,000, and its index files know only the first. */
+async function reopenedLog() {
+  const world = new LogWorld('stale');
+  const first = await world.open();
+  await world.complete(first.leaderEpochs.assign(1, 0));
+  append(first, 1_000);
+  await world.complete(world.manager.close(1));
+  world.node.crash();
+  const staleBytes = Buffer.from(world.node.disk.contentOf(world.path(timeIndex)));
+  const log = await world.open();
+  append(log, 2_000);
+  await world.complete(log.flush());
+  await world.complete(world.manager.checkpoint());
+  return { world, log, staleBytes };
+}
+
+test('a crash directly after a roll at the recovery point does not leave stale indexes', async () => {
+  const { world, log } = await reopenedLog();
+  append(log, 1_500, 1_800);
+  world.node.crash();
+  const recovered = await world.open();
+  await world.complete(recovered.flush());
+  expect(Buffer.from(world.node.disk.contentOf(world.path(timeIndex))).readBigInt64BE()).toBe(2_000n);
+  expect(await world.complete(recovered.offsetForTimestamp(1_200))).toMatchObject({ offset: 1 });
+});
+
+test.each([
+  ['a timestamp', (log: PartitionLog) => log.offsetForTimestamp(1_200)],
+  ['the largest timestamp', (log: PartitionLog) => log.maxTimestampOffset()],
+])('an older version of a time index does not affect the lookup of %s', async (_, lookUp) => {
+  const { world, log, staleBytes } = await reopenedLog();
+  append(log, 1_500, 1_800);
+  await world.complete(world.manager.close(1));
+  await world.complete(world.node.runtime.disk.replaceFile(world.path(timeIndex), staleBytes));
+  world.node.crash();
+  expect(await world.complete(lookUp(await world.open()))).toMatchObject({ offset: 1 });
+});
