@@ -16,7 +16,7 @@ export const lostFileMutants: readonly Mutant[] = [
   },
   {
     name: 'replace-a-missing-log-by-an-intact-one',
-    file: `${log}log-manager.ts`,
+    file: `${log}log-lifecycle.ts`,
     line: 'const isMissing = missing !== undefined && (missing.topicId ?? wanted.topicId) === wanted.topicId;',
     wrong: 'const isMissing = false;',
     ...lostFiles,
@@ -59,14 +59,14 @@ export const lostFileMutants: readonly Mutant[] = [
   {
     name: 'overlook-files-that-disappear-while-they-are-open',
     file: `${log}log-manager.ts`,
-    line: 'await log.checkFiles().catch(() => {});',
+    line: 'await log.lifecycle.checkFiles().catch(() => {});',
     wrong: '',
     ...lostFiles,
   },
   {
     name: 'continue-a-log-from-before-the-removals',
-    file: 'services/broker/src/replication/partition.ts',
-    line: 'this.log.followRemovals(answer.removedBelow ?? 0);',
+    file: 'services/broker/src/replication/partition-follower.ts',
+    line: 'this.#log.followerAppender.followRemovals(response.removedBelow ?? 0);',
     wrong: '',
     ...returning,
   },

@@ -23,9 +23,9 @@ const registration = 'services/broker/src/metadata/registration.ts';
 export const mutants: readonly Mutant[] = [
   {
     name: 'truncate-to-high-watermark',
-    file: partition,
-    line: 'const to = truncationPoint(answered, this.#logView.endOf(answered.epoch), logStartOffset);',
-    wrong: 'const to = this.#machine.highWatermark;',
+    file: 'services/broker/src/replication/partition-follower.ts',
+    line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);',
+    wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
     known: { seed: 1, taken: 11 },
   },
@@ -185,7 +185,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'ignore-the-recovery-point',
-    file: 'services/broker/src/log/log-manager.ts',
+    file: 'services/broker/src/log/log-registry.ts',
     line: 'recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),',
     wrong: 'recoveryPoint: 0,',
     guard: 'row 57: R1, R2',
@@ -222,8 +222,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'serve-consumers-up-to-the-log-end',
     file: partition,
-    line: "return isolation === 'read_committed' ? this.lastStableOffset : this.#machine.highWatermark;",
-    wrong: 'return this.#machine.logEndOffset;',
+    line: "return isolation === 'read_committed' ? this.lastStableOffset : this.state.highWatermark;",
+    wrong: 'return this.state.logEndOffset;',
     guard: 'C9',
     known: { seed: 1, taken: 1 },
   },
@@ -237,7 +237,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
-    file: partition,
+    file: 'services/broker/src/replication/local-replica.ts',
     line: 'this.#acks.failAll(reason);',
     wrong: '',
     guard: 'row 50: C1, C2',

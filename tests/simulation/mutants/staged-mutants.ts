@@ -252,7 +252,7 @@ export const stagedMutants: readonly Mutant[] = [
   // Readers and the log.
   {
     name: 'pass-a-marker-at-the-high-watermark',
-    file: `${log}transactions/undecided-transactions.ts`,
+    file: `${log}transactions/last-stable-offset.ts`,
     line: 'if (next.markerOffset >= highWatermark) break;',
     wrong: 'if (next.markerOffset > highWatermark) break;',
     guard: 'row 47: T4',

@@ -44,15 +44,15 @@ export const transactionMutants: readonly Mutant[] = [
   {
     name: 'read-up-to-the-high-watermark',
     file: 'services/broker/src/replication/partition.ts',
-    line: "return isolation === 'read_committed' ? this.lastStableOffset : this.#machine.highWatermark;",
-    wrong: 'return this.#machine.highWatermark;',
+    line: "return isolation === 'read_committed' ? this.lastStableOffset : this.state.highWatermark;",
+    wrong: 'return this.state.highWatermark;',
     guard: 'row 47: T4',
     needsTransactions: true,
     known: { seed: 10, taken: 1 },
   },
   {
     name: 'end-the-stable-part-one-record-early',
-    file: 'services/broker/src/log/transactions/undecided-transactions.ts',
+    file: 'services/broker/src/log/transactions/last-stable-offset.ts',
     line: 'return Math.min(highWatermark, firstOf(this.#undecided) ?? highWatermark);',
     wrong: 'return Math.min(highWatermark, (firstOf(this.#undecided) ?? Infinity) - 1);',
     guard: 'T16',
