@@ -1,5 +1,5 @@
 import type { VersionRange } from '@naru/kafka-protocol';
-import { textOf } from '../../services/broker/src/requests/authorization/needs.ts';
+import { textOf } from '../../services/broker/src/requests/authorization/required-acls.ts';
 import type { KafkaDependencies } from '../../services/broker/src/requests/kafka/kafka-dependencies.ts';
 import { kafkaRegistry } from '../../services/broker/src/requests/kafka/registry.ts';
 import { markdownTable } from './markdown-table.ts';

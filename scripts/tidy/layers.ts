@@ -142,7 +142,7 @@ export const layers: Readonly<Record<string, Layer>> = {
       'observability/traffic',
       'security',
       'config/group-bounds.ts',
-      'config/streams-group-settings.ts',
+      'config/settings/streams-group-settings.ts',
     ],
   },
   'services/broker/src/operations': {

@@ -14,11 +14,11 @@ import {
 } from '@naru/kafka-protocol';
 import type { Logger } from '@naru/observability';
 import type { Connection, Random, Timers } from '@naru/runtime';
-import { KafkaLogin } from '../../../services/broker/src/listeners/kafka/kafka-authentication.ts';
+import { KafkaAuthentication } from '../../../services/broker/src/listeners/kafka/kafka-authentication.ts';
 import { apiVersionsApi } from '../../../services/broker/src/requests/kafka/api-versions.ts';
 import type { KafkaApi } from '../../../services/broker/src/requests/kafka/kafka-api.ts';
 import type { KafkaDependencies } from '../../../services/broker/src/requests/kafka/kafka-dependencies.ts';
-import { loginApis } from '../../../services/broker/src/requests/kafka/sasl.ts';
+import { saslApis } from '../../../services/broker/src/requests/kafka/sasl.ts';
 import { ClientSession } from '../../../services/broker/src/security/caller.ts';
 import { anonymous } from '../../../services/broker/src/security/principal.ts';
 import type { Mechanism } from '../../../services/broker/src/security/sasl/exchange.ts';
@@ -55,7 +55,7 @@ const logger = { error: (fields: object) => assert.fail(JSON.stringify(fields)) 
 const deps = { logger, groups: { brokerId: 1 }, admin: { publisher: { image: { clusterId: 'c' } } } };
 const served: readonly KafkaApi[] = [
   apiVersionsApi(deps as unknown as KafkaDependencies, () => served),
-  ...loginApis(deps as never),
+  ...saslApis(deps as never),
 ];
 const registry = new Map(served.map((one) => [one.api.key, one]));
 const timers: Timers = {
@@ -85,7 +85,7 @@ export const target: FuzzTarget = {
     });
     session.login = login;
     const connection = { write: () => ++outcome.answered > 0, handle: () => {}, end: () => {}, destroy: () => {} };
-    new KafkaLogin(connection as unknown as Connection, {
+    new KafkaAuthentication(connection as unknown as Connection, {
       registry,
       session,
       login,

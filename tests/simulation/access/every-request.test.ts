@@ -1,10 +1,10 @@
 import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
 import { brokerMethods, groupMethods, RpcError, transactionMethods } from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Needs, Right } from '../../../services/broker/src/requests/authorization/needs.ts';
+import type { Needs, Permission } from '../../../services/broker/src/requests/authorization/required-acls.ts';
 import { clientCalls } from '../../../services/broker/src/requests/client-calls.ts';
 import { fetchNeeds } from '../../../services/broker/src/requests/fetch/fetch-stream-session.ts';
-import { produceNeeds } from '../../../services/broker/src/requests/produce/produce.ts';
+import { produceNeeds } from '../../../services/broker/src/requests/produce/produce-authorization.ts';
 import type { RequestDependencies } from '../../../services/broker/src/requests/request-dependencies.ts';
 import { requestTable } from '../../../services/broker/src/requests/request-table.ts';
 import { AccessWorld, batchOf, registry } from './access-world.ts';
@@ -80,14 +80,14 @@ function neededBy(sample: Sample, all: Needs): Needs {
 }
 
 /** Rights that are enough, by each of the ways to have them. */
-function sufficient(needs: Needs): readonly (readonly Right[])[] {
+function sufficient(needs: Needs): readonly (readonly Permission[])[] {
   const first = needs.flatMap(({ oneOf }) => oneOf.slice(0, 1));
   const others = needs.flatMap(({ oneOf }, i) => oneOf.slice(1).map((right) => first.with(i, right)));
   return [first, ...others];
 }
 
-const allow = ({ operation, type }: Right): Rule => ({ permission: 'allow', operation, type });
-const deny = ({ operation, type }: Right): Rule => ({ permission: 'deny', operation, type });
+const allow = ({ operation, type }: Permission): Rule => ({ permission: 'allow', operation, type });
+const deny = ({ operation, type }: Permission): Rule => ({ permission: 'deny', operation, type });
 
 /** The four cases of one request, and those in which the answer was wrong. */
 async function mistakes(all: Needs, sample: Sample, ask: () => Promise<unknown>): Promise<readonly string[]> {

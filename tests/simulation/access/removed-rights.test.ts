@@ -1,7 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { brokerMethods, type RpcChannel, type RpcStream, type broker as wire } from '@naru/rpc';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { BrokersInSync } from '../../../services/broker/src/requests/admin/brokers-in-sync.ts';
+import { MetadataPropagation } from '../../../services/broker/src/requests/admin/metadata-propagation.ts';
 import { AclAuthorizer } from '../../../services/broker/src/security/acl-authorizer.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { batchOf } from './access-world.ts';
@@ -134,7 +134,7 @@ describe('wrong rules are found', () => {
   afterEach(() => vi.restoreAllMocks());
 
   test('a removal that is answered before all brokers know it breaks S1', async () => {
-    vi.spyOn(BrokersInSync.prototype, 'behind').mockResolvedValue([]);
+    vi.spyOn(MetadataPropagation.prototype, 'behind').mockResolvedValue([]);
     expect(lateWrites(await Race.run(1)).filter(isDone).length).toBeGreaterThan(0);
   });
 

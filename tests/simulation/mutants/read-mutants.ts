@@ -10,7 +10,7 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'tell-the-end-without-confirmation',
     file: `${requests}list-offsets.ts`,
-    line: 'if (asked.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {',
+    line: 'if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {',
     wrong: 'if (false) {',
     ...replaced,
   },
@@ -32,7 +32,7 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'refuse-a-position-without-confirmation',
     file: `${requests}fetch/fetch-stream-session.ts`,
-    line: "if (!isInLog && asked.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {",
+    line: "if (!isInLog && requested.fetchOffset >= partition.logStartOffset && waitedFor !== 'confirmation') {",
     wrong: 'if (false) {',
     ...replaced,
   },

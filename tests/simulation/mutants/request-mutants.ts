@@ -6,7 +6,7 @@ const listeners = 'services/broker/src/listeners/';
 const tests = {
   cluster: 'tests/simulation/requests/request-limits.test.ts',
   fronts: `${listeners}limits/client-limits.test.ts`,
-  checks: `${requests}produce/paced-checks.test.ts`,
+  checks: `${requests}produce/validation-queue.test.ts`,
   budget: 'packages/record/src/decode-budget.test.ts',
   polls: 'services/client/src/consumer/fetched-data.test.ts',
 };
@@ -17,7 +17,7 @@ const guard = 'row 75';
 export const requestMutants: readonly Mutant[] = [
   {
     name: 'decode-a-request-without-a-budget',
-    file: `${requests}produce/record-checks.ts`,
+    file: `${requests}produce/record-validation.ts`,
     line: 'if (budget.isSpent)',
     wrong: 'if (false)',
     guard,
@@ -33,15 +33,15 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'check-all-records-in-one-turn',
-    file: `${requests}produce/paced-checks.ts`,
-    line: 'if (this.#turns.isSpent) return false;',
+    file: `${requests}produce/validation-queue.ts`,
+    line: 'if (this.#scheduler.isSpent) return false;',
     wrong: '',
     guard,
     test: tests.checks,
   },
   {
     name: 'overtake-a-waiting-check',
-    file: `${requests}produce/paced-checks.ts`,
+    file: `${requests}produce/validation-queue.ts`,
     line: 'if (earlier !== undefined) earlier.push(check);',
     wrong: 'if (false) {}',
     guard,
@@ -89,7 +89,7 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'serve-all-requests-in-one-turn',
-    file: `${requests}limits/turns.ts`,
+    file: `${requests}limits/request-scheduler.ts`,
     line: 'return this.#spentMs >= turnMsMax;',
     wrong: 'return false;',
     guard,

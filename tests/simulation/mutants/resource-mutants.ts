@@ -46,7 +46,7 @@ export const resourceMutants: readonly Mutant[] = [
   },
   {
     name: 'refuse-brokers-with-clients',
-    file: `${broker}listeners/probation.ts`,
+    file: `${broker}listeners/limits/provisional-connection.ts`,
     line: 'if (betweenBrokers.test(path)) {',
     wrong: 'if (false) {',
     ...ofCluster,

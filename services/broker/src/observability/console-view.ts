@@ -3,7 +3,7 @@ import { coordinatorStatus } from '@naru/coordinator-client';
 import { isLoopback, type Route } from '@naru/http';
 import { formatAddress, type Runtime } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
-import { isSecured, type SecurityConfig } from '../config/access-config.ts';
+import { isSecured, type SecurityConfig } from '../config/authorization-config.ts';
 import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { addressOf, type Endpoint } from '../metadata/endpoint.ts';

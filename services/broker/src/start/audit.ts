@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { ChangePolicy } from '@naru/http';
-import { isSecured } from '../config/access-config.ts';
+import { isSecured } from '../config/authorization-config.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import type { BrokerContext } from './broker-context.ts';
 

@@ -1,4 +1,4 @@
-import type { ListenerLogin, LoginMechanism } from '../config/login-config.ts';
+import type { ListenerSasl, SaslMechanism } from '../config/sasl-config.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
 import type { Mechanism } from '../security/sasl/exchange.ts';
 import type { LoginRules } from '../security/sasl/login.ts';
@@ -18,16 +18,13 @@ export async function loginRules(context: BrokerContext): Promise<ReadonlyMap<st
   // Listeners serve only when the metadata is there.
   const users = new ScramUsers(() => late.publisher?.image ?? emptyImage);
   const checkScram = checkScramPasswords(users);
-  const mechanismOf = (name: LoginMechanism, listener: string, checkPlain: PasswordCheck): Mechanism => {
+  const mechanismOf = (name: SaslMechanism, listener: string, checkPlain: PasswordCheck): Mechanism => {
     if (name === 'PLAIN') return () => new PlainExchange(checkPlain);
     if (name !== 'OAUTHBEARER') return () => new ScramExchange(name, users, runtime.random);
     const validator = validators.get(listener) as TokenValidator;
     return () => new OauthExchange(validator);
   };
-  const rulesOf = (
-    listener: string,
-    { mechanisms, plainPasswords, oauth: _, ...limits }: ListenerLogin,
-  ): LoginRules => {
+  const rulesOf = (listener: string, { mechanisms, plainPasswords, oauth: _, ...limits }: ListenerSasl): LoginRules => {
     const checkPlain = plainPasswords === undefined ? checkScram : checkListedPasswords(plainPasswords);
     const named = mechanisms.map((name) => [name, mechanismOf(name, listener, checkPlain)] as const);
     return { ...limits, mechanisms: new Map(named) };

@@ -2,7 +2,7 @@ import type { Rpc } from '@naru/rpc';
 import { AclWriter } from '../metadata/acl-writer.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { AclDependencies } from '../requests/admin/acls.ts';
-import { BrokersInSync } from '../requests/admin/brokers-in-sync.ts';
+import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
 import { AclAuthorizer } from '../security/acl-authorizer.ts';
 import { type Authorizer, everythingAllowed } from '../security/authorizer.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
@@ -47,7 +47,7 @@ export function aclsOf(
     publisher,
     clock,
     writer: new AclWriter({ publisher, session: () => membership.session, timers, clock }),
-    brokers: new BrokersInSync({
+    brokers: new MetadataPropagation({
       rpc,
       interBrokerListener,
       brokerId: config['broker.id'],

@@ -4,25 +4,25 @@ import type { Rpc, RpcHost } from '@naru/rpc';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { listenerSettingOf } from '../config/listener-settings.ts';
-import type { Front } from '../listeners/front.ts';
-import { QuotaFront } from '../listeners/grpc/grpc-quotas.ts';
 import { clientServices, unaryServices } from '../listeners/grpc/grpc-services.ts';
-import { KafkaFront } from '../listeners/kafka/kafka-listener.ts';
+import { KafkaListener } from '../listeners/kafka/kafka-listener.ts';
 import { ClientLimits } from '../listeners/limits/client-limits.ts';
+import { QuotaEnforcer } from '../listeners/limits/quota-enforcer.ts';
 import { RequestBudget } from '../listeners/limits/request-budget.ts';
 import type { ListenerSet } from '../listeners/listener-set.ts';
+import type { SharedResources } from '../listeners/shared-resources.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import { ReplicaFetchServer } from '../replication/replica-fetch-server.ts';
 import { auditedCalls } from '../requests/audited-calls.ts';
-import { followerRefusal } from '../requests/authorization/from-broker.ts';
+import { followerDenial } from '../requests/authorization/inter-broker-acl.ts';
+import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity.ts';
 import { clientCalls, type ServedRequests } from '../requests/client-calls.ts';
 import { FetchHandler } from '../requests/fetch/fetch.ts';
-import { onlyFromBrokers } from '../requests/from-brokers.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
+import { RequestScheduler } from '../requests/limits/request-scheduler.ts';
 import { ResponseMemory } from '../requests/limits/response-memory.ts';
-import { Turns } from '../requests/limits/turns.ts';
 import { ListOffsetsHandler } from '../requests/list-offsets.ts';
 import { ProduceHandler } from '../requests/produce/produce.ts';
 import type { RequestDependencies } from '../requests/request-dependencies.ts';
@@ -61,14 +61,14 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   const brokerId = config['broker.id'];
   const responseBytesMax = config['fetch.max.bytes'];
   const authorizer = authorizerOf(context, publisher, serving.gate);
-  const turns = new Turns(runtime);
+  const scheduler = new RequestScheduler(runtime);
   const creationLimits = {
     partitionsMax: config['request.max.new.partitions'],
     defaultPartitions: config['num.partitions'],
   };
   return {
     authorizer,
-    turns,
+    scheduler,
     acls: aclsOf(context, cluster, serving.rpc),
     quotas: new ClientQuotas({
       quotas: () => publisher.image.clientQuotas,
@@ -85,7 +85,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       deadlines,
       clock,
       timers: runtime.timers,
-      turns,
+      scheduler,
       decodeLimits: {
         batchBytesMax: config['batch.max.decoded.bytes'],
         requestBytesMax: config['request.max.decoded.bytes'],
@@ -93,7 +93,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       transactions: serving.transactions.links,
     }),
     fetch: new FetchHandler({ authorizer, replicas, leaders, deadlines, turnEnd, responseBytesMax }),
-    listOffsets: new ListOffsetsHandler(replicas, leaders, turns),
+    listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
     logs: { replicas, deadlines, publisher, logDirectory: config['log.dirs'], volume: runtime.disk },
     producerIds: serving.producerIds,
     transactions: serving.transactions,
@@ -114,7 +114,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   };
 }
 
-export type ServedFront = Front & { readonly quotas: QuotaFront };
+export type ClientResources = SharedResources & { readonly quotas: QuotaEnforcer };
 
 /** Serves clients and other brokers on all listeners, over gRPC and Kafka's protocol. Returns what they share. */
 export function serve(
@@ -122,13 +122,13 @@ export function serve(
   serving: ServingParts,
   handlers: RequestDependencies,
   listeners: ListenerSet,
-): ServedFront {
+): ClientResources {
   const { runtime, config, dynamic, requests, parts } = context;
   const budget = new RequestBudget(config['queued.max.request.bytes']);
   const served = { ...handlers, calls: auditedCalls(clientCalls(handlers), context.audit) };
   const clientLimits = clientLimitsOf(context, handlers);
-  const front = { budget, requests, clientLimits, quotas: new QuotaFront(handlers.quotas, runtime) };
-  const kafka = kafkaFront(context, serving, served, front);
+  const shared = { budget, requests, clientLimits, quotas: new QuotaEnforcer(handlers.quotas, runtime) };
+  const kafka = kafkaFront(context, serving, served, shared);
   const { connection: addresses, windowMs } = handlers.quotas;
   const rates = new ConnectionRates({
     addresses,
@@ -137,17 +137,17 @@ export function serve(
     windowMs,
     nowMs: () => runtime.clock.monotonicMs(),
   });
-  listeners.serve(grpcHosts(context, serving, served, front), kafka, rates);
+  listeners.serve(grpcHosts(context, serving, served, shared), kafka, rates);
   parts.started('client connections', () => {
     clientLimits.responses.close();
     return listeners.closeForClients();
   });
-  return front;
+  return shared;
 }
 
 function clientLimitsOf(
   { runtime, config, logger, metrics }: BrokerContext,
-  { turns, admin }: RequestDependencies,
+  { scheduler, admin }: RequestDependencies,
 ): ClientLimits {
   const limits = {
     bytesMax: config['queued.max.response.bytes'],
@@ -161,7 +161,7 @@ function clientLimitsOf(
     () => responses.bytes,
   );
   return new ClientLimits({
-    turns,
+    scheduler,
     responses,
     entriesMax: config['request.max.entries'],
     clusterEntries: () => {
@@ -177,10 +177,10 @@ function kafkaFront(
   { runtime, coordinatorRuntime, config, logger, audit }: BrokerContext,
   { replication }: ServingParts,
   served: ServedRequests,
-  front: Front,
-): KafkaFront {
+  shared: SharedResources,
+): KafkaListener {
   const { clock, timers } = runtime;
-  return new KafkaFront({
+  return new KafkaListener({
     registry: kafkaRegistry({
       ...served,
       replicas: replication.replicas,
@@ -192,7 +192,7 @@ function kafkaFront(
       },
       logger,
     }),
-    ...front,
+    ...shared,
     limits: {
       idleMsMax: config['connections.max.idle.ms'],
       frameBytesMax: config['socket.request.max.bytes'],
@@ -209,7 +209,7 @@ function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
   { cluster, replication, control, transactions, rpc, gate }: ServingParts,
   served: ServedRequests,
-  front: Front,
+  shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
   const { replicas: source, deadlines, turnEnd } = replication;
   const { authorizer } = served;
@@ -222,7 +222,7 @@ function grpcHosts(
     requests,
     refusalOf: (session, replicaId) => {
       const client = session as ClientSession;
-      return gate.refusalOf(client, replicaId) ?? followerRefusal(authorizer, client);
+      return gate.refusalOf(client, replicaId) ?? followerDenial(authorizer, client);
     },
   });
   const table = requestTable(served);
@@ -233,10 +233,10 @@ function grpcHosts(
     ],
     gate,
   );
-  const between = { ...front, quotas: undefined, clientLimits: undefined };
+  const between = { ...shared, quotas: undefined, clientLimits: undefined };
   return (isForBrokers) => {
     const forBrokers = [fetchServer.binding(), ...unaryServices(fromBrokers, between)];
-    const services = [...clientServices(table, front), ...(isForBrokers ? forBrokers : [])];
+    const services = [...clientServices(table, shared), ...(isForBrokers ? forBrokers : [])];
     return rpc.host(services, {
       messageBytesMax: config['socket.request.max.bytes'],
       idleMsMax: config['connections.max.idle.ms'],

@@ -1,6 +1,6 @@
 import { ConfigError, ProblemCollector } from '@naru/config';
 import { renewalIntervalMs, SslError } from '@naru/runtime/certificates';
-import { listenerOverrides, ofListener } from '../config/tls-settings.ts';
+import { listenerOverrides, ofListener } from '../config/tls-config.ts';
 import { addressOf } from '../metadata/endpoint.ts';
 import { ListenerTls } from '../security/listener-tls.ts';
 import type { BrokerContext } from './broker-context.ts';

@@ -8,7 +8,7 @@ import type { BrokerContext } from '../../start/broker-context.ts';
 import type { Cluster } from '../../start/cluster.ts';
 import type { Control } from '../../start/controller.ts';
 import type { Replication } from '../../start/replication.ts';
-import type { ServedFront } from '../../start/requests.ts';
+import type { ClientResources } from '../../start/requests.ts';
 import type { Transactions } from '../../start/transactions.ts';
 import type { BrokerHealth } from '../broker-conditions.ts';
 import type { WatchedDisk } from '../watched-disk.ts';
@@ -38,7 +38,7 @@ export interface MeasuredParts {
   readonly logs: LogManager;
   readonly disk: WatchedDisk;
   readonly listeners: ListenerSet;
-  readonly front: ServedFront;
+  readonly front: ClientResources;
 }
 
 /** Kafka's numbers. */

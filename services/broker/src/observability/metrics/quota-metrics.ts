@@ -1,12 +1,12 @@
 import type { Column, Metrics } from '@naru/observability';
-import type { QuotaFront } from '../../listeners/grpc/grpc-quotas.ts';
+import type { QuotaEnforcer } from '../../listeners/limits/quota-enforcer.ts';
 import type { LedgerEntry, QuotaLedger } from '../../security/quotas/quota-ledger.ts';
 
 /** Accounts with series of their own, for each kind of quota. */
 const quotaSeriesMax = 1_000;
 
 /** What clients with a quota use, and for how long they are held back. */
-export function registerQuotaMetrics(metrics: Metrics, { quotas, throttles }: QuotaFront): void {
+export function registerQuotaMetrics(metrics: Metrics, { quotas, throttles }: QuotaEnforcer): void {
   const bytes = 'Bytes per second of a user or client id with a quota';
   register(metrics, quotas.produce, 'Produce', ['byte-rate', `${bytes}, from its producers`]);
   register(metrics, quotas.fetch, 'Fetch', ['byte-rate', `${bytes}, to its consumers`]);
