@@ -127,7 +127,7 @@ describe('a response describes a single moment (row 16)', () => {
     const leader = await Leader.start(1);
     await leader.write(20);
     await leader.askSlowDisk(0);
-    void leader.partition.log.deleteRecordsBefore(10);
+    void leader.partition.log.lifecycle.deleteRecordsBefore(10);
     await leader.run();
     expect(leader.last).toMatchObject({ errorCode: errorCodes.OFFSET_OUT_OF_RANGE, logStartOffset: 10, records: [] });
   });
@@ -136,7 +136,7 @@ describe('a response describes a single moment (row 16)', () => {
     const leader = await Leader.start(1);
     await leader.write(20);
     await leader.askSlowDisk(0);
-    leader.partition.becomeIdle();
+    leader.partition.replica.becomeIdle();
     await leader.run();
     expect(leader.last).toMatchObject({ errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, records: [] });
     expect(leader.last).toMatchObject({ leaderId: 2, leaderEpoch: 6 });

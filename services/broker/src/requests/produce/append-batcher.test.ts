@@ -194,7 +194,7 @@ describe('appends that arrive together', () => {
     await world.start();
     const alone = await world.replica(0);
     await world.lead(alone, 5, [1]);
-    alone.rulesChanged({ minInSyncReplicas: 2, lagTimeMaxMs: 10_000, flushBeforeAck: true });
+    alone.replica.rulesChanged({ minInSyncReplicas: 2, lagTimeMaxMs: 10_000, flushBeforeAck: true });
     const outcomes = await appendBatched(newBatcher(), alone, [plain(), { ...plain(), requiresAll: true }, plain()]);
     expect(outcomes).toMatchObject([
       { kind: 'appended', baseOffset: 0 },
@@ -206,7 +206,7 @@ describe('appends that arrive together', () => {
   test('if the leadership ends before they are appended, all are refused', async () => {
     const { batching } = await twoLeaders();
     const outcomes = appendBatched(newBatcher(), batching, [plain(), plain()]);
-    batching.becomeIdle();
+    batching.replica.becomeIdle();
     expect(await outcomes).toEqual([{ kind: 'not-leader' }, { kind: 'not-leader' }]);
     expect(batching.log.logEndOffset).toBe(0);
   });
