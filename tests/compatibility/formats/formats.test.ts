@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { expect, test } from 'vitest';
-import { startLocalCluster } from '../harness/local-cluster.ts';
+import { startLocalCluster } from '../../harness/local-cluster.ts';
 import { expected, read, size } from './stored-data.ts';
 
 const archives = readdirSync(import.meta.dirname).filter((name) => name.endsWith('.tar.gz'));

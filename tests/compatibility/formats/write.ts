@@ -1,18 +1,18 @@
 /**
- * Creates the archive of the current data format: `node tests/formats/write.ts tests/formats/format-2.tar.gz`. Run it
- * once for each format, with the version that introduces it. Existing archives never change.
+ * Creates the archive of the current data format: `node tests/compatibility/formats/write.ts FILE`. Run it once for
+ * each format, with the version that introduces the format. Existing archives never change.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
-import { startLocalCluster } from '../harness/local-cluster.ts';
+import { startLocalCluster } from '../../harness/local-cluster.ts';
 import { brokerSettings, size, write } from './stored-data.ts';
 
 const [file] = process.argv.slice(2);
 if (file === undefined || existsSync(file)) {
-  console.error('usage: node tests/formats/write.ts FILE; the file must not exist');
+  console.error('usage: node tests/compatibility/formats/write.ts FILE; the file must not exist');
   process.exit(2);
 }
 const dataDirectory = mkdtempSync(join(tmpdir(), 'naru-format-'));

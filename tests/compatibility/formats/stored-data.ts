@@ -92,7 +92,7 @@ export async function read(client: Client): Promise<StoredData> {
   };
 }
 
-async function recordsOf(client: Client, partitions: readonly TopicPartition[]) {
+export async function recordsOf(client: Client, partitions: readonly TopicPartition[]) {
   await using admin = client.admin();
   await using consumer = client.consumer({ autoOffsetReset: 'earliest' });
   const ends = await admin.listOffsets(partitions.map((one) => ({ ...one, spec: 'latest' as const })));

@@ -1,0 +1,98 @@
+import { copyFile, glob, readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { pack, packNaru, pinnedNode, root, run } from '../package/packed.ts';
+import { extract, recorded, type TemporaryDirectory, temporaryDirectory } from './archives.ts';
+import { restoreCluster } from './restored-cluster.ts';
+
+let directory: TemporaryDirectory;
+/** A project with today's packages in `node_modules`, and the declarations of each release in a folder of its name. */
+let project: string;
+
+beforeAll(async () => {
+  directory = await temporaryDirectory();
+  project = join(directory.path, 'project');
+  await symlink(join(root, 'node_modules'), join(directory.path, 'node_modules'));
+  const [client, testing] = await pack(['client', 'testing'], directory.path);
+  await extract(client as string, join(project, 'node_modules/@naru/client'));
+  await extract(testing as string, join(project, 'node_modules/@naru/testing'));
+  await extract(await packNaru(directory.path), join(project, 'node_modules/naru'));
+  await extract(recorded('0.1.0/declarations.tar.gz'), join(project, '0.1.0'));
+  await extract(recorded('0.2.0/contracts.tar.gz'), join(project, '0.2.0'));
+  await writeFile(join(project, 'package.json'), '{"type":"module"}');
+  // Private members would make classes nominal. Only the public members must be compatible.
+  for await (const file of glob(join(project, '**/*.d.ts'))) {
+    await writeFile(file, (await readFile(file, 'utf8')).replaceAll(/^\s*(?:#private|private .*);$/gm, ''));
+  }
+}, 500_000);
+
+afterAll(() => directory?.[Symbol.asyncDispose]());
+
+test.each([
+  {
+    version: '0.1.0',
+    entries: {
+      '@naru/client': 'client/types/services/client/src/index.js',
+      '@naru/client/opentelemetry': 'client/types/services/client/src/opentelemetry/index.js',
+      '@naru/testing': 'testing/types/services/testing/src/index.js',
+    },
+  },
+  {
+    version: '0.2.0',
+    entries: {
+      naru: 'dist/client/index.js',
+      'naru/streams': 'dist/client/streams.js',
+      'naru/opentelemetry': 'dist/client/opentelemetry.js',
+      'naru/testing': 'dist/testing/index.js',
+    },
+  },
+])("today's exports are assignable to the types of release $version", async ({ version, entries }) => {
+  const assignments = Object.entries(entries).map(
+    ([name, released], i) => `
+      import * as current${i} from '${name}';
+      import * as released${i} from './${version}/${released}';
+      export const entry${i}: typeof released${i} = current${i};`,
+  );
+  await writeFile(join(project, 'check.ts'), assignments.join('\n'));
+  const compilerOptions = {
+    noEmit: true,
+    strict: true,
+    skipLibCheck: true,
+    target: 'es2024',
+    lib: ['es2024', 'esnext.disposable'],
+    module: 'nodenext',
+    types: ['node'],
+  };
+  await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
+  expect(await run(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], project)).toMatchObject({ status: 0, stdout: '' });
+});
+
+/** The settings with which the data of release 0.2.0 was written. */
+const overrides = [
+  'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users=User:ANONYMOUS',
+  'offsets.retention.minutes=52560000',
+].flatMap((setting) => ['--override', setting]);
+
+const routes = ['metrics', 'livez', 'readyz', 'startupz', 'v1/can-restart', 'v1/maintenance', 'v1/log-level'];
+
+test('a program of release 0.2.0 continues with its data; users, ACLs, quotas and HTTP routes remain', async () => {
+  const data = join(directory.path, 'data');
+  await extract(recorded('0.2.0/data.tar.gz'), data);
+  await using cluster = await restoreCluster(join(data, 'cluster'), overrides);
+
+  await copyFile(recorded('0.2.0/program.mjs'), join(project, 'program.mjs'));
+  const argv = ['program.mjs', 'check', cluster.bootstrapServers, join(data, 'state')];
+  const { status, stdout, stderr } = await run(pinnedNode, argv, { cwd: project, timeoutMs: 200_000 });
+  expect(status, `${stdout}${stderr}`).toBe(0);
+
+  expect(await cluster.tool('kafka-acls.sh', '--list', '--topic', 'payroll')).toMatch(/User:shop.*WRITE/);
+  const user = await cluster.tool('kafka-configs.sh', '--describe', '--entity-type', 'users', '--entity-name', 'shop');
+  expect(user).toContain('SCRAM-SHA-512');
+  expect(user).toContain('producer_byte_rate');
+  for (const route of routes) {
+    const response = await fetch(`${cluster.httpAddress}/${route}`, { redirect: 'manual' });
+    await response.body?.cancel();
+    expect(`${response.status}`, route).toMatch(/^(?:[23]\d\d|503)$/);
+  }
+}, 400_000);
