@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join, posix } from 'node:path';
+import { basename, dirname, join, posix } from 'node:path';
 import { root } from './manifest.ts';
 
 /** Folder of the pages, in the repository and in a package. */
@@ -22,12 +22,11 @@ export function publishPages(service: string): void {
     ),
   );
   if (pages.size === 0) return;
-  mkdirSync(join(service, folder));
-  for (const path of pages)
-    writeFileSync(
-      join(service, path),
-      withSdkImports(withLinksTo(pages, readFileSync(join(root, path), 'utf8'), folder, folder)),
-    );
+  for (const path of pages) {
+    const page = withLinksTo(pages, readFileSync(join(root, path), 'utf8'), posix.dirname(path), posix.dirname(path));
+    mkdirSync(dirname(join(service, path)), { recursive: true });
+    writeFileSync(join(service, path), withSdkImports(page));
+  }
   renameSync(readme, join(service, asideName));
   writeFileSync(readme, withLinksTo(pages, text, from, ''));
 }

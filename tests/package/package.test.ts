@@ -52,7 +52,7 @@ describe('the tarball of @naru/client in an empty project', () => {
     const folder = join(project, 'node_modules', '@naru', 'client');
     const pages = (await readdir(folder, { recursive: true })).filter((path) => path.endsWith('.md'));
     expect(pages).toEqual(
-      expect.arrayContaining(['README.md', join('docs', 'producer.md'), join('docs', 'from-java.md')]),
+      expect.arrayContaining(['README.md', 'docs/clients/producer.md', 'docs/clients/from-java.md']),
     );
     const targets = await Promise.all(
       pages.map(async (page) => {

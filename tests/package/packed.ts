@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { repositoryFiles } from '../../scripts/repository-files.ts';
 
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const exec = promisify(execFile);
@@ -52,10 +53,7 @@ export async function nodes(): Promise<string[]> {
 
 /** Copies the repository's files as they are now, committed or not. */
 export async function copyRepository(into: string): Promise<void> {
-  const listed = await runOrThrow('git', ['ls-files', '--cached', '--others', '--exclude-standard', ...copied], root);
-  const files = listed
-    .split('\n')
-    .filter((file) => file !== '' && !file.endsWith('.test.ts') && existsSync(join(root, file)));
+  const files = repositoryFiles(root, copied).filter((file) => !file.endsWith('.test.ts'));
   for (const directory of new Set(files.map((file) => dirname(file))))
     await mkdir(join(into, directory), { recursive: true });
   await Promise.all(files.map((file) => cp(join(root, file), join(into, file))));
