@@ -10,8 +10,10 @@ import { importCircles } from './tidy/import-circles.ts';
 import { layering } from './tidy/layering.ts';
 import { brokenLinks } from './tidy/links.ts';
 import { readExceptions, shrunk, withoutExceptions, writeExceptions } from './tidy/ratchet.ts';
+import { missingFiles, missingPages, unknownLabels } from './tidy/references.ts';
 import { readRepository } from './tidy/repository.ts';
 import { commentWidth, fileSize, functionSize } from './tidy/size.ts';
+import { differentVersions } from './tidy/versions.ts';
 
 const root = join(import.meta.dirname, '..');
 // These load most of the project's code for its settings and flags; the cache halves the time.
@@ -30,7 +32,11 @@ const problems = [
   ...withoutExceptions(findings, readExceptions()),
   ...sources.flatMap(commentWidth),
   ...missingRows(repository),
+  ...unknownLabels(repository),
   ...brokenLinks(repository),
+  ...missingFiles(repository),
+  ...missingPages(repository),
+  ...differentVersions(repository),
   ...pages.flatMap(unknownSettings),
   ...pages.flatMap((page) => unknownFlags(page, commands)),
 ];

@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { missingRows } from './catalogue-rows.ts';
 import { unknownFlags } from './flags.ts';
 import { brokenLinks } from './links.ts';
+import { missingFiles, missingPages, unknownLabels } from './references.ts';
 import { type Repository, repositoryOf } from './repository.ts';
 import { unknownSettings } from './settings.ts';
+import { differentVersions } from './versions.ts';
 
 const repository = (files: Readonly<Record<string, string>>): Repository =>
   repositoryOf(Object.keys(files), (file) => files[file] as string);
@@ -51,6 +53,41 @@ test('every relative link leads to a file and a heading that exist', () => {
   expect(problems('[b](b.md#same-2)')).toEqual([expect.stringContaining('docs/b.md has no heading #same-2')]);
   expect(problems('[b](b.md#no-heading)')).toHaveLength(1);
   expect(problems('[here](#there)')).toEqual([expect.stringContaining('docs/a.md has no heading #there')]);
+});
+
+test('every file that a page names in a code span exists', () => {
+  const problems = (text: string): string[] =>
+    missingFiles(repository({ '.gitignore': 'docs/api/\n', 'docs/a.md': text, 'services/broker/src/log/b.ts': '' }));
+  const existing = '`b.ts` `log/b.ts:7` `broker/log/b.ts` `services/broker/` `../docs/a.md#top`';
+  const external =
+    '`docs/api` `/etc/naru/` `naru/streams` `data/` `*.test.ts` `.d.ts` `app.ts`\n```sh\nnode app.ts\n```';
+  expect(problems(`${existing} ${external}`)).toEqual([]);
+  expect(problems('\n`c.ts`')).toEqual(['docs/a.md:2: there is no c.ts: correct the name']);
+  expect(problems('`groups/b.ts` `services/client/` `services/broker/b.json` `docs/b.md#top`')).toHaveLength(4);
+});
+
+test('every page and heading that a source or a rule mentions exists', () => {
+  const problems = (text: string): string[] => missingPages(repository({ 'docs/x/a.md': '# One', 'rules.yml': text }));
+  expect(problems('See docs/x/a.md#one, docs/x/a.md and https://example.com/docs/b.md.')).toEqual([]);
+  expect(problems('\n(docs/a.md)')).toEqual(['rules.yml:2: there is no docs/a.md: correct the reference']);
+  expect(problems('docs/x/a.md#two')).toEqual([expect.stringContaining('has no heading #two')]);
+});
+
+test('every label in a page or a comment is an invariant', () => {
+  const problems = (path: string, text: string): string[] =>
+    unknownLabels(repository({ 'docs/internals/invariants.md': '| C1 | a |', [path]: text }));
+  expect(problems('a.ts', 'const T9 = 1; // C1, X509, S3')).toEqual([]);
+  expect(problems('a.ts', '\n/** (C1, X3) */')).toEqual([expect.stringMatching(/^a\.ts:2: there is no invariant X3:/)]);
+  expect(problems('a.test.ts', "test('C1, X4: a', () => {\n});")).toEqual([expect.stringContaining('no invariant X4')]);
+  expect(problems('a.md', 'C1 and `C12`')).toEqual([expect.stringContaining('no invariant C12')]);
+});
+
+test('all packages have the version of the repository', () => {
+  const [current, older] = ['{"version":"2.0.0"}', '{"version":"1.0.0"}'];
+  const files = { 'package.json': current, 'packages/a/package.json': current, 'services/b/package.json': older };
+  expect(differentVersions(repository(files))).toEqual([
+    expect.stringMatching(/^services\/b\/.* 1\.0\.0, not 2\.0\.0/),
+  ]);
 });
 
 test.each([

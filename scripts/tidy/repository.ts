@@ -1,6 +1,6 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { repositoryFiles } from '../repository-files.ts';
 
 /** A TypeScript source. */
 export interface Source {
@@ -27,21 +27,21 @@ export interface Page {
 export interface Repository {
   readonly sources: readonly Source[];
   readonly pages: readonly Page[];
+  readonly files: readonly string[];
+  readonly read: (file: string) => string;
   /** Every file and folder. */
   readonly paths: ReadonlySet<string>;
 }
 
 /** Tracked and new files; generated sources are left out. */
 export function readRepository(root: string): Repository {
-  const options = ['ls-files', '--cached', '--others', '--exclude-standard', '-z'];
-  const files = execFileSync('git', options, { cwd: root, encoding: 'utf8' })
-    .split('\0')
-    .filter((file) => file !== '' && existsSync(join(root, file)));
-  return repositoryOf(files, (file) => readFileSync(join(root, file), 'utf8'));
+  return repositoryOf(repositoryFiles(root), (file) => readFileSync(join(root, file), 'utf8'));
 }
 
 export function repositoryOf(files: readonly string[], read: (file: string) => string): Repository {
   return {
+    files,
+    read,
     sources: files
       .filter((file) => file.endsWith('.ts') && !file.includes('/generated/'))
       .map((file) => sourceOf(file, read(file))),
