@@ -6,16 +6,16 @@ import { markdownTable } from './markdown-table.ts';
 
 const introduction = `# Kafka APIs
 
-The requests of Kafka's protocol that brokers serve, with their versions. ApiVersions returns the same list.
+This page lists the APIs of the Kafka protocol that brokers serve, with their versions. ApiVersions returns the same list.
 \`npm run generate\` writes this page from \`services/broker/src/requests/kafka/registry.ts\`.
 
-- **Flexible from:** first version with compact lengths and tagged fields (KIP-482).
-- **At once:** requests of this API that a broker serves at the same time on one connection. The others wait for their
-  turn. Responses always have the order of the requests.
-- **Needs:** the rights that [ACLs](access-control.md) must give to the client, if the broker decides by ACLs. Our own
-  protocol has the same requests with the same needs.
-- Requests about delegation tokens are answered, so that administration tools work, but there are
-  [none](kafka-compatibility.md#what-is-missing).`;
+- **Flexible from:** the first version with compact lengths and tagged fields (KIP-482).
+- **Concurrency:** the number of requests of this API that a broker processes concurrently on one connection. Further
+  requests wait. Responses are always sent in the order of the requests.
+- **Permissions:** the permissions that [ACLs](../security/authorization.md) must grant to the client if authorization is
+  enabled. The equivalent gRPC requests require the same permissions.
+- Brokers respond to requests about delegation tokens so that administration tools work, but delegation tokens are
+  [not supported](../concepts/kafka-compatibility.md#what-is-missing).`;
 
 /** The registry of Kafka's APIs as a page. */
 export function kafkaApisPage(): string {
@@ -26,10 +26,10 @@ export function kafkaApisPage(): string {
     api.name,
     rangeOf(versions),
     api.flexible.min <= versions.max ? String(api.flexible.min) : 'never',
-    atOnce(overlappingMax),
+    concurrencyOf(overlappingMax),
     textOf(needs),
   ]);
-  const head = ['key', 'API', 'versions', 'flexible from', 'at once', 'needs'];
+  const head = ['key', 'API', 'versions', 'flexible from', 'concurrency', 'permissions'];
   return `${introduction}\n\n${markdownTable(head, rows)}\n`;
 }
 
@@ -37,6 +37,6 @@ function rangeOf({ min, max }: VersionRange): string {
   return min === max ? String(min) : `${min}–${max}`;
 }
 
-function atOnce(overlappingMax: number): string {
-  return Number.isFinite(overlappingMax) ? String(Math.max(overlappingMax, 1)) : 'any number';
+function concurrencyOf(overlappingMax: number): string {
+  return Number.isFinite(overlappingMax) ? String(Math.max(overlappingMax, 1)) : 'unlimited';
 }

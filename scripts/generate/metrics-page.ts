@@ -7,11 +7,12 @@ import { markdownTable } from './markdown-table.ts';
 
 const introduction = `# Metric reference
 
-Every metric of a node, as \`/metrics\` prints it. [Metrics](metrics.md) says which ones to watch, and how the same
-values are named with \`?names=jmx\`. \`npm run generate\` writes this page from the metrics of a simulated cluster.
+This page lists every metric that a node exposes at \`/metrics\`. [Metrics](../operations/metrics.md) describes which
+metrics to monitor, and their names with \`?names=jmx\`. \`npm run generate\` writes this page from the metrics of a
+simulated cluster.
 
-Names with \`…ms\` are in milliseconds, as in Kafka; all others are in seconds and bytes. A summary has percentiles of the
-last minutes in the label \`quantile\`, and \`_sum\` and \`_count\` since the start of the process.`;
+Metrics whose names contain \`…ms\` are in milliseconds, as in Kafka. All other metrics are in seconds or bytes. A summary
+reports percentiles of the last few minutes in the label \`quantile\`, and \`_sum\` and \`_count\` since the process started.`;
 
 /** The metrics of a broker and a coordinator, which run in a simulation so that nothing is listed by hand. */
 export async function metricsPage(): Promise<string> {
@@ -48,7 +49,7 @@ function tableOf(definitions: readonly Definition[]): string {
     const labels = labelNames.map((label) => `\`${label}\``).join(', ');
     rows.set(printed, [`\`${printed}\``, kind === 'untyped' ? 'gauge' : kind, labels, help]);
   }
-  return markdownTable(['metric', 'type', 'labels', 'is'], [...rows.values()].sort(byName));
+  return markdownTable(['metric', 'type', 'labels', 'description'], [...rows.values()].sort(byName));
 }
 
 function byName([left = '']: readonly string[], [right = '']: readonly string[]): number {

@@ -34,10 +34,10 @@ function brokerSettings(): string {
   const { settings } = brokerConfigDefinition;
   return page(
     'Broker settings',
-    `Every setting of a broker, for its properties file or as a flag (\`naru broker --broker.id=1\`).
-[Configuration](configuration.md) describes the file, and what happens to other settings of Kafka.`,
+    `Set broker settings in the properties file or as flags (\`naru broker --broker.id=1\`).
+[Configuration](../operations/configuration.md) describes the file, and how other Kafka settings are handled.`,
     'services/broker/src/config/broker-config.ts',
-    `A setting marked with ⟳ can be [changed while brokers run](configuration.md#settings-of-running-brokers).`,
+    `A setting marked with ⟳ can be [changed without a restart](../operations/configuration.md#settings-of-running-brokers).`,
     ...sections(settings, brokerSections).flatMap(([heading, part]) => [
       `## ${heading}`,
       table(part, (name) => (isDynamic(name) ? ' ⟳' : '')),
@@ -61,7 +61,8 @@ function sections(settings: Settings, headings: Readonly<Record<string, string>>
     if (part === undefined) throw new Error(`${name} is in no section: add it to scripts/generate/settings-pages.ts`);
     part[name] = setting;
   }
-  if (parts.length !== Object.keys(headings).length) throw new Error('a section of the settings begins nowhere');
+  if (parts.length !== Object.keys(headings).length)
+    throw new Error('the first setting of a section does not exist: correct scripts/generate/settings-pages.ts');
   return parts;
 }
 
@@ -71,17 +72,17 @@ function topicSettings(): string {
   const others = all.filter(([, { withoutEffect }]) => withoutEffect !== undefined);
   return page(
     'Topic settings',
-    `Every setting that a topic can have. \`kafka-topics.sh --create --config NAME=VALUE\` sets them for a new topic,
-\`kafka-configs.sh\` [changes them](configuration.md#settings-of-topics). The defaults are those of a broker without
-[settings of its own](broker-settings.md#defaults-of-topics).`,
+    `\`kafka-topics.sh --create --config NAME=VALUE\` configures a new topic, and \`kafka-configs.sh\`
+[changes the settings](../operations/configuration.md#settings-of-topics) of an existing topic. The defaults below apply
+unless the [broker settings](broker-settings.md#defaults-of-topics) override them.`,
     'services/broker/src/log/log-config.ts',
-    `\`flush.before.ack\` and \`check.records\` exist only in Naru. \`message.timestamp.difference.max.ms\`, the older name
-of the two limits for timestamps, is accepted too.`,
+    `\`flush.before.ack\` and \`check.records\` exist only in Naru. \`message.timestamp.difference.max.ms\`, the former name
+of the two timestamp limits, is also accepted.`,
     table(Object.fromEntries(effective)),
     `## Without effect
 
-These settings of Kafka are checked, stored and returned, because tools write them and read them back. They change
-nothing. A broker logs a warning once for each that is set.`,
+These Kafka settings have no effect. They are validated, stored and returned, because tools write them and read them
+back. A broker logs one warning for each of these settings that is set.`,
     markdownTable(
       ['setting', 'reason'],
       others.map(([name, { withoutEffect = '' }]) => [`\`${name}\``, withCode(withoutEffect)]),
@@ -92,8 +93,8 @@ nothing. A broker logs a warning once for each that is set.`,
 function coordinatorSettings(): string {
   return page(
     'Coordinator settings',
-    `Every setting of a coordinator, for its properties file or as a flag (\`naru coordinator --node.id=1\`). All of them
-are read when the coordinator starts.`,
+    `Set coordinator settings in the properties file or as flags (\`naru coordinator --node.id=1\`). The coordinator
+reads all settings at startup.`,
     'services/coordinator/src/coordinator-config.ts',
     table(coordinatorConfigDefinition.settings),
   );
@@ -105,12 +106,12 @@ function clientSettingsPage(): string {
     Object.fromEntries(Object.entries(settings).filter(([name]) => !Object.hasOwn(common, name)));
   return page(
     'Client settings',
-    `Every setting of the producers, consumers and administration clients of the SDK. The command line tools take the same
-names in their property files.`,
+    `These settings apply to the producers, consumers and admin clients of the SDK. The command-line tools accept the same
+names in their properties files.`,
     'services/client/src/config.ts',
     `Names can be written as \`linger.ms\` or \`lingerMs\`. Settings of \`new Client({ … })\` are the defaults of the
-producers and consumers that it creates. Other settings of Kafka's clients are ignored when they would change nothing,
-and refused when they ask for a [missing feature](kafka-compatibility.md#what-is-missing).`,
+producers and consumers that it creates. Other Kafka client settings are ignored if they would have no effect,
+and rejected if they require an [unsupported feature](../concepts/kafka-compatibility.md#what-is-missing).`,
     '## All clients',
     table(common),
     '## Producers',
