@@ -1,0 +1,56 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { tiers } from '../test-tiers.ts';
+import { profiles, selectStages } from './profiles.ts';
+import { root } from './programs.ts';
+import { runStage } from './run-stage.ts';
+
+test('the nightly profile runs every tier', () => {
+  const commands = selectStages(['nightly']).map(({ command }) => command.replace(/^npm (?:run )?/, ''));
+  expect(commands).toEqual(expect.arrayContaining(Object.values(tiers).map(({ script }) => script)));
+});
+
+test('no stage decides by the clock how much it tests', () => {
+  const stages = Object.values(profiles).flat();
+  expect(stages.filter(({ command }) => command.includes('--minutes'))).toEqual([]);
+});
+
+test.each(Object.keys(profiles))('the workflow %s has a job for every stage of its profile', (profile) => {
+  const workflow = readFileSync(join(root, `.github/workflows/${profile}.yml`), 'utf8');
+  const jobs = Array.from(workflow.matchAll(/^ +- ([\w-]+)$/gm), ([, name]) => name);
+  expect(jobs).toEqual(selectStages([profile]).map(({ name }) => name));
+});
+
+describe('a stage', () => {
+  async function run(command: string, minutesMax = 1) {
+    const folder = mkdtempSync(join(tmpdir(), 'naru-ci-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const outcome = await runStage({ name: 'a', command, minutesMax }, folder, new AbortController().signal);
+    const files = readdirSync(folder).map((file) => [file, readFileSync(join(folder, file), 'utf8')]);
+    return { ...outcome, files: Object.fromEntries(files) };
+  }
+  const counts = (passed: number): string =>
+    `echo '{"numPassedTests":${passed},"numFailedTests":0,"numPendingTests":0}' > "$NARU_TEST_REPORT"`;
+
+  test('that succeeds leaves only a JUnit report', async () => {
+    const files = { 'a.xml': expect.stringContaining('failures="0"') };
+    expect(await run('echo')).toEqual({ passed: 1, failed: 0, skipped: 0, remarks: [], files });
+  });
+
+  test('that fails after its tests have passed is a failure, and leaves its log', async () => {
+    const files = { 'a.log': '.\n', 'a.xml': expect.stringContaining('failures="1"') };
+    const outcome = await run(`${counts(5)}; echo . >&2; exit 3`);
+    expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, remarks: ['exit status 3'], files });
+  });
+
+  test('that finds no tests is a failure', async () => {
+    expect(await run(counts(0))).toMatchObject({ failed: 1, remarks: ['no test ran'] });
+  });
+
+  test('that exceeds its time limit is stopped, and is a failure', async () => {
+    const remarks = [expect.stringContaining('not finished after')];
+    expect(await run('sleep 600', 0.005)).toMatchObject({ passed: 0, failed: 1, remarks });
+  });
+});

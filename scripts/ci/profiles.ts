@@ -1,0 +1,112 @@
+/**
+ * The stages of CI. Every stage runs a fixed number of seeds, cases, suites or cells, so a busy machine takes longer
+ * but tests the same. `scripts/test-tiers.ts` assigns the vitest files to their tiers.
+ */
+export interface Stage {
+  readonly name: string;
+  /** A shell command, which runs in the root of the repository. */
+  readonly command: string;
+  /** A stage that runs longer is considered hung. It is killed and fails. */
+  readonly minutesMax: number;
+  /** The programs that `.ci/setup` installs for the stage. A test that lacks its program is reported as skipped. */
+  readonly programs?: readonly string[];
+}
+
+/** The ignored folder for JUnit reports and for the logs of failed stages. */
+export const reportsFolder = '.ci/reports';
+
+/** The Debian package of each program whose name differs from the name of the package. */
+export const debianPackages: Readonly<Record<string, string>> = {
+  'ansible-playbook': 'ansible-core',
+  cc: 'gcc',
+  etcd: 'etcd-server',
+  go: 'golang-go',
+  ip: 'iproute2',
+  javac: 'default-jdk-headless',
+  kubectl: 'kubernetes-client',
+  mvn: 'maven',
+  pg_ctlcluster: 'postgresql',
+  pgrep: 'procps',
+  promtool: 'prometheus',
+  ssh: 'openssh-client',
+  'systemd-analyze': 'systemd',
+  'systemd-nspawn': 'systemd-container',
+};
+
+const java = ['javac', 'mvn'];
+const faults = ['cc', 'ip'];
+const deployChecks = ['ansible-playbook', 'ansible-lint', 'shellcheck', 'systemd-analyze', 'kubectl', 'promtool', 'ip'];
+const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep'];
+
+const common: readonly Stage[] = [
+  { name: 'tests', command: 'npm test', minutesMax: 12 },
+  { name: 'simulation', command: 'npm run test:simulation', minutesMax: 15 },
+  {
+    name: 'end-to-end',
+    command: 'npm run test:end-to-end',
+    minutesMax: 20,
+    programs: ['chromium', 'kubectl', ...faults],
+  },
+  { name: 'compatibility', command: 'npm run test:compatibility', minutesMax: 10 },
+  // Fails if a public name of the SDK has no documentation.
+  { name: 'docs', command: 'npm run docs -- --emit none', minutesMax: 5 },
+  { name: 'workflows', command: 'node scripts/ci/check-workflows.ts', minutesMax: 2, programs: ['actionlint'] },
+];
+
+const chaos = `npm run chaos -- --out ${reportsFolder}/chaos`;
+
+export const profiles: Readonly<Record<string, readonly Stage[]>> = {
+  // Designed for 20 minutes on two cores, including the installation. It must stay below 25 minutes.
+  'pull-request': [
+    ...common,
+    { name: 'seeds', command: 'npm run sim -- --seeds 20 --from code', minutesMax: 5 },
+    { name: 'damage', command: 'npm run sim:damage -- --sample 150 --seed code', minutesMax: 5 },
+    { name: 'conformance', command: 'npm run test:conformance -- --short', minutesMax: 12, programs: ['kcat'] },
+    { name: 'deploy', command: 'npm run test:deploy -- --short', minutesMax: 10, programs: deployChecks },
+    { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults },
+  ],
+  nightly: [
+    ...common,
+    { name: 'slow', command: 'npm run test:slow', minutesMax: 60, programs: [...java, ...faults] },
+    {
+      name: 'streams',
+      command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
+      minutesMax: 120,
+      programs: java,
+    },
+    // The first seed depends on the date, so that unchanged code is also tested with new seeds.
+    { name: 'seeds', command: 'npm run sim -- --seeds 1000 --from "$(date -u +%y%j)000"', minutesMax: 240 },
+    { name: 'damage', command: 'npm run sim:damage', minutesMax: 330 },
+    { name: 'mutants', command: 'npm run sim:mutants', minutesMax: 330 },
+    {
+      name: 'fuzz',
+      command: 'npm run fuzz -- --inputs 200000 && npm run fuzz -- --mutants --inputs 2000000',
+      minutesMax: 240,
+    },
+    {
+      name: 'conformance',
+      command: 'npm run test:conformance',
+      minutesMax: 240,
+      programs: ['kcat', 'pg_ctlcluster', 'go', 'ip', ...java],
+    },
+    {
+      name: 'deploy',
+      command: 'npm run test:deploy',
+      minutesMax: 180,
+      programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter'],
+    },
+    { name: 'chaos', command: `${chaos} --profile nightly --once`, minutesMax: 330, programs: [...faults, ...java] },
+  ],
+};
+
+/** Selects stages by the arguments `[PROFILE] [STAGE…]`. Exits with status 2 if a name is unknown. */
+export function selectStages(argv: readonly string[]): readonly Stage[] {
+  const [profile = '', ...names] = Object.hasOwn(profiles, argv[0] ?? '') ? argv : ['pull-request', ...argv];
+  const stages = profiles[profile] as readonly Stage[];
+  const unknown = names.filter((name) => !stages.some((stage) => stage.name === name));
+  if (unknown.length === 0) return stages.filter(({ name }) => names.length === 0 || names.includes(name));
+  console.error(`unknown stage: ${unknown.join(', ')}\nusage: .ci/run [PROFILE] [STAGE...]`);
+  for (const [name, all] of Object.entries(profiles))
+    console.error(`  ${name}: ${all.map((one) => one.name).join(' ')}`);
+  return process.exit(2);
+}

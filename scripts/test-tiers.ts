@@ -1,0 +1,56 @@
+/**
+ * The tiers of the vitest files. `vitest run --mode NAME` runs one tier; without a mode, any file can be selected by
+ * its path. Every test file belongs to exactly one tier, which `test-tiers.test.ts` verifies.
+ */
+export interface Tier {
+  /** The npm script that runs the tier. */
+  readonly script: string;
+  readonly include: readonly string[];
+  readonly exclude: readonly string[];
+}
+
+/** The system tests that `npm test` runs in addition to the unit tests. */
+const smoke = [
+  'tests/streams/golden.test.ts',
+  'tests/compatibility/formats/formats.test.ts',
+  'tests/simulation/swarm.test.ts',
+  'tests/processes/leader-failover.test.ts',
+];
+
+/** The files that only the nightly profile has time for. Remove a file here to run it for every pull request. */
+const slow = [
+  'tests/simulation/kept-seeds.test.ts',
+  'tests/streams/takeover.test.ts',
+  'tests/chaos/chaos.test.ts',
+  'tests/package/naru.test.ts',
+  'tests/package/toolchains.test.ts',
+  'tests/processes/console-tools.test.ts',
+  'tests/processes/examples.test.ts',
+  'tests/processes/group-tools.test.ts',
+  'tests/processes/resource-limits.test.ts',
+  'tests/processes/tls-between-nodes.test.ts',
+  'tests/processes/waiting.test.ts',
+];
+
+const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';
+
+export const tiers: Readonly<Record<string, Tier>> = {
+  quick: {
+    script: 'test',
+    include: ['{packages,services,scripts,tests/harness,tests/fuzz}/**/*.test.ts', 'tests/*.test.ts', ...smoke],
+    exclude: [simulationsBesideCode],
+  },
+  simulation: {
+    script: 'test:simulation',
+    include: ['tests/{simulation,streams}/**/*.test.ts', simulationsBesideCode],
+    exclude: [...smoke, ...slow],
+  },
+  'end-to-end': {
+    script: 'test:end-to-end',
+    include: ['tests/{processes,console,package,manual,chaos,conformance,deploy}/**/*.test.ts'],
+    exclude: [...smoke, ...slow],
+  },
+  // The script selects the whole folder, so it also repeats the short test of the data formats.
+  compatibility: { script: 'test:compatibility', include: ['tests/compatibility/**/*.test.ts'], exclude: smoke },
+  slow: { script: 'test:slow', include: slow, exclude: [] },
+};
