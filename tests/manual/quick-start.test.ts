@@ -1,0 +1,99 @@
+// Follows the tutorials in docs/start/ as a reader would. The commands, programs and expected output come from the
+// pages. Only the ports are changed.
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePortOffset } from '../../bench/local-cluster.ts';
+import { type CodeBlock, codeBlocks, read, root } from './pages.ts';
+
+const timeout = 240_000;
+const [start, ...quickStart] = codeBlocks(read('docs/start/quick-start.md'));
+const firstProgram = codeBlocks(read('docs/start/first-program.md'));
+
+let directory: string;
+let portOffset: number;
+let cluster: ChildProcess;
+let exited: Promise<unknown[]>;
+let startOutput = '';
+
+function withFreePorts(text: string): string {
+  return text.replaceAll(/(?<=localhost:)\d+/g, (port) => String(Number(port) + portOffset));
+}
+
+function codeIn(blocks: readonly CodeBlock[], language: string): string[] {
+  return blocks.filter((block) => block.language === language).map(({ code }) => withFreePorts(code));
+}
+
+/** Runs commands in one shell, which stops at the first failure. Returns the output as a terminal would show it. */
+async function shell(commands: string): Promise<string> {
+  const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
+  const argv = ['-e', '-o', 'pipefail', '-c', `exec 2>&1\n${commands}`];
+  const { stdout } = await promisify(execFile)('bash', argv, { cwd: directory, env, timeout }).catch((error) => {
+    throw new Error(`${error.message}\n${error.stdout}`);
+  });
+  return stdout;
+}
+
+/** Creates a directory that has the repository's scripts and tools, and in which `naru` resolves to the sources. */
+async function createProject(): Promise<void> {
+  directory = await mkdtemp(join(tmpdir(), 'naru-start-'));
+  await symlink(join(root, 'bin'), join(directory, 'bin'));
+  const { scripts } = JSON.parse(read('package.json'));
+  await writeFile(join(directory, 'package.json'), JSON.stringify({ scripts }));
+  const naru = join(directory, 'node_modules/naru');
+  await mkdir(naru, { recursive: true });
+  await symlink(join(root, 'services'), join(naru, 'services'));
+  const exports = { '.': './services/client/src/index.ts', './testing': './services/testing/src/index.ts' };
+  await writeFile(join(naru, 'package.json'), JSON.stringify({ exports }));
+}
+
+beforeAll(async () => {
+  await createProject();
+  portOffset = await freePortOffset(3, 3);
+  // A separate process group lets the test signal npm and the cluster together, as Ctrl-C does.
+  const command = `${start?.code.trim()} -- --port-offset ${portOffset} 2>&1`;
+  cluster = spawn(command, { cwd: directory, shell: true, detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
+  exited = once(cluster, 'close');
+  await new Promise<void>((resolve, reject) => {
+    cluster.stdout?.setEncoding('utf8').on('data', (text: string) => {
+      startOutput += text;
+      if (startOutput.includes('/console\n')) resolve();
+    });
+    exited.then(() => reject(new Error(`the cluster exited:\n${startOutput}`)), reject);
+  });
+}, timeout);
+
+afterAll(async () => {
+  if (cluster?.pid !== undefined && cluster.exitCode === null) process.kill(-cluster.pid, 'SIGINT');
+  await exited;
+  await rm(directory, { recursive: true });
+}, timeout);
+
+test('the cluster prints the output that the README shows', () => {
+  const normalize = (text: string): string => text.replace(/after [\d.]+ s/, 'after … s').replaceAll(/\s+/g, ' ');
+  const [session = ''] = codeIn(codeBlocks(read('README.md')), 'console');
+  const [, shown] = session.split('$ npm start\n');
+  expect(shown).toContain('Naru is ready');
+  expect(normalize(startOutput)).toContain(normalize(shown as string));
+});
+
+test('the first program prints the output that its page shows, and its test passes', { timeout }, async () => {
+  for (const code of codeIn(firstProgram, 'ts'))
+    await writeFile(join(directory, /^\/\/ (\S+)/.exec(code)?.[1] as string), code);
+  const [runProgram = '', runTest = ''] = codeIn(firstProgram, 'sh').filter((code) => code.startsWith('node '));
+  expect(await shell(runProgram)).toContain(codeIn(firstProgram, 'text')[0]);
+  expect(await shell(runTest)).toMatch(/ pass 1$/m);
+});
+
+// This test is the last, because the quick start ends by stopping the cluster.
+test('the commands of the quick start print the output that the page shows', { timeout }, async () => {
+  const output = await shell(codeIn(quickStart, 'sh').join(''));
+  // While a broker is down, the tools may also log warnings.
+  const printed = output.replaceAll(/^naru WARN .*\n/gm, '').replace(/\(pid \d+\)/, '(pid …)');
+  expect(printed).toBe(codeIn(quickStart, 'text').join(''));
+  expect(await exited).toEqual([0, null]);
+});
