@@ -14,7 +14,7 @@ groups:
           description: >-
             No replica that has all acknowledged records is running, so these partitions can be neither written nor
             read. Start the brokers that the condition partitions-without-leader names in the controller's log.
-          runbook: docs/operations/monitoring.md#narupartitionsoffline
+          runbook: docs/operations/alerts.md#narupartitionsoffline
 
       - alert: NaruWritesRefused
         expr: sum by (cluster, namespace) (kafka_server_replicamanager_underminisrpartitioncount) > 0
@@ -25,7 +25,7 @@ groups:
           description: >-
             Fewer replicas than min.insync.replicas are in sync. Start the brokers that are down; if none is, look
             for a slow disk or network at the followers.
-          runbook: docs/operations/monitoring.md#naruwritesrefused
+          runbook: docs/operations/alerts.md#naruwritesrefused
 
       - alert: NaruRecordsMayBeLost
         expr: >-
@@ -36,7 +36,7 @@ groups:
           description: >-
             An unclean election was asked for, or unclean.leader.election.enable allows it. Records that only the
             former leader had are gone. Compare what producers sent with what the topics have.
-          runbook: docs/operations/monitoring.md#narurecordsmaybelost
+          runbook: docs/operations/alerts.md#narurecordsmaybelost
 
       - alert: NaruCoordinatorsWithoutLeader
         expr: sum by (cluster, namespace) (naru_coordinator_leads) == 0
@@ -47,7 +47,7 @@ groups:
           description: >-
             Fewer than a majority of the coordinators run or reach each other. Brokers keep serving, but no
             partition gets a new leader. Start the missing coordinators, or repair the network between them.
-          runbook: docs/operations/monitoring.md#narucoordinatorswithoutleader
+          runbook: docs/operations/alerts.md#narucoordinatorswithoutleader
 
       - alert: NaruUnderReplicated
         expr: sum by (cluster, namespace) (kafka_server_replicamanager_underreplicatedpartitions) > 0
@@ -58,7 +58,7 @@ groups:
           description: >-
             A broker is down, or a follower cannot keep up with its leader. Start the broker; if all run, look at
             the sync times and the network of the follower.
-          runbook: docs/operations/monitoring.md#naruunderreplicated
+          runbook: docs/operations/alerts.md#naruunderreplicated
 
       - alert: NaruControllerMissing
         expr: sum by (cluster, namespace) (kafka_controller_kafkacontroller_activecontrollercount) != 1
@@ -69,7 +69,7 @@ groups:
           description: >-
             Without a controller no partition gets a new leader and no topic is created. Brokers elect one by
             themselves when they reach the coordinators: look at those first.
-          runbook: docs/operations/monitoring.md#narucontrollermissing
+          runbook: docs/operations/alerts.md#narucontrollermissing
 
   - name: naru-nodes
     rules:
@@ -82,7 +82,7 @@ groups:
           description: >-
             The process has ended or hangs, the host is down, or Prometheus cannot reach its HTTP port
             (metrics.port, metrics.host). The last lines of its log tell the reason.
-          runbook: docs/operations/monitoring.md#narunodedown
+          runbook: docs/operations/alerts.md#narunodedown
 
       - alert: NaruNodeBlocked
         expr: naru_condition{condition=~"coordinators-unreachable|not-registered|disk-full|disk-hangs"} == 1
@@ -91,7 +91,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot serve clients: {{ $labels.condition }}"
           description: The node's log has the cause and what to do. The node continues by itself when the cause is gone.
-          runbook: docs/operations/monitoring.md#narunodeblocked
+          runbook: docs/operations/alerts.md#narunodeblocked
 
       - alert: NaruNodeCondition
         # The conditions that concern the whole cluster have alerts above.
@@ -105,7 +105,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.condition }}"
           description: The node continues to run. Its log has the cause and what to do.
-          runbook: docs/operations/monitoring.md#narunodecondition
+          runbook: docs/operations/alerts.md#narunodecondition
 
       - alert: NaruDiskFillsUp
         expr: >-
@@ -119,7 +119,7 @@ groups:
           description: >-
             When less than 1 MiB is free the broker refuses records. Lower retention.ms or retention.bytes of large
             topics, move partitions to other brokers, or enlarge the disk.
-          runbook: docs/operations/monitoring.md#narudiskfillsup
+          runbook: docs/operations/alerts.md#narudiskfillsup
 
       - alert: NaruDiskSlow
         expr: naru_disk_sync_seconds{quantile="0.95"} > 0.25
@@ -130,7 +130,7 @@ groups:
           description: >-
             Every acknowledgement waits for a sync. Other programs use the disk, its volume type is too slow, or its
             burst credits are used up.
-          runbook: docs/operations/monitoring.md#narudiskslow
+          runbook: docs/operations/alerts.md#narudiskslow
 
       - alert: NaruBrokerBusy
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
@@ -141,7 +141,7 @@ groups:
           description: >-
             A broker uses one core for its requests. Move leaders to other brokers, add brokers (several fit on a
             host with several cores), or let clients send larger batches.
-          runbook: docs/operations/monitoring.md#narubrokerbusy
+          runbook: docs/operations/alerts.md#narubrokerbusy
 
       - alert: NaruRequestsWait
         expr: kafka_network_requestchannel_requestqueuesize > 0
@@ -152,7 +152,7 @@ groups:
           description: >-
             Requests that are not answered yet reach queued.max.request.bytes, so the broker slows its clients down.
             Look for slow syncs or slow followers; if there are none, raise the setting.
-          runbook: docs/operations/monitoring.md#narurequestswait
+          runbook: docs/operations/alerts.md#narurequestswait
 
       - alert: NaruOpenFiles
         expr: process_open_fds{job=~"(.+/)?naru"} / process_max_fds > 0.8
@@ -163,7 +163,7 @@ groups:
           description: >-
             At the limit a broker cannot open segments and accepts no connections. Raise LimitNOFILE of its unit, or
             find the clients that open many connections.
-          runbook: docs/operations/monitoring.md#naruopenfiles
+          runbook: docs/operations/alerts.md#naruopenfiles
 
       - alert: NaruLogsNotCompacted
         expr: naru_uncleanable_logs > 0
@@ -174,7 +174,7 @@ groups:
           description: >-
             Compaction of these logs failed, so they grow. The log of the broker has the reason. Restart the broker
             when it is removed.
-          runbook: docs/operations/monitoring.md#narulogsnotcompacted
+          runbook: docs/operations/alerts.md#narulogsnotcompacted
 
       - alert: NaruTransactionsHang
         expr: sum by (cluster, namespace) (kafka_server_replicamanager_partitionswithlatetransactionscount) > 0
@@ -185,7 +185,7 @@ groups:
           description: >-
             Consumers with read_committed wait for it, and compaction stops there. Its coordinator should have ended
             it long ago. Find it with kafka-transactions.sh find-hanging and abort it.
-          runbook: docs/operations/monitoring.md#narutransactionshang
+          runbook: docs/operations/alerts.md#narutransactionshang
 
   - name: naru-groups
     rules:
@@ -201,7 +201,7 @@ groups:
           description: >-
             The group has members and records to read, but has committed nothing for 10 minutes. A consumer hangs,
             fails at the same record again and again, or does not commit.
-          runbook: docs/operations/monitoring.md#naruconsumersstuck
+          runbook: docs/operations/alerts.md#naruconsumersstuck
 
       - alert: NaruConsumersLag
         expr: >-
@@ -214,4 +214,4 @@ groups:
           description: >-
             Records arrive faster than the group processes them, or its consumers are gone. Start more consumers, up
             to the number of partitions, or find what slows them down.
-          runbook: docs/operations/monitoring.md#naruconsumerslag
+          runbook: docs/operations/alerts.md#naruconsumerslag
