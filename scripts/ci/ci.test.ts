@@ -40,8 +40,8 @@ describe('a stage', () => {
   });
 
   test('that fails after its tests have passed is a failure, and leaves its log', async () => {
-    const files = { 'a.log': '.\n', 'a.xml': expect.stringContaining('failures="1"') };
-    const outcome = await run(`${counts(5)}; echo . >&2; exit 3`);
+    const files = { 'a.log': '\n', 'a.xml': expect.stringContaining('failures="1"') };
+    const outcome = await run(`${counts(5)}; echo >&2; exit 3`);
     expect(outcome).toEqual({ passed: 5, failed: 1, skipped: 0, remarks: ['exit status 3'], files });
   });
 
