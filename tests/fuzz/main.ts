@@ -13,11 +13,12 @@ import type { Progress } from './engine/worker.ts';
 import { keepFinding, keepInputs, targetNames } from './inputs.ts';
 import { fuzzMutants } from './mutants.ts';
 
-const usage = `npm run fuzz -- [TARGET ...] [--minutes 10] [--seed N] [--keep] [--mutants] [--list]
+const usage = `npm run fuzz -- [TARGET ...] [--minutes 10 | --inputs N] [--seed N] [--keep] [--mutants] [--list]
 Gives generated input to our own decoders, and reports what makes one crash, hang, use too much memory, or decode
 something else than was encoded. It goes on with the inputs that reach the most code. Nothing is sent anywhere.
    TARGET         only these; all others have their turn one after another
    --minutes 10   time for all targets together
+   --inputs N     number of inputs for each target or mutant, instead of a time limit
    --seed N       tries the same inputs as an earlier run with this seed
    --keep         keeps inputs that reach more code than the seeds, for later runs and for npm test
    --mutants      takes one limit or check out of a decoder at a time: each must be found
@@ -49,18 +50,19 @@ interface SearchOptions {
   readonly names: readonly string[];
   readonly seed: number;
   readonly ms: number;
+  readonly inputsMax: number;
   readonly signal: AbortSignal;
   readonly keeps: boolean;
 }
 
 /** Returns whether no target has a fault. */
-async function searchAll({ names, seed, ms, signal, keeps }: SearchOptions): Promise<boolean> {
+async function searchAll({ names, seed, ms, inputsMax, signal, keeps }: SearchOptions): Promise<boolean> {
   const results: TestResult[] = [];
   for (const name of names) {
     const onProgress = (progress: Progress): void => {
       if (process.stdout.isTTY) process.stdout.write(`\r${statusLine(name, progress)}`);
     };
-    const result = await runTarget({ name, seed, ms: ms / names.length, signal, onProgress });
+    const result = await runTarget({ name, seed, ms: ms / names.length, inputsMax, signal, onProgress });
     console.log(`${process.stdout.isTTY ? '\r' : ''}${statusLine(name, result)}`);
     if (signal.aborted) break;
     results.push({ name, outcome: result.finding === undefined ? 'passed' : 'failed', detail: result.finding?.fault });
@@ -76,11 +78,19 @@ async function searchAll({ names, seed, ms, signal, keeps }: SearchOptions): Pro
 }
 
 /** Returns whether the search finds all mutants of these targets. */
-async function findMutants({ names, seed, ms, signal }: SearchOptions): Promise<boolean> {
+async function findMutants({ names, seed, ms, inputsMax, signal }: SearchOptions): Promise<boolean> {
   const wanted = fuzzMutants.filter(({ target }) => names.includes(target));
   let found = 0;
   for (const mutant of wanted) {
-    const options = { name: mutant.target, seed, ms: ms / wanted.length, mutant, signal, onProgress: () => {} };
+    const options = {
+      name: mutant.target,
+      seed,
+      ms: ms / wanted.length,
+      inputsMax,
+      mutant,
+      signal,
+      onProgress: () => {},
+    };
     const { finding, runs } = await runTarget(options);
     if (signal.aborted) break;
     if (finding !== undefined) found++;
@@ -97,6 +107,7 @@ await runCommand(async () => {
   const given = optionsFrom === -1 ? argv : argv.slice(0, optionsFrom);
   const values = parseOptions(argv.slice(given.length), {
     minutes: { type: 'string', default: '10' },
+    inputs: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * seedsMax)) },
     keep: { type: 'boolean', default: false },
     mutants: { type: 'boolean', default: false },
@@ -109,9 +120,10 @@ await runCommand(async () => {
   if (values.help || values.list) return 0;
   const seed = wholeNumber('seed', values.seed, 0);
   const signal = interruption();
-  const ms = positiveNumber('minutes', values.minutes) * 60_000;
+  const inputsMax = values.inputs === undefined ? Infinity : wholeNumber('inputs', values.inputs, 1);
+  const ms = values.inputs === undefined ? positiveNumber('minutes', values.minutes) * 60_000 : Infinity;
   console.log(`seed ${seed}`);
-  const search = { names, seed, ms, signal, keeps: values.keep };
+  const search = { names, seed, ms, inputsMax, signal, keeps: values.keep };
   const isGood = values.mutants ? await findMutants(search) : await searchAll(search);
   return signal.aborted ? interruptedStatus : isGood ? 0 : 1;
 });

@@ -13,15 +13,17 @@ export interface RunOptions {
   readonly name: string;
   readonly seed: number;
   readonly ms: number;
+  readonly inputsMax?: number;
   readonly mutant?: WrongLine | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: Progress) => void;
 }
 
 /** Searches for faults of one target, in a thread that may hang or run out of memory. */
-export async function runTarget({ name, seed, ms, mutant, signal, onProgress }: RunOptions): Promise<Progress> {
+export async function runTarget(options: RunOptions): Promise<Progress> {
+  const { name, seed, ms, inputsMax = Infinity, mutant, signal, onProgress } = options;
   const current = new CurrentInput(inputBytesMax);
-  const task: Task = { name, seed, ms, memory: current.memory, mutant };
+  const task: Task = { name, seed, ms, inputsMax, memory: current.memory, mutant };
   const worker = new Worker(new URL('worker.ts', import.meta.url), {
     workerData: task,
     resourceLimits: { maxOldGenerationSizeMb: heapMegabytesMax },

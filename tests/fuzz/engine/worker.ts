@@ -11,6 +11,7 @@ export interface Task {
   readonly name: string;
   readonly seed: number;
   readonly ms: number;
+  readonly inputsMax: number;
   readonly memory: SharedArrayBuffer;
   /** Put into the product's code. */
   readonly mutant: WrongLine | undefined;
@@ -32,7 +33,7 @@ export interface Progress {
 const turnMs = 20;
 const reportMs = 1_000;
 
-async function work({ name, seed, ms, memory, mutant }: Task): Promise<void> {
+async function work({ name, seed, ms, inputsMax, memory, mutant }: Task): Promise<void> {
   if (mutant !== undefined) injectLine(mutant);
   const coverage = new Coverage();
   coverage.install();
@@ -60,8 +61,9 @@ async function work({ name, seed, ms, memory, mutant }: Task): Promise<void> {
     if (finding !== undefined) return report(finding);
   }
   const endMs = performance.now() + ms;
-  for (let reportedMs = 0; performance.now() < endMs; await setImmediate()) {
-    for (const turnEndMs = performance.now() + turnMs; performance.now() < turnEndMs; ) {
+  const isOver = (atMs: number): boolean => performance.now() >= atMs || search.runs >= inputsMax;
+  for (let reportedMs = 0; !isOver(endMs); await setImmediate()) {
+    for (const turnEndMs = performance.now() + turnMs; !isOver(turnEndMs); ) {
       const finding = await search.step();
       if (finding !== undefined) return report(finding);
     }
