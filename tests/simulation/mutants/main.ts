@@ -26,7 +26,7 @@ test file must make that file fail instead.
    --from 1           first seed
    --fresh            ignore the known seeds, to see how many seeds it takes
    --workers 2        number of mutants to search for at the same time
-   --minutes 60       start no new seed after this time
+   --minutes 60       start no new seed after this time; by default there is no time limit
    --list             print all mutants
 npm run sim -- --seed N --mutant NAME --trace shows how a mutant was found, --minimise with how few faults.
 Exit status 1: a mutant was not found. 2: wrong arguments. 130: interrupted.`;
@@ -194,7 +194,7 @@ await runCommand(async () => {
     from: { type: 'string', default: '1' },
     fresh: { type: 'boolean', default: false },
     workers: { type: 'string', default: '2' },
-    minutes: { type: 'string', default: '60' },
+    minutes: { type: 'string' },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
@@ -204,7 +204,7 @@ await runCommand(async () => {
     from: wholeNumber('from', values.from, 0),
     isFresh: values.fresh,
     workers: wholeNumber('workers', values.workers),
-    deadlineMs: 60_000 * positiveNumber('minutes', values.minutes),
+    deadlineMs: values.minutes === undefined ? Infinity : 60_000 * positiveNumber('minutes', values.minutes),
   };
   if (values.help) console.log(usage);
   else if (values.list) list();
