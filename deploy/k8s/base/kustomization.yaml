@@ -26,4 +26,4 @@ labels:
 
 images:
   - name: naru
-    newTag: 0.2.0
+    newTag: 0.3.0
