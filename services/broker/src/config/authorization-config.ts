@@ -1,12 +1,12 @@
 import { ConfigError, defineConfig } from '@naru/config';
 
-/** Kafka's classes that decide by ACLs. Both names select the same authorizer. */
+/** Kafka's ACL authorizer classes. Both names select the same authorizer. */
 const authorizerClasses = [
   'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'kafka.security.authorizer.AclAuthorizer',
 ];
 
-/** The settings that say who may do what. */
+/** The settings of authorization and the audit log. */
 export const { settings: authorizationSettings } = defineConfig({
   'authorizer.class.name': {
     type: 'string',
@@ -40,7 +40,7 @@ export interface AccessConfig {
   readonly allowsWithoutAcls: boolean;
 }
 
-/** How clients are protected from each other. */
+/** The parts of the configuration that enable TLS, SASL and authorization. */
 export interface SecurityConfig {
   readonly access: AccessConfig | undefined;
   /** By listener. */
@@ -78,7 +78,7 @@ function superUsersOf(text: string): ReadonlySet<string> {
   throw new ConfigError('super.users', `'super.users' has '${wrong}', which is not User:name, such as User:admin`);
 }
 
-/** Whether the settings ask for TLS, logins or access control. */
+/** Whether TLS, SASL or authorization is enabled. */
 export function isSecured({ access, listenerTls, logins }: SecurityConfig): boolean {
   return access !== undefined || listenerTls.size > 0 || logins.size > 0;
 }

@@ -73,17 +73,17 @@ type Parsed = ConfigValues<typeof brokerConfigDefinition.settings>;
 /** The parsed settings, with the broker id and the topic defaults that follow from them. */
 export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly 'broker.id': number;
-  /** The result of all settings about listeners. */
+  /** The parsed listener settings. */
   readonly listening: Listeners;
-  /** The settings of every listener that uses TLS, by its name. */
+  /** The settings of each listener that uses TLS, by listener name. */
   readonly listenerTls: ReadonlyMap<string, ListenerTlsValues>;
-  /** The settings of single listeners that were given, without secrets, by their whole names. */
+  /** The per-listener settings that were specified, by their full names. The values of secrets are omitted. */
   readonly listenerSettings: ReadonlyMap<string, string>;
-  /** `broker.principals`; undefined if brokers do not prove who they are. */
+  /** `broker.principals`. Undefined if brokers do not authenticate to each other. */
   readonly brokerPrincipals?: NodePrincipals | undefined;
-  /** How clients log in, by the names of the listeners that ask for it. */
+  /** The SASL configuration of each listener that requires authentication, by listener name. */
   readonly logins: ReadonlyMap<string, ListenerSasl>;
-  /** `listener.name.<name>.max.connections` and the like. */
+  /** Per-listener limits such as `listener.name.<name>.max.connections`. */
   readonly listenerLimits: ListenerLimits;
   /** `max.connections.per.ip.overrides`. */
   readonly connectionsPerAddress: ReadonlyMap<string, number>;
@@ -91,11 +91,11 @@ export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly access: AccessConfig | undefined;
   readonly topicDefaults: LogConfig;
   /**
-   * `offsets.topic.replication.factor` was given. Then `__consumer_offsets` is only created when there are that many
-   * brokers.
+   * Whether `offsets.topic.replication.factor` was specified. If so, `__consumer_offsets` is created only when that
+   * many brokers exist.
    */
   readonly isOffsetsFactorGiven: boolean;
-  /** The same for `__transaction_state`. */
+  /** Whether the replication factor of `__transaction_state` was specified, with the same effect. */
   readonly isTransactionsFactorGiven: boolean;
   /** One line for each reason why some of the given settings have no effect. */
   readonly remarks: readonly string[];
@@ -113,7 +113,7 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   problems.attempt(() => checkDirectory(parsed['log.dirs']));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
-  // With an invalid listener setting, further errors about listeners would only confuse.
+  // If a listener setting is invalid, further errors about listeners would be misleading.
   const listening = problems.concerns(listenerKeys) ? undefined : problems.attempt(() => parseListeners(parsed));
   const listenerTls = listening && problems.attempt(() => listenerTlsOf(parsed, ofListeners, listening.bound));
   const brokerPrincipals =

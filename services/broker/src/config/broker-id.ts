@@ -5,7 +5,7 @@ interface Ids {
   readonly 'node.id': number | undefined;
 }
 
-/** `node.id` is another name of `broker.id`. */
+/** `node.id` is an alias of `broker.id`. */
 export function brokerIdOf({ 'broker.id': brokerId, 'node.id': nodeId }: Ids): number {
   if (brokerId !== undefined && nodeId !== undefined && brokerId !== nodeId) {
     throw new ConfigError(

@@ -17,11 +17,11 @@ import { unsupportedBrokerSetting, unusedBrokerSettings } from './unused-broker-
 
 /**
  * Settings that can be changed at run time (KIP-226), for one broker in `/config/brokers/ID` or for all brokers in
- * `/config/brokers/<default>`. A value for one broker overrides one for all brokers, and both override the properties
+ * `/config/brokers/<default>`. A per-broker value overrides a cluster-wide value, and both override the properties
  * file.
  */
 const names = [
-  // Topic defaults. They apply to all logs of the broker at once.
+  // Topic defaults. They apply immediately to all logs of the broker.
   'message.max.bytes',
   'log.cleanup.policy',
   'log.segment.bytes',
@@ -60,8 +60,8 @@ type DynamicName = (typeof names)[number];
 const changeable: ReadonlySet<string> = new Set(names);
 
 /**
- * Kafka allows changing these at run time. Here they are defaults of the controller, and all brokers must have the same
- * values, since any of them can become controller.
+ * Kafka allows changing these at run time. In Naru they are defaults of the controller, and all brokers must have the
+ * same values, because any broker can become the controller.
  */
 const ofController = ['min.insync.replicas', 'unclean.leader.election.enable'];
 
@@ -92,10 +92,10 @@ function addressProblem(items: readonly string[]): string | undefined {
   }
 }
 
-/** Kafka does not read it from the properties file either. */
+/** Kafka does not read this setting from the properties file either. */
 const followerRate: string = 'follower.replication.throttled.rate';
 
-/** Every key that can be given for a broker at run time. */
+/** Every key that can be set for a broker at run time. */
 export const dynamicConfigDefinition = defineConfig(
   {
     ...unusedBrokerSettings,
@@ -153,7 +153,7 @@ export class DynamicConfig {
     return this.#connectionsPerAddress;
   }
 
-  /** `listener.name.<name>.max.connections` and the like; undefined: no limit of its own. */
+  /** A per-listener limit such as `listener.name.<name>.max.connections`. Undefined if the listener has none. */
   limitOf(listener: string, name: ListenerLimit): number | undefined {
     return this.#listenerLimits.get(listenerLimitKey(listener, name));
   }
@@ -167,7 +167,7 @@ export class DynamicConfig {
     return this.#values[name];
   }
 
-  /** The overrides of this broker and those of all brokers, as stored in the coordinators' tree. */
+  /** The per-broker and cluster-wide overrides, as stored in the coordinators' tree. */
   get overrides(): { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } {
     return { own: this.#own, ofAll: this.#ofAll };
   }
@@ -200,7 +200,7 @@ export class DynamicConfig {
     this.#logger.info({ own: withoutSecrets(this.#own), ofAll: withoutSecrets(this.#ofAll) }, 'dynamic settings');
   }
 
-  /** These settings are stored and shown, but change nothing. Each is logged once. */
+  /** These settings are stored and described, but have no effect. Each is logged once. */
   #warnWithoutEffect(): void {
     for (const name of [...this.#ofAll.keys(), ...this.#own.keys()]) {
       const reason = dynamicConfigDefinition.settingOf(name)?.withoutEffect;

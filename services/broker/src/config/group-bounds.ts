@@ -14,7 +14,7 @@ export type BrokerValues = Readonly<Record<string, unknown>>;
 interface Bounds {
   readonly min: number;
   readonly max: number;
-  /** The broker settings that have these limits. */
+  /** The broker settings that define these limits. */
   readonly keys: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export function groupBounds(name: string, broker: BrokerValues): Bounds {
   return { min: Number(broker[min] ?? 0), max: Number(broker[max] ?? Number.POSITIVE_INFINITY), keys };
 }
 
-/** The end of a sentence about a value outside its limits; undefined for one within them. */
+/** Returns the end of an error message if the value is outside its limits, and otherwise undefined. */
 export function boundsProblem(name: string, value: number, broker: BrokerValues): string | undefined {
   const { min, max, keys } = groupBounds(name, broker);
   return value >= min && value <= max ? undefined : `must be from ${min} to ${max} (${keys.join(', ')})`;

@@ -9,7 +9,7 @@ import { securityProtocols } from '../metadata/endpoint.ts';
 import type { Listeners } from './listener-config.ts';
 import type { ListenerTlsValues } from './tls-config.ts';
 
-/** How brokers reach each other and the coordinators, and how they prove who they are. */
+/** How brokers connect and authenticate to each other and to the coordinators. */
 export const interBrokerSecuritySettings = {
   'inter.broker.listener.name': {
     type: 'string',
@@ -37,8 +37,8 @@ export const interBrokerSecuritySettings = {
 const key = 'broker.principals';
 
 /**
- * Whose certificates belong to brokers; undefined if brokers do not prove who they are. Throws a `ConfigError` if they
- * could not, although they are to use a listener with TLS.
+ * Returns the principals whose certificates identify brokers, or undefined if brokers do not authenticate. Throws a
+ * `ConfigError` if the inter-broker listener uses TLS but brokers could not authenticate on it.
  */
 export function brokerPrincipalsOf(
   text: string,

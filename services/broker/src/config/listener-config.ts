@@ -21,17 +21,20 @@ export const listenerKeys: readonly (keyof ListenerSettings)[] = [
 ];
 
 export interface Listeners {
-  /** The addresses to bind. Port 0: a free port. */
+  /** The addresses to bind. Port 0 selects a free port. */
   readonly bound: readonly Endpoint[];
-  /** The addresses for clients and other brokers. Port 0: the port that was bound. No host: the name of the machine. */
+  /**
+   * The addresses for clients and other brokers. Port 0 stands for the bound port, and an empty host for the name of
+   * the machine.
+   */
   readonly advertised: readonly Endpoint[];
   /** The name of the listener that brokers use to reach each other. */
   readonly interBroker: string;
-  /** Another one at which brokers are served, while the cluster changes to `interBroker`. */
+  /** A second listener that accepts brokers while the cluster migrates to `interBroker`. */
   readonly formerInterBroker?: string | undefined;
 }
 
-/** What to write instead of settings with which brokers would log in at each other. */
+/** The suggested fix for settings that request SASL between brokers. */
 export const brokersNeedTls =
   'add BROKERS://:9093 to listeners and BROKERS:SSL to listener.security.protocol.map, and set inter.broker.listener.name=BROKERS, broker.principals and listener.name.brokers.ssl.client.auth=required';
 
@@ -133,7 +136,7 @@ function requireAdvertisable(bound: readonly Endpoint[], advertised: readonly En
   }
 }
 
-/** Brokers prove who they are by their certificates. */
+/** Brokers authenticate with certificates, not with SASL. */
 function refuseLogins(interBroker: string, bound: readonly Endpoint[]): void {
   const protocol = bound.find(({ listener }) => listener === interBroker)?.protocol;
   if (protocol === 'PLAINTEXT' || protocol === 'SSL') return;

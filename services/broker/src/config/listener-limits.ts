@@ -2,7 +2,7 @@ import { type ConfigInput, defineConfig, type ProblemCollector, type Setting } f
 import type { Endpoint } from '../metadata/endpoint.ts';
 import { ofListener } from './tls-config.ts';
 
-/** Limits that a listener can have for itself, as `listener.name.<name>.max.connections` (KIP-402, KIP-612). */
+/** Limits that can be set per listener, such as `listener.name.<name>.max.connections` (KIP-402, KIP-612). */
 const definition = defineConfig({
   'max.connections': {
     type: 'int',
@@ -18,7 +18,7 @@ const definition = defineConfig({
 
 export type ListenerLimit = keyof typeof definition.settings;
 
-/** Limits by the whole name of their setting. */
+/** Limits by the full name of their setting. */
 export type ListenerLimits = ReadonlyMap<string, number>;
 
 const ofLimit = /^listener\.name\.([^.]+)\.(max\.connections|max\.connection\.creation\.rate)$/;
@@ -27,13 +27,15 @@ export function listenerLimitKey(listener: string, name: ListenerLimit): string 
   return `listener.name.${listener.toLowerCase()}.${name}`;
 }
 
-/** The definition of a limit as a setting that is changed while the broker runs. */
+/** The definition of a per-listener limit as a dynamic setting. */
 export function dynamicListenerLimit(key: string): Setting | undefined {
   const [, , name] = ofLimit.exec(key) ?? [];
   return name === undefined ? undefined : definition.settings[name as ListenerLimit];
 }
 
-/** Takes the limits of single listeners out of the settings: they are in no table, because names are free. */
+/**
+ * Separates the per-listener limits from the other settings. No table lists them, because listener names are arbitrary.
+ */
 export function separateListenerLimits(input: ConfigInput): {
   readonly rest: ConfigInput;
   readonly limits: ConfigInput;
@@ -43,7 +45,7 @@ export function separateListenerLimits(input: ConfigInput): {
   return { rest, limits };
 }
 
-/** The limits of the properties file. Those of a listener that does not exist have no effect, as in Kafka. */
+/** The limits in the properties file. Limits for a nonexistent listener have no effect, as in Kafka. */
 export function listenerLimitsOf(
   input: ConfigInput,
   listeners: readonly Endpoint[],
@@ -65,7 +67,7 @@ export function listenerLimitsOf(
   return { limits, remarks };
 }
 
-/** The limits among the settings that were changed while the broker runs. Invalid ones do not count. */
+/** The per-listener limits among the dynamic overrides. Invalid values are ignored. */
 export function listenerLimitsIn(overrides: Iterable<readonly [key: string, value: string]>): ListenerLimits {
   const limits = new Map<string, number>();
   for (const [key, value] of overrides) {

@@ -4,8 +4,8 @@ import { type ListenerSaslSetting, saslSettings, separateListenerSasl } from './
 import { dynamicListenerTls, type SeparatedSettings } from './tls-config.ts';
 
 /**
- * The definition of a setting of a single listener, such as `listener.name.clients.ssl.client.auth`. Undefined for an
- * unknown one and for those of single mechanisms: they may be secrets.
+ * The definition of a per-listener setting, such as `listener.name.clients.ssl.client.auth`. Undefined for unknown
+ * settings and for per-mechanism settings, which may be secrets.
  */
 export function listenerSettingOf(key: string): Setting | undefined {
   const [login] = separateListenerSasl({ [key]: '' }).ofListeners;
@@ -15,7 +15,7 @@ export function listenerSettingOf(key: string): Setting | undefined {
   return setting && ({ ...setting, isStatic: true } as Setting);
 }
 
-/** The settings of single listeners in the properties file, by their whole names. Those of secrets are empty. */
+/** The per-listener settings in the properties file, by their full names. The values of secrets are empty. */
 export function listenerSettings(
   tls: SeparatedSettings['ofListeners'],
   logins: readonly ListenerSaslSetting[],

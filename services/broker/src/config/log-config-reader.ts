@@ -21,7 +21,8 @@ export function logConfigReader(defaults: () => LogConfig, logger: Logger): (ove
 
 /**
  * A topic's configuration: the broker's defaults with the overrides of the topic. The controller has validated the
- * overrides. One that cannot be parsed here was written by a broker of another version; then the default applies.
+ * overrides, so an override that cannot be parsed was written by a broker of another version. The default applies in
+ * that case.
  */
 export function logConfigOf(defaults: LogConfig, overrides: ConfigOverrides, logger: Logger): LogConfig {
   const values: Record<string, unknown> = { ...defaults };
@@ -35,7 +36,7 @@ export function logConfigOf(defaults: LogConfig, overrides: ConfigOverrides, log
   return values as LogConfig;
 }
 
-/** Kafka 4 has two settings for what was one in Kafka 3. The older one applies where the newer one is not given. */
+/** Kafka 4 splits one setting of Kafka 3 into two. The older setting applies wherever a newer one is not specified. */
 function withNewerNames(overrides: ConfigOverrides): ConfigOverrides {
   const difference = overrides.get('message.timestamp.difference.max.ms');
   if (difference === undefined) return overrides;

@@ -8,7 +8,7 @@ import {
 } from '@naru/config';
 import { parseJaas } from '@naru/kafka-protocol';
 
-/** The settings of OAUTHBEARER, with Kafka's names and defaults. Each listener can have its own. */
+/** The settings of OAUTHBEARER, with Kafka's names and defaults. They can be overridden per listener. */
 export const oauthSettings = {
   'sasl.oauthbearer.jwks.endpoint.url': {
     type: 'string',
@@ -58,7 +58,7 @@ export const oauthSettings = {
 
 export type OauthValues = ConfigValues<typeof oauthSettings>;
 
-/** How tokens are checked on one listener. */
+/** How tokens are validated on one listener. */
 export interface OauthConfig {
   readonly keysUrl: URL;
   readonly issuer: string;
@@ -68,7 +68,7 @@ export interface OauthConfig {
   readonly refreshMs: number;
   readonly retryMs: number;
   readonly retryMsMax: number;
-  /** Settings of TLS for `keysUrl`, such as `ssl.truststore.location`. */
+  /** The TLS settings for `keysUrl`, such as `ssl.truststore.location`. */
   readonly tls: Readonly<Record<string, string>>;
 }
 
@@ -80,17 +80,17 @@ export function isOauthKey(key: string): boolean {
 }
 
 export interface OauthInput {
-  /** For messages. */
+  /** The listener name, for error messages. */
   readonly listener: string;
   readonly general: OauthValues;
-  /** The listener's own settings, and the names under which they stand in the file. */
+  /** The per-listener settings, and their full names in the properties file. */
   readonly own: ConfigInput;
   readonly written: ReadonlyMap<string, string>;
-  /** The options of `OAuthBearerLoginModule`, and its key. */
+  /** The JAAS configuration of `OAuthBearerLoginModule`, and the key of that setting. */
   readonly jaas: { readonly key: string; readonly value: string } | undefined;
 }
 
-/** Throws a `ConfigError` for all that is missing: without it, tokens could not be checked. */
+/** Throws a `ConfigError` if a setting that token validation requires is missing. */
 export function oauthOf({ listener, general, own, written, jaas }: OauthInput): OauthConfig {
   const problems = new ProblemCollector();
   const checked = definition.check(own);
@@ -137,7 +137,7 @@ function keysUrlOf(key: string, text: string): URL {
   throw new ConfigError(key, `'${key}' is '${text}', which cannot be used: ${reason}`);
 }
 
-/** As in Kafka, the settings of TLS for the issuer are options of the login module. */
+/** As in Kafka, the TLS settings for the issuer are options of the JAAS login module. */
 function tlsOptionsOf(jaas: OauthInput['jaas']): Readonly<Record<string, string>> {
   if (jaas === undefined) return {};
   const options = [...(parseJaas(jaas.value)?.options ?? [])];

@@ -6,7 +6,7 @@ import { isOauthKey, type OauthConfig, type OauthValues, oauthOf, oauthSettings 
 export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
 export type SaslMechanism = (typeof saslMechanisms)[number];
 
-/** The settings that say how clients log in. */
+/** The settings of SASL authentication. */
 export const { settings: saslSettings } = defineConfig({
   'sasl.enabled.mechanisms': {
     type: 'list',
@@ -34,12 +34,12 @@ export const { settings: saslSettings } = defineConfig({
   ...oauthSettings,
 });
 
-/** How clients log in on one listener. */
+/** The SASL configuration of one listener. */
 export interface ListenerSasl {
   readonly mechanisms: readonly SaslMechanism[];
-  /** The passwords of PLAIN by user; undefined: PLAIN checks the SCRAM credentials. */
+  /** The PLAIN passwords by user. If undefined, PLAIN checks the SCRAM credentials. */
   readonly plainPasswords: ReadonlyMap<string, string> | undefined;
-  /** How OAUTHBEARER checks tokens; undefined without this mechanism. */
+  /** How OAUTHBEARER validates tokens. Undefined if the mechanism is not enabled. */
   readonly oauth: OauthConfig | undefined;
   readonly validMsMax: number;
   readonly refusalDelayMs: number;
@@ -56,7 +56,7 @@ interface SaslValues extends OauthValues {
 const ofListener =
   /^listener\.name\.(?<listener>[^.]+)\.(?:(?<mechanism>plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?(?<name>sasl\.enabled\.mechanisms|sasl\.jaas\.config|connections\.max\.reauth\.ms|sasl\.oauthbearer\..+|sasl\.(?:server|login)\.callback\.handler\.class)$/;
 
-/** The modules that the entries of a `sasl.jaas.config` name. */
+/** The JAAS login module of each mechanism in `sasl.jaas.config`. */
 const loginModules: Readonly<Record<SaslMechanism, string>> = {
   PLAIN: 'PlainLoginModule',
   'SCRAM-SHA-256': 'ScramLoginModule',
@@ -64,11 +64,13 @@ const loginModules: Readonly<Record<SaslMechanism, string>> = {
   OAUTHBEARER: 'OAuthBearerLoginModule',
 };
 
-/** Kafka's class that checks tokens, which it needs by name, and the one with which its brokers get their own. */
+/**
+ * Kafka's callback handlers that validate tokens and that obtain tokens for brokers. Kafka requires them to be named.
+ */
 const oauthHandler =
   /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/;
 
-/** A setting of one listener, or of one mechanism there, such as `listener.name.clients.plain.sasl.jaas.config`. */
+/** A setting of one listener or of one of its mechanisms, such as `listener.name.clients.plain.sasl.jaas.config`. */
 export interface ListenerSaslSetting {
   readonly key: string;
   readonly listener: string;
@@ -77,7 +79,7 @@ export interface ListenerSaslSetting {
   readonly value: string;
 }
 
-/** Takes the settings of single listeners out of the others. */
+/** Separates the per-listener SASL settings from the other settings. */
 export function separateListenerSasl(input: ConfigInput): {
   readonly rest: ConfigInput;
   readonly ofListeners: readonly ListenerSaslSetting[];
@@ -101,7 +103,7 @@ export function separateListenerSasl(input: ConfigInput): {
   return { rest, ofListeners };
 }
 
-/** The logins of all SASL listeners by name. */
+/** The SASL configuration of each SASL listener, by listener name. */
 export function saslOfListeners(
   endpoints: readonly Endpoint[],
   values: SaslValues,
@@ -138,7 +140,7 @@ function saslOf(listener: string, values: SaslValues, settings: readonly Listene
   };
 }
 
-/** What an operator should know of logins that are not safe, and of settings that are not used. */
+/** Warnings about insecure authentication and about unused settings. */
 export function saslRemarks(
   endpoints: readonly Endpoint[],
   logins: ReadonlyMap<string, ListenerSasl>,
@@ -153,7 +155,7 @@ export function saslRemarks(
   ];
 }
 
-/** Mechanisms with which a client that listens to the network could log in afterwards. */
+/** Mechanisms whose credentials an eavesdropper could reuse. */
 const readable: Readonly<Partial<Record<SaslMechanism, string>>> = { PLAIN: 'passwords', OAUTHBEARER: 'tokens' };
 
 function openPasswords(endpoints: readonly Endpoint[], logins: ReadonlyMap<string, ListenerSasl>): readonly string[] {
@@ -184,7 +186,7 @@ function validMsOf(settings: readonly ListenerSaslSetting[]): number | undefined
   return limits.length === 0 ? undefined : Math.min(...positive, ...(positive.length === 0 ? [0] : []));
 }
 
-/** Settings of a mechanism are those of Kafka's classes for it. Others cannot be loaded. */
+/** Per-mechanism settings must refer to Kafka's standard classes for the mechanism. Other classes cannot be loaded. */
 function checkEntries(settings: readonly ListenerSaslSetting[]): void {
   for (const { key, name, mechanism, value } of settings) {
     if (name.endsWith('.class') && !(mechanism === 'OAUTHBEARER' && oauthHandler.test(value))) {
@@ -199,7 +201,7 @@ function checkEntries(settings: readonly ListenerSaslSetting[]): void {
   }
 }
 
-/** The settings of the mechanism win over those of the listener, as in Kafka. */
+/** Per-mechanism settings take precedence over per-listener settings, as in Kafka. */
 function oauthOfListener(
   listener: string,
   general: OauthValues,

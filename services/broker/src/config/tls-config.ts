@@ -11,7 +11,7 @@ import {
 import { type Endpoint, usesTls } from '../metadata/endpoint.ts';
 import { unsupportedKeyOf } from './unsupported-settings.ts';
 
-/** The settings of TLS that each listener can have for itself, as `listener.name.<name>.ssl.…`. */
+/** The TLS settings, which can be overridden per listener as `listener.name.<name>.ssl.…`. */
 export const listenerTlsSettings = {
   ...sslSettings,
   'ssl.client.auth': {
@@ -42,7 +42,7 @@ export type ListenerTlsValues = ConfigValues<typeof listenerTlsSettings>;
 const definition = defineConfig(listenerTlsSettings);
 const keys = Object.keys(listenerTlsSettings) as readonly (keyof ListenerTlsValues)[];
 
-/** Settings that ask for TLS. Without a listener that uses it they would protect nothing. */
+/** Settings that request TLS. They would protect nothing unless a listener uses TLS. */
 const askingKeys = [
   'ssl.keystore.location',
   'ssl.keystore.certificate.chain',
@@ -51,19 +51,22 @@ const askingKeys = [
   'ssl.truststore.certificates',
 ] as const;
 
-/** Read only at the start, as in Kafka. */
+/** Read only at startup, as in Kafka. */
 const staticKeys: readonly string[] = ['ssl.principal.mapping.rules', 'ssl.allow.dn.changes', 'ssl.allow.san.changes'];
 
 const listenerKey = /^listener\.name\.([^.]+)\.(ssl\..+)$/;
 
 export interface SeparatedSettings {
-  /** Without those of single listeners. */
+  /** All settings except the per-listener TLS settings. */
   readonly settings: ConfigInput;
-  /** By the name of the listener in capitals, then by the name without the prefix. */
+  /** By upper-case listener name, then by setting name without the prefix. */
   readonly ofListeners: ReadonlyMap<string, ConfigInput>;
 }
 
-/** Takes the `listener.name.<name>.ssl.…` out of the settings: they are in no table, because names are free. */
+/**
+ * Separates `listener.name.<name>.ssl.…` from the other settings. No table lists them, because listener names are
+ * arbitrary.
+ */
 export function separateListenerTls(input: ConfigInput): SeparatedSettings {
   const settings: Record<string, unknown> = {};
   const ofListeners = new Map<string, Record<string, unknown>>();
@@ -79,8 +82,8 @@ export function separateListenerTls(input: ConfigInput): SeparatedSettings {
 }
 
 /**
- * The settings of each listener that uses TLS: its own ones win over the general ones. Throws a `ConfigError` for
- * settings that would protect nothing.
+ * The settings of each listener that uses TLS. Per-listener settings take precedence over general settings. Throws a
+ * `ConfigError` for settings that would protect nothing.
  */
 export function listenerTlsOf(
   general: ListenerTlsValues & { readonly 'coordinator.security.protocol'?: string },
@@ -102,7 +105,8 @@ export function listenerTlsOf(
     const checked = definition.check(own);
     problems.add(checked.problems.map((problem) => ofListener(name, problem)));
     const given = keys.filter((key) => definition.isGiven(key, own)).map((key) => [key, checked.values[key]]);
-    // Logins name the users. General rules are for those without a login, and could turn the others away.
+    // SASL determines the principal. The general mapping rules are meant for listeners without SASL, and could reject
+    // the clients of this listener.
     const rules = usesSasl ? { 'ssl.principal.mapping.rules': 'DEFAULT' } : {};
     return [name, { ...general, ...rules, ...Object.fromEntries(given) }];
   });
@@ -110,7 +114,10 @@ export function listenerTlsOf(
   return new Map(values);
 }
 
-/** Kafka ignores the general setting on these listeners. Here it counts, and is often meant for brokers only. */
+/**
+ * Kafka ignores the general setting on SASL_SSL listeners. Naru applies it, although it is often meant only for
+ * brokers.
+ */
 export function clientAuthRemarks(
   general: ListenerTlsValues,
   ofListeners: SeparatedSettings['ofListeners'],
@@ -136,7 +143,7 @@ function checkListener(name: string, own: ConfigInput, listeners: readonly Endpo
   throw new ConfigError(key, `'${key}' protects nothing, because ${reason}: correct the name or remove the setting`);
 }
 
-/** The same problem under the name that stands in the file. */
+/** Restates a problem under the per-listener name that appears in the properties file. */
 export function ofListener(
   name: string,
   { key, message }: { readonly key: string; readonly message: string },
@@ -145,7 +152,7 @@ export function ofListener(
   return new ConfigError(written, message.replaceAll(`'${key}'`, `'${written}'`));
 }
 
-/** The definition of `listener.name.<name>.ssl.…` as a setting that is changed while the broker runs. */
+/** The definition of `listener.name.<name>.ssl.…` as a dynamic setting. */
 export function dynamicListenerTls(key: string): Setting | undefined {
   const [, , ownKey = ''] = listenerKey.exec(key) ?? [];
   if (!definition.has(ownKey)) return undefined;
@@ -157,14 +164,14 @@ export function dynamicListenerTls(key: string): Setting | undefined {
   return { ...setting, refuse: () => reason } as Setting;
 }
 
-/** General settings of TLS can only be changed for one listener while the broker runs, as in Kafka. */
+/** At run time, TLS settings can be changed only per listener, as in Kafka. */
 export function dynamicTls(key: string, setting: Setting): Setting | undefined {
   if (!definition.has(key)) return undefined;
   if (staticKeys.includes(key)) return { ...setting, isStatic: true } as Setting;
   return { ...setting, refuse: () => `change it for one listener, as listener.name.<name>.${key}` } as Setting;
 }
 
-/** The settings of a listener that were changed while the broker runs. */
+/** The dynamic overrides of one listener. */
 export function listenerOverrides(
   overrides: ReadonlyMap<string, string>,
   listener: string,

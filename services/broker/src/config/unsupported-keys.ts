@@ -2,9 +2,9 @@ import { brokersNeedTls } from './listener-config.ts';
 
 /**
  * Settings of Kafka's brokers that Naru does not have. They are listed so that Kafka's `server.properties` can be used
- * here. A setting of a part that Naru does not have, or that needs no tuning here, is ignored, and the reason is
- * logged. A setting that requests an unsupported feature is refused: the broker must not start without what the
- * operator asked for.
+ * unchanged. A setting for a component that Naru lacks, or that needs no tuning, is ignored, and the reason is logged.
+ * A setting that requests an unsupported feature is rejected, because the broker must not start without a feature that
+ * the operator requested.
  */
 export interface UnsupportedKeys {
   /** Names, separated by white space. `*` stands for any characters. */

@@ -151,7 +151,7 @@ test('every broker setting of Kafka 3.9 to 4.4 is supported, or is ignored or re
 test('a setting that is dynamic in Kafka 4.4 can be changed here, or is unused or refused with a reason; all others are static', () => {
   const settingOf = (key: string) => dynamicConfigDefinition.settingOf(key);
   const other = ofKafka.filter(({ key, isDynamic }) => isDynamic === (settingOf(key)?.isStatic ?? false));
-  // The ports are only bound at the start, with their logins.
+  // Listeners are bound, and their SASL settings are read, only at startup.
   const atStart = ['listener.security.protocol.map', 'listeners', 'sasl.enabled.mechanisms'];
   expect(other.map(({ key }) => key)).toEqual(atStart);
 });

@@ -2,10 +2,10 @@ import { type ConfigError, type ConfigInput, cannotBeUsed, closest, ProblemColle
 import { logConfigDefinition } from '../log/log-config.ts';
 import { matchesKey, refusedKeys, type UnsupportedKeys, unusedKeys } from './unsupported-keys.ts';
 
-/** Settings with the addresses of Kafka's metadata. Here, the coordinators have that role. */
+/** Settings with the addresses of Kafka's metadata service. In Naru, the coordinators have that role. */
 const metadataAddresses = ['zookeeper.connect', 'controller.quorum.bootstrap.servers', 'controller.quorum.voters'];
 
-/** Older names of settings in Kafka. The value of an older name applies where the newer one is not given. */
+/** Older names of settings in Kafka. The value of an older name applies if the newer name is not specified. */
 export const olderNames: ReadonlyMap<string, readonly string[]> = new Map([
   ['broker.session.timeout.ms', ['session.timeout.ms']],
   ['log.dir', ['log.dirs']],
@@ -24,7 +24,7 @@ export interface SupportedSettings {
 }
 
 /**
- * Returns the settings that a broker supports, without Kafka's others. `ownKeys` are the names of all supported ones.
+ * Returns the supported settings and omits Kafka's other settings. `ownKeys` lists the names of all supported settings.
  */
 export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]): SupportedSettings {
   const settings: Record<string, unknown> = {};
@@ -72,8 +72,8 @@ export function unsupportedKeyOf(key: string): UnsupportedKey | undefined {
 }
 
 /**
- * Kafka silently ignores a topic setting in the broker's file. The remark says which prefix the corresponding broker
- * settings have.
+ * Kafka silently ignores a topic setting in the broker's file. The remark names the prefix of the corresponding broker
+ * settings.
  */
 function topicKey(key: string): UnsupportedKeys | undefined {
   if (!logConfigDefinition.has(key)) return undefined;
@@ -87,9 +87,9 @@ function topicKey(key: string): UnsupportedKeys | undefined {
 export const pluginReason = 'not a setting of Naru or Kafka; assumed to belong to a plug-in';
 
 /**
- * Kafka's plug-ins read settings of their own, and Kafka ignores unknown keys. A key with dots counts as such a setting
- * if its first part is not that of a known key. But if both the first part and the whole key are similar to known ones,
- * it is a typing error and refused like any other unknown key.
+ * Kafka's plug-ins read settings of their own, and Kafka ignores unknown keys. A dotted key is treated as a plug-in
+ * setting if no known key has the same first component. However, if both the first component and the whole key resemble
+ * a known key, the key is treated as a typing error and rejected like any other unknown key.
  */
 export function isPluginKey(key: string, ownKeys: readonly string[]): boolean {
   const [first = '', ...rest] = key.split('.');
@@ -136,7 +136,7 @@ function withoutListeners(settings: ConfigInput, listeners: readonly string[]): 
   return rest;
 }
 
-/** Names of listeners are case-insensitive, so they are changed to capitals. */
+/** Listener names are case-insensitive, so they are converted to upper case. */
 function itemsOf(value: unknown): readonly string[] {
   return String(value ?? '')
     .split(',')

@@ -76,8 +76,8 @@ export const unusedBrokerSettings: Settings = Object.fromEntries(
 const ownKeys = Object.keys(brokerConfigDefinition.settings);
 
 /**
- * The definition of a run-time setting that is in none of the tables here. As in a properties file, it is either unused
- * or refused; or it is static, when Kafka only reads it at the start.
+ * The definition of a dynamic setting that none of Naru's tables lists. As in a properties file, the setting is either
+ * unused or rejected. It is static if Kafka reads it only at startup.
  */
 export function unsupportedBrokerSetting(key: string): Setting | undefined {
   if (olderNames.has(key)) return { type: 'string', isStatic: true, doc: 'An older name of another setting.' };

@@ -4,9 +4,9 @@ import type { ClientSession } from '../security/caller.ts';
 import { Login, type LoginRules } from '../security/sasl/login.ts';
 import { checkGrpcSession } from './reauthentication.ts';
 
-/** Time for a client to log in, from the connection on. */
+/** Time within which a client must authenticate after its connection is accepted. */
 const authenticationMsMax = 10_000;
-/** Time for a refused client to read why. */
+/** Time for a client to read the error after its authentication has failed. */
 const failureLingerMs = 1_000;
 
 export interface AuthenticationOptions {
@@ -16,17 +16,17 @@ export interface AuthenticationOptions {
   /** When the connection was accepted. */
   readonly acceptedMs: number;
   /**
-   * Whether the connection is closed when the login expires. Otherwise only its next request is refused, as in Kafka,
-   * whose clients log in again when they have something to send.
+   * Whether the connection is closed when the SASL session expires. Otherwise only the next request is rejected, as in
+   * Kafka, whose clients re-authenticate when they have something to send.
    */
   readonly closesExpired: boolean;
-  /** For the log. */
+  /** Logs the reason. */
   readonly onRefused: (reason: string) => void;
 }
 
 /**
- * Asks the client of a connection to log in, and closes it when it does not, is refused, or lets its login expire.
- * Returns a function to call when the connection has closed.
+ * Requires the client to authenticate. Closes the connection if the client does not authenticate in time, fails to
+ * authenticate, or lets its session expire. Returns a function to call when the connection has closed.
  */
 export function requireAuthentication(
   connection: Connection,
@@ -58,7 +58,7 @@ export function requireAuthentication(
   return () => timer.cancel();
 }
 
-/** Refuses all calls of our own protocol but the login, as long as one is due. */
+/** Rejects all gRPC calls except Authenticate while the client has yet to authenticate. */
 export function admitAuthenticated(session: ClientSession): Admit | undefined {
   const { login, listener } = session;
   if (login === undefined) return undefined;

@@ -1,9 +1,9 @@
 import type { Logger } from '@naru/observability';
 import { type Address, formatAddress, type Timer, type Timers } from '@naru/runtime';
 
-/** Interval at which repeated closings are logged. */
+/** Interval at which repeated disconnections are logged. */
 const summaryMs = 60_000;
-/** Maximum number of hosts and reasons that are counted separately; the rest is counted together. */
+/** Maximum number of hosts and reasons that are counted separately. The others are counted together. */
 const reasonsMax = 1_000;
 const otherReasons = 'other reasons, or other hosts';
 
@@ -15,13 +15,13 @@ export interface Disconnect {
 
 interface Counted {
   readonly fields: { readonly peer: string; readonly listener: string; readonly reason: string };
-  /** Since the last log message. */
+  /** Occurrences since the last log message. */
   times: number;
 }
 
 /**
- * Logs why connections were closed. Some clients reconnect at once, thousands of times: the first closing for a host
- * and reason is logged in full, later ones are counted and summarized.
+ * Logs why connections were closed. Some clients reconnect immediately, thousands of times, so only the first
+ * disconnection for each host and reason is logged in full. Later ones are counted and summarized.
  */
 export class DisconnectLog {
   readonly #logger: Logger;

@@ -18,12 +18,12 @@ export interface ListenerSetOptions {
   readonly descriptors?: DescriptorBudget | undefined;
   /** Names and bind addresses. */
   readonly listeners: readonly { readonly listener: string; readonly address: Address }[];
-  /** Of the listeners that use TLS, by name. */
+  /** The TLS configuration of each listener that uses TLS, by listener name. */
   readonly tls?: ReadonlyMap<string, ListenerSecurity>;
   /** Name of the listener that brokers use among themselves. */
   readonly interBroker: string;
   readonly brokers: Pick<BrokerGate, 'isUsed'>;
-  /** By the names of the listeners on which clients log in. */
+  /** The SASL configuration of each listener that requires authentication, by listener name. */
   readonly logins: ReadonlyMap<string, LoginRules>;
   readonly audit?: SharedListenerOptions['audit'];
 }
@@ -53,7 +53,7 @@ export class ListenerSet {
     });
   }
 
-  /** Names, open and new connections of all listeners. */
+  /** The name, connection count and connection rate of each listener. */
   get connections(): readonly Pick<SharedListener, 'name' | 'connectionsCount' | 'arrivals'>[] {
     return this.#listeners;
   }
@@ -63,7 +63,10 @@ export class ListenerSet {
     return this.#kafka?.congestedCount ?? 0;
   }
 
-  /** Binds all ports and returns the bound addresses. Fails with `NetworkError`; the caller closes the set then. */
+  /**
+   * Binds all ports and returns the bound addresses. Fails with `NetworkError`, after which the caller must close the
+   * set.
+   */
   async listen(): Promise<ReadonlyMap<string, Address>> {
     const taken = new Map<string, Address>();
     for (const listener of this.#listeners) taken.set(listener.name, await listener.listen());

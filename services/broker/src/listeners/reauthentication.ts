@@ -6,14 +6,14 @@ import { RpcError } from '@naru/rpc';
 import { isAllowedBeforeAuthentication } from '../requests/kafka/sasl.ts';
 import type { ClientSession } from '../security/caller.ts';
 
-/** Throws, which closes the connection, if a Kafka client sends a request after its session has expired. */
+/** Throws if a Kafka client sends a request after its session has expired. The error closes the connection. */
 export function checkKafkaSession({ login }: ClientSession, { key, name }: Api): void {
   if (login?.isDue && !isAllowedBeforeAuthentication(key)) {
     throw new ProtocolError('unsupported', `${name} after the login had expired`);
   }
 }
 
-/** Throws if the session of a gRPC client has expired. The status tells the client to retry on a new connection. */
+/** Throws if the session of a gRPC client has expired. The status makes the client retry on a new connection. */
 export function checkGrpcSession({ login }: ClientSession): void {
   if (login?.isExpired) throw new RpcError('unavailable', 'the login has expired');
 }

@@ -148,7 +148,7 @@ test('a listener can have a limit for itself, also that for brokers', async () =
 
 const ask = { topics: [], allowAutoTopicCreation: false };
 
-/** Connects 60 clients in one moment, then a broker. Returns the number of clients served after each second. */
+/** Connects 60 clients simultaneously, then a broker. Returns the number of clients served after each second. */
 async function rush({ sim, client }: Awaited<ReturnType<typeof start>>, seconds: number) {
   const peers: KafkaPeer[] = [];
   const connect = client('c1');

@@ -32,20 +32,21 @@ const http2Preface = [0x50, 0x52, 0x49, 0x20];
 /** A connection that sends nothing for this time is closed. */
 const sniffTimeoutMs = 10_000;
 /**
- * For a client that begins a TLS handshake on a listener without TLS. It fails at once, because this is no TLS. If the
- * connection only closed, the client would take the broker for one that stops, and try again.
+ * Sent to a client that begins a TLS handshake on a listener without TLS. The handshake fails immediately, because
+ * these bytes are not valid TLS. If the connection were only closed, the client would assume that the broker is
+ * stopping, and retry.
  */
 const noTlsMessage = Buffer.from('This port does not use TLS.\n');
-/** A client that has got this answer is disconnected after this time, if it does not close the connection itself. */
+/** A client that has received this message is disconnected after this time, unless it closes the connection itself. */
 const lingerMs = 1_000;
 
-/** The handlers of connections, by protocol. */
+/** The connection handlers, by protocol. */
 interface ProtocolServers {
   readonly grpc: RpcHost;
   readonly kafka: KafkaListener;
 }
 
-/** A new connection that waits, because there are too many. Before its TLS handshake, nothing needs to destroy it. */
+/** A new connection that is delayed by the connection rate limit. It has no `destroy` before its TLS handshake. */
 interface DelayedConnection {
   readonly remote: Address;
   destroy?(): void;
@@ -60,10 +61,10 @@ interface Sniffed {
   readonly onClose: () => void;
 }
 
-/** What a listener needs to use TLS. */
+/** The TLS configuration of a listener. */
 export interface ListenerSecurity {
   readonly source: TlsSource;
-  /** Who a client is by its certificate; undefined if it must be refused. */
+  /** Maps a client certificate to a principal. Returns undefined if the client must be rejected. */
   principalOf(peer: PeerCertificate | undefined): Principal | undefined;
 }
 
@@ -75,13 +76,13 @@ export interface SharedListenerOptions {
   readonly quota: ConnectionQuota;
   readonly name: string;
   readonly address: Address;
-  /** Undefined: connections are not encrypted. */
+  /** Undefined if connections are not encrypted. */
   readonly tls: ListenerSecurity | undefined;
-  /** Brokers only: clients have other listeners. */
+  /** Whether only brokers use this listener. */
   readonly isForBrokers: boolean;
-  /** Other brokers may connect to it, perhaps besides clients. */
+  /** Whether other brokers may connect to this listener, possibly in addition to clients. */
   readonly servesBrokers?: boolean;
-  /** Undefined: clients do not log in. */
+  /** Undefined if the listener does not use SASL. */
   readonly login: LoginRules | undefined;
   readonly audit?: Pick<AuditLog, 'connectionRefused'> | undefined;
 }
@@ -105,7 +106,7 @@ export class SharedListener {
   #listener: Listener | undefined;
   #connectionsCount = 0;
   #servers: ProtocolServers | undefined;
-  /** Undefined: new connections are not limited. */
+  /** Undefined if the connection rate is not limited. */
   #rates: ConnectionRates | undefined;
 
   constructor(options: SharedListenerOptions) {
@@ -128,7 +129,7 @@ export class SharedListener {
     return this.#listener.address;
   }
 
-  /** Connections that are open and were accepted since this broker serves. */
+  /** The number of open connections that were accepted since the broker began to serve. */
   get connectionsCount(): number {
     return this.#connectionsCount;
   }
@@ -154,8 +155,8 @@ export class SharedListener {
   }
 
   /**
-   * A connection counts from the start of its handshake, so that open handshakes are limited as well. While too many
-   * are new, the handshake waits, because it is what costs most.
+   * A connection is counted from the start of its TLS handshake, so that handshakes in progress are limited as well.
+   * The connection rate limit delays the handshake, because the handshake is the most expensive step.
    */
   #beginHandshake(remote: Address): ReturnType<NonNullable<NetworkListenOptions['onHandshake']>> {
     const { quota } = this.#options;
@@ -188,7 +189,7 @@ export class SharedListener {
     else this.#admit(connection, this.#servers);
   }
 
-  /** Counts a new connection. False if it is refused. */
+  /** Counts a new connection. Returns false if the connection is rejected. */
   #count(remote: Address): boolean {
     const { quota, servesBrokers } = this.#options;
     const reason = quota.open(remote.host, this.#options);
@@ -204,7 +205,7 @@ export class SharedListener {
     return false;
   }
 
-  /** Connections that send nothing must not lock out clients that work. */
+  /** Connections that send nothing must not lock out active clients. */
   #replaceSilent(): void {
     const shortage = this.#options.quota.shortageAt(this.#options);
     if (shortage === undefined) return;
@@ -223,7 +224,7 @@ export class SharedListener {
   }
 
   #admit(connection: Connection, servers: ProtocolServers): void {
-    // With TLS, it has arrived before its handshake.
+    // With TLS, the arrival was counted before the handshake.
     const arrival = this.#options.tls === undefined ? this.#arrived(connection.remote.host) : atOnce;
     if (arrival.waitMs === 0) {
       this.#sniff(connection, servers);
@@ -241,7 +242,7 @@ export class SharedListener {
     return arrival;
   }
 
-  /** Calls `done` after the wait. A connection that is refused does not count any more. */
+  /** Calls `done` after the delay. A rejected connection is no longer counted. */
   #delay(delayed: DelayedConnection, { waitMs, refusal }: Arrival, done: (isAdmitted: boolean) => void): void {
     const { timers, quota } = this.#options;
     const timer = timers.after(waitMs, () => {
@@ -316,7 +317,7 @@ export class SharedListener {
     connection.end();
   }
 
-  /** Hands the connection to its protocol, which serves it once its client has logged in. */
+  /** Passes the connection to the handler of its protocol, which serves it once the client has authenticated. */
   #pass(connection: Connection, head: readonly Uint8Array[], sniffed: Sniffed): void {
     const { name, login: rules, clock, timers } = this.#options;
     const { server, protocol, principal, acceptedMs, onClose } = sniffed;
@@ -343,7 +344,7 @@ export class SharedListener {
     server.accept(connection, head, { session, onClose: closed, admit: admitAuthenticated(session) });
   }
 
-  /** For a client that did not prove who it is. */
+  /** Logs and audits a client that failed to authenticate. */
   #refuse(connection: Pick<Connection, 'remote'>, reason: string): void {
     const { audit, name: listener } = this.#options;
     audit?.connectionRefused({ host: connection.remote.host, listener, reason });

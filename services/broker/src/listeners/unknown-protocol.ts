@@ -7,7 +7,7 @@ export function isTlsHandshake(head: Uint8Array): boolean {
   return head[0] === tlsHandshake && head[1] === tlsMajorVersion;
 }
 
-/** Names the protocol of a client that does not speak Kafka's, by its first bytes; for the log. */
+/** Guesses from the first bytes which other protocol a client uses, for the log. */
 export function guessProtocol(head: Uint8Array): string | undefined {
   if (isTlsHandshake(head)) return 'a TLS handshake';
   const start = Buffer.from(head.subarray(0, 4)).toString('latin1');

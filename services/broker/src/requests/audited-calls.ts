@@ -4,7 +4,7 @@ import type { Caller } from '../security/caller.ts';
 import { mapAwaitable } from './authorization/acl-rule.ts';
 import type { ClientCalls } from './client-calls.ts';
 
-/** One change with its result. It must not contain secrets: of settings, only the names. */
+/** One change with its result. It must not contain secrets, so settings appear only by name. */
 interface Change {
   readonly errorCode: number | undefined;
   readonly [field: string]: unknown;
@@ -14,7 +14,7 @@ type ChangesOf<Call> = Call extends (request: infer Request, ...more: never[]) =
   ? (request: Request, response: Awaited<Answer>) => readonly Change[]
   : never;
 
-/** These calls only read, or are what clients do all the time. */
+/** These calls are read-only or part of the normal operation of clients. */
 type Unaudited =
   | 'authenticate'
   | 'metadata'
@@ -33,7 +33,10 @@ type Unaudited =
   | 'readReplica'
   | Extract<keyof ClientCalls, `list${string}` | `describe${string}` | `${string}Describe`>;
 
-/** All others change something for other clients. A new one does not compile until it is in one of the two lists. */
+/**
+ * All other calls make changes that affect other clients. A new call does not compile until it is in one of the two
+ * lists.
+ */
 const changes: { readonly [Name in Exclude<keyof ClientCalls, Unaudited>]: ChangesOf<ClientCalls[Name]> } = {
   createTopics: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
   deleteTopics: (_, { topics }) => topics.map(({ name, errorCode }) => ({ topic: name, errorCode })),
@@ -76,7 +79,7 @@ const changes: { readonly [Name in Exclude<keyof ClientCalls, Unaudited>]: Chang
       ? partitions.map(({ errorCode, ...offset }) => ({ group, ...offset, errorCode }))
       : [],
   unregisterBroker: ({ brokerId: broker, toController }, { errorCode }) =>
-    // The broker that the client has asked writes the line.
+    // The broker that received the client's request writes the audit entry.
     toController ? [] : [{ broker, errorCode }],
   writeMarkers: ({ markers }, { results }) =>
     markers.map(({ topic, partition, producer, committed }, i) => {
@@ -88,7 +91,7 @@ const changes: { readonly [Name in Exclude<keyof ClientCalls, Unaudited>]: Chang
 
 export const auditedNames = Object.keys(changes) as readonly (keyof typeof changes)[];
 
-/** Writes to the audit log what the calls of clients have changed. Refused changes are there as missing rights. */
+/** Writes the changes that clients make to the audit log. Denied changes are logged as missing permissions. */
 export function auditedCalls(calls: ClientCalls, audit: AuditLog | undefined): ClientCalls {
   if (audit === undefined) return calls;
   const audited = Object.entries(changes).map(([name, changesOf]) => {

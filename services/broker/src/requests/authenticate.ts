@@ -5,13 +5,13 @@ import { refusedLogin } from '../security/sasl/login.ts';
 import type { Rule } from './authorization/acl-rule.ts';
 import { nothing } from './authorization/required-acls.ts';
 
-/** Every client may log in. */
+/** Authentication requires no permission. */
 export const authenticateRule: Rule<broker.AuthenticateRequest, broker.AuthenticateResponse> = {
   needs: nothing,
   apply: (_, request, handle) => handle(request),
 };
 
-/** Logs a client of our own protocol in. Kafka's protocol has `kafka/sasl.ts`. */
+/** Authenticates a gRPC client. `kafka/sasl.ts` does the same for Kafka's protocol. */
 export async function authenticate(
   { mechanism, token }: broker.AuthenticateRequest,
   { listener, login }: Caller,

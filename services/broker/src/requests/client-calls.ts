@@ -46,7 +46,7 @@ import { metadata, metadataRule } from './metadata.ts';
 import type { RequestDependencies } from './request-dependencies.ts';
 import { transactionCalls } from './transactions/transaction-calls.ts';
 
-/** The requests that both protocols serve, except produce and fetch: each handler behind its rule. */
+/** The requests that both protocols serve, except produce and fetch. Each handler is combined with its ACL rule. */
 export function clientCalls({
   authorizer,
   acls,

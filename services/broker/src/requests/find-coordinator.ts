@@ -15,7 +15,7 @@ export interface CoordinatorLookups {
   readonly transactions: CoordinatorLookup;
 }
 
-/** Checked before anything else: the first call creates a topic. */
+/** Authorization comes first, because the first call creates a topic. */
 export const findCoordinatorRule: Rule<groups.FindCoordinatorRequest, groups.FindCoordinatorResponse> = eachItem(
   [needOnNamed('describe', 'group', 'transactional-id')],
   {
@@ -26,9 +26,8 @@ export const findCoordinatorRule: Rule<groups.FindCoordinatorRequest, groups.Fin
 );
 
 /**
- * FindCoordinator: any broker can answer. The first call in a cluster waits until the internal topic exists.
- * `hasNamelessGroup`: accepts the group '', which old clients of Kafka's protocol use; in our own protocol it is an
- * error.
+ * FindCoordinator: any broker can respond. The first call in a cluster waits until the internal topic exists.
+ * `hasNamelessGroup` allows the group '', which old Kafka clients use. Over gRPC, an empty group id is an error.
  */
 export async function findCoordinator(
   lookups: CoordinatorLookups,

@@ -27,11 +27,11 @@ export const initProducerIdRule: Rule<broker.InitProducerIdRequest, broker.InitP
 };
 
 /**
- * InitProducerId. With a transactional id, its coordinator decides. For idempotent producers, any broker returns a new
- * id with epoch 0 (KIP-98): a producer that has to restart its sequences increments its epoch itself (KIP-360), and
- * requests a new id only when its epochs are used up.
+ * InitProducerId. A request with a transactional id is handled by the transaction coordinator. For idempotent
+ * producers, any broker returns a new id with epoch 0 (KIP-98). A producer that must restart its sequences increments
+ * its epoch itself (KIP-360), and requests a new id only when its epochs are exhausted.
  *
- * - COORDINATOR_LOAD_IN_PROGRESS: no block of ids is available; the client retries.
+ * - COORDINATOR_LOAD_IN_PROGRESS: no block of ids is available, and the client retries.
  */
 export async function initProducerId(
   ids: Pick<ProducerIds, 'next'>,

@@ -18,7 +18,7 @@ const maxTimestamp = -3;
 
 const unknown = -1;
 
-/** Limit of searches by timestamp in one partition for one request. Each one may decompress a batch. */
+/** Maximum number of timestamp searches per partition in one request. Each search may decompress a batch. */
 const searchesMax = 16;
 
 export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsetsResponse> = eachItem(
@@ -31,14 +31,14 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
 );
 
 /**
- * ListOffsets: returns the earliest offset, the latest offset, or the first one at or after a timestamp, among the
+ * ListOffsets: returns the earliest offset, the latest offset, or the first offset at or after a timestamp, among the
  * records that consumers can read.
  *
- * - The latest offset is the high watermark, or with read_committed the last stable offset. A new leader whose high
- *   watermark has not reached the start of its epoch may know a lower one than clients have seen. It answers
+ * - The latest offset is the high watermark, or the last stable offset with read_committed. A new leader whose high
+ *   watermark has not reached the start of its epoch may know a lower offset than clients have seen. It returns
  *   OFFSET_NOT_AVAILABLE, and the client retries (row 15, C10).
- * - A leader that cannot confirm that it has no successor tells only the earliest offset (row 65).
- * - No record has the timestamp or a later one: offset -1, no error.
+ * - A leader that cannot confirm that it has no successor reports only the earliest offset (row 65).
+ * - If no record has the timestamp or a later one, the result is offset -1 without an error.
  */
 export class ListOffsetsHandler {
   readonly #replicas: ReplicaManager;
@@ -92,7 +92,7 @@ export class ListOffsetsHandler {
   }
 }
 
-/** The searches by timestamp of one request. They run one after the other, each in another turn of the event loop. */
+/** The timestamp searches of one request. They run sequentially, each in a separate turn of the event loop. */
 class Searches {
   readonly #scheduler: RequestScheduler;
   readonly #counts = new Map<Partition, number>();

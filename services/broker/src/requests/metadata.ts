@@ -15,7 +15,7 @@ const named: Rule<broker.MetadataRequest, broker.MetadataResponse> = eachItem([n
   handlesEmptyList: true,
 });
 
-/** A list of all topics leaves out those that the client may not describe. */
+/** A list of all topics omits the topics that the client may not describe. */
 export const metadataRule: Rule<broker.MetadataRequest, broker.MetadataResponse> = {
   needs: named.needs,
   apply: (access, request, handle) => {
@@ -27,8 +27,8 @@ export const metadataRule: Rule<broker.MetadataRequest, broker.MetadataResponse>
 };
 
 /**
- * Returns the brokers, topics and leaders in this broker's metadata, with addresses of the listener that received the
- * request. A broker without that listener is left out, and its partitions get LISTENER_NOT_FOUND (KIP-103).
+ * Returns the brokers, topics and leaders in this broker's metadata, with the addresses of the listener that received
+ * the request. A broker without that listener is omitted, and its partitions report LISTENER_NOT_FOUND (KIP-103).
  */
 export function metadata(
   deps: { readonly publisher: MetadataPublisher },

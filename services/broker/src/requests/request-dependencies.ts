@@ -13,7 +13,7 @@ import type { ListOffsetsHandler } from './list-offsets.ts';
 import type { ProduceHandler } from './produce/produce.ts';
 import type { TransactionDependencies } from './transactions/transaction-dependencies.ts';
 
-/** What the requests of clients are served from. */
+/** The dependencies of the handlers of client requests. */
 export interface RequestDependencies {
   readonly authorizer: Authorizer;
   readonly quotas: ClientQuotas;

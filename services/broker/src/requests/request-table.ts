@@ -107,8 +107,8 @@ export function requestTable({ produce, fetch, calls }: ServedRequests): Request
 }
 
 /**
- * Requests that brokers forward to the controller. Every broker serves them: it may become controller, and a request
- * may arrive after it has lost that role. The broker at which the client is has checked the client's rights.
+ * Requests that brokers forward to the controller. Every broker serves them, because it may become the controller, and
+ * a request may arrive after it has lost that role. The forwarding broker has already authorized the client.
  */
 export function controllerTable(controller: Controller, authorizer: Authorizer): readonly UnaryEntry[] {
   const check = checkWith(authorizer);
@@ -127,7 +127,7 @@ export function controllerTable(controller: Controller, authorizer: Authorizer):
   ];
 }
 
-/** Requests of other brokers, whether they or this one are the controller. */
+/** Inter-broker requests that do not depend on which broker is the controller. */
 export function peerTable(
   publisher: MetadataPublisher,
   { joinTransaction, writeMarkers }: TransactionPeer,

@@ -9,7 +9,7 @@ export interface UnaryEntry {
   readonly handle: (request: unknown, caller: Caller) => unknown;
   readonly needs: Needs;
   /**
-   * Memory that the request needs until it is answered, in addition to the message; counted against
+   * Memory that the request occupies until it completes, in addition to the message. It is counted against
    * `queued.max.request.bytes` before the handler starts.
    */
   readonly cost: number;

@@ -1,6 +1,6 @@
 import type { Settings } from '@naru/config';
 
-/** Limits of connections, and how quotas of clients are measured. */
+/** Connection limits, and the measurement of client quotas. */
 export const quotaSettings = {
   'max.connections.per.ip': {
     type: 'int',

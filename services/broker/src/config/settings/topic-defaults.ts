@@ -104,7 +104,7 @@ export const topicDefaultSettings = {
   'delete.topic.enable': { type: 'boolean', default: true, doc: 'Whether topics may be deleted.' },
 } as const satisfies Settings;
 
-/** The finer unit wins, as in Kafka: milliseconds before minutes before hours. */
+/** The finer unit takes precedence, as in Kafka: milliseconds, then minutes, then hours. */
 export function topicDefaultsOf(parsed: ConfigValues<typeof topicDefaultSettings>): LogConfig {
   const hours = parsed['log.retention.hours'];
   const minutes = parsed['log.retention.minutes'];

@@ -1,19 +1,18 @@
 import { RpcError } from '@naru/rpc';
 
 /**
- * Requests up to this size, such as heartbeats and FindCoordinator, cost less than refusing them and handling the
- * consequences.
+ * Serving a request up to this size, such as a heartbeat or FindCoordinator, costs less than rejecting it and handling
+ * the consequences.
  */
 const smallBytesMax = 4_096;
 /** Maximum number of waiting calls; each holds its request in memory. */
 const waitingMax = 10_000;
 
 /**
- * Memory for unary requests. They cannot be paused as streams can, and clients treat a refusal as a failure, so they
- * have a budget of their own, independent of produce requests. Small requests are always admitted: a member whose
- * heartbeat is late is removed from its group, and the rebalance costs more than the heartbeat. Larger ones wait in
- * line while the budget is used up; the first in line is admitted regardless of its size once no other large one is
- * running.
+ * Memory for unary requests. Unlike streams they cannot be paused, and clients treat a rejection as a failure, so their
+ * budget is independent of produce requests. Small requests are always admitted, because a member whose heartbeat is
+ * late is removed from its group, and the rebalance costs more than the heartbeat. Larger requests are queued while the
+ * budget is exhausted. The head of the queue is admitted regardless of its size once no other large request is running.
  */
 export class CallBudget {
   readonly #bytesMax: number;
@@ -36,8 +35,8 @@ export class CallBudget {
   }
 
   /**
-   * Runs the call when there is room, unless `signal` aborts before. Fails with `unavailable` when too many calls are
-   * waiting.
+   * Runs the call when memory is available, unless `signal` aborts first. Fails with `unavailable` when too many calls
+   * are waiting.
    */
   async run<Answer>(bytes: number, signal: () => AbortSignal, start: () => Promise<Answer> | Answer): Promise<Answer> {
     if (bytes <= smallBytesMax) {

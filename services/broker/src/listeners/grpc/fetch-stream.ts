@@ -18,10 +18,7 @@ const partitionBytes = 256;
 
 export type SendFetched = (partitions: broker.PartitionFetched[], recordBytes: number) => void;
 
-/**
- * A client's fetch stream in our own protocol: its session, which lives as long as the stream, and the memory that the
- * session uses.
- */
+/** A client's gRPC fetch stream. It owns the fetch session and accounts for the memory that the session uses. */
 export class FetchStream implements StreamEvents<broker.FetchRequest> {
   readonly #stream: RpcStream<broker.FetchResponse, broker.FetchRequest>;
   readonly #budget: RequestBudget;
@@ -31,7 +28,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
   readonly #quotas: QuotaEnforcer | undefined;
   readonly #client: QuotaClient;
   readonly #limits: ClientLimits | undefined;
-  /** The fetch that is waiting. */
+  /** The timer of the fetch that is waiting. */
   #timer: RequestTimer | undefined;
   #takenBytes = 0;
   #isClosed = false;
@@ -64,7 +61,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
 
   onMessage(request: broker.FetchRequest): void {
     if (this.#isClosed) return;
-    // Refusals wait in the session until the client asks for a response.
+    // Partition errors remain in the session until the client requests a response.
     const entries = request.partitions.length + request.forgotten.length + this.#session.refusalsCount;
     const problem = this.#limits?.entriesProblem('Fetch', entries);
     if (problem !== undefined) {
@@ -96,7 +93,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     this.#close();
   }
 
-  /** A response never has more than fits into the window of the client's quota, except for a larger first batch. */
+  /** Limits a response to the window of the client's quota. Only the first batch may exceed that limit. */
   #limited(request: broker.FetchRequest): broker.FetchRequest {
     if (!request.wantData || !this.#quotas?.isActive) return request;
     const maxBytes = Math.min(request.maxBytes, this.#quotas.quotas.fetch.windowOf(this.#client));

@@ -43,7 +43,7 @@ export function unaryServices(
 ): readonly ServiceBinding[] {
   return entries.map(({ method, handle, cost }) => {
     const [, service = '', name = ''] = method.path.split('/');
-    // Brokers forward requests to the controller, where they count once more.
+    // Requests that brokers forward to the controller are counted again there, under a separate name.
     const api = service.endsWith('.Controller') ? `Forwarded${name}` : name;
     return unary(method, async (request, context) => {
       const caller = context.session as ClientSession;

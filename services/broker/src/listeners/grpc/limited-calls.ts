@@ -4,7 +4,7 @@ import { type ClientLimits, isHeartbeat } from '../limits/client-limits.ts';
 
 const readers = new WeakMap<object, ResponseReader>();
 
-/** All streams and calls of a gRPC connection count together. */
+/** All streams and calls of a gRPC connection are counted together. */
 export function shareOf(limits: ClientLimits, { connection, remote }: StreamContext): ResponseShare {
   let reader = readers.get(connection);
   if (reader === undefined) {
@@ -20,7 +20,10 @@ export function shareOf(limits: ClientLimits, { connection, remote }: StreamCont
   return { memory: limits.responses, reader };
 }
 
-/** A unary call of a client. It is handled and encoded when the event loop has time and the client reads. */
+/**
+ * A client's unary call. It is handled and encoded when the event loop has time and the client is reading its
+ * responses.
+ */
 export class LimitedCall {
   readonly #limits: ClientLimits;
   readonly #api: string;
@@ -34,7 +37,7 @@ export class LimitedCall {
     this.#reader = shareOf(limits, context).reader;
   }
 
-  /** Throws `RpcError` for a request beyond the limits. */
+  /** Throws `RpcError` if the request exceeds the limits. */
   check(request: object): void {
     const problem = this.#limits.scheduler.measure(() => this.#limits.check(this.#api, request, 'refuse'));
     if (problem !== undefined) throw new RpcError('invalid-argument', problem);

@@ -14,25 +14,25 @@ export interface StreamService<Request, Response> {
   /** Name of the API. */
   readonly api: string;
   readonly cost: (request: Request) => number;
-  /** Size of a request, as quotas count it. */
+  /** The size of a request for the purpose of quotas. */
   readonly bytes: (request: Request) => number;
   /** Calls `done` once, with undefined when there is nothing to send. */
   readonly serve: (
     request: Request,
     done: (response: Response | undefined, work: LaterWork | undefined) => void,
   ) => void;
-  /** Tells a client that exceeds its quota how large its next requests should be. */
+  /** Adds the recommended size of further requests to the response for a client that exceeds its quota. */
   readonly advise?: (response: Response, requestBytesMax: number) => Response;
 }
 
-/** Maximum number of unanswered requests on a stream; a client with more has a bug. */
+/** Maximum number of in-flight requests on a stream. Only a faulty client exceeds it. */
 const outstandingMax = 100_000;
 /** Responses are small, and count against the broker's memory only when this many bytes of them are unread. */
 const uncountedBytesMax = 16_384;
 
 /**
- * A stream of requests that are answered in any order, by correlation id. The client is held back while the broker's
- * budget is used up or the client does not read its responses.
+ * A stream of requests whose responses are sent in any order and matched by correlation id. The stream is paused while
+ * the broker's budget is exhausted or the client does not read its responses.
  */
 export class RequestStream<Request, Response extends object> implements StreamEvents<Request> {
   readonly #stream: RpcStream<Response, Request>;

@@ -1,6 +1,6 @@
 import type { Pausable } from '../limits/request-budget.ts';
 
-/** Pauses a stream while the broker's budget is used up, and while the client does not read its responses. */
+/** Pauses a stream while the broker's budget is exhausted or the client does not read its responses. */
 export class StreamBackpressure implements Pausable {
   readonly #stream: Pausable;
   #holds = 0;
@@ -19,7 +19,7 @@ export class StreamBackpressure implements Pausable {
     if (--this.#holds === 0 && !this.#isClosed) this.#stream.resume();
   }
 
-  /** Called when a response did not fit into the send buffer; holds until `drained`. */
+  /** Called when a response did not fit into the send buffer. Pauses the stream until `drained` is called. */
   congested(): void {
     if (this.#isCongested || this.#isClosed) return;
     this.#isCongested = true;

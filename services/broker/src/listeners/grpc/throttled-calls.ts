@@ -1,7 +1,7 @@
 /**
- * Calls that are held back wait in line, as requests of a Kafka connection do: together they would exceed the quota
- * that each of them respects. Each API of a connection has a line of its own, so that heartbeats do not wait for
- * others.
+ * Throttled calls are queued, like the requests of a Kafka connection. If they waited concurrently, they would together
+ * exceed the quota that each of them respects. Each API of a connection has its own queue, so that heartbeats do not
+ * wait for other calls.
  */
 export class ThrottledCalls {
   readonly #tails = new WeakMap<object, Map<string, Promise<unknown>>>();
@@ -10,13 +10,13 @@ export class ThrottledCalls {
     return !this.#tails.get(connection)?.has(api);
   }
 
-  /** Waits for the calls before it, then for `wait`. The next call waits until this one has started. */
+  /** Waits for the preceding calls, then for `wait`. The next call waits until this call has started. */
   async enter<Waited>(connection: object, api: string, wait: () => Promise<Waited>): Promise<Waited> {
     const queues = this.#tails.get(connection) ?? new Map<string, Promise<unknown>>();
     this.#tails.set(connection, queues);
     const before = queues.get(api);
     const started = (async () => {
-      // A call that was cancelled leaves the line.
+      // A cancelled call leaves the queue.
       await before?.catch(() => {});
       return wait();
     })();

@@ -11,8 +11,8 @@ interface Grant {
 }
 
 /**
- * Memory for requests that are being received, over all connections. Large requests are read only when there is room
- * for their announced size, in the order of arrival. The first in line gets its room regardless of its size once all
+ * Memory for the requests that all connections are receiving. Large requests are read in the order of arrival, and only
+ * when memory is available for their announced size. The head of the queue is admitted regardless of its size once all
  * other memory is released.
  */
 export class FrameMemory {
@@ -29,7 +29,7 @@ export class FrameMemory {
     this.#nowMs = nowMs;
   }
 
-  /** Returns true when there is room. Otherwise `granted` is called later. */
+  /** Returns true if the memory is available. Otherwise `granted` is called later. */
   reserve(receiver: Receiver, bytes: number): boolean {
     if (this.#waiting.size === 0 && this.#fits(bytes)) {
       this.#grant(receiver, bytes);
@@ -66,7 +66,7 @@ export class FrameMemory {
     this.#grantedBytes += bytes;
   }
 
-  /** `granted` may call `release` at once. Then the running loop continues, instead of a nested one. */
+  /** `granted` may call `release` synchronously. The running loop then continues, and no nested loop starts. */
   #grantWaiting(): void {
     if (this.#isGranting) return;
     this.#isGranting = true;

@@ -19,17 +19,17 @@ export interface KafkaAuthenticationOptions {
   readonly registry: KafkaRegistry;
   readonly session: ClientSession;
   readonly login: Login;
-  /** Called with the bytes that follow the login. */
+  /** Called with the bytes that follow the authentication exchange. */
   readonly onDone: (rest: readonly Uint8Array[]) => void;
-  /** Called when the connection ends before the login. `reason` is undefined when the peer closed it. */
+  /** Called when the connection closes before authentication completes. `reason` is undefined if the peer closed it. */
   readonly onClose: (reason: string | undefined) => void;
 }
 
 /**
- * A connection of Kafka's protocol until its client has logged in. It reads three APIs, one request at a time, and
- * little memory is used: nothing else in the broker sees what an unknown client sends.
+ * Handles a Kafka protocol connection until its client has authenticated. It accepts only three APIs, one request at a
+ * time, and uses little memory. No other part of the broker receives data from an unauthenticated client.
  *
- * After SaslHandshake 0, the messages of the login have only a length before them.
+ * After SaslHandshake version 0, SASL tokens are preceded only by their length.
  */
 export class KafkaAuthentication implements ConnectionHandler {
   readonly #connection: Connection;
@@ -150,7 +150,7 @@ export class KafkaAuthentication implements ConnectionHandler {
     this.#isBusy = false;
     if (closing !== undefined) {
       this.#connection.end();
-      // The reason of a refusal is logged already.
+      // The reason for an authentication failure has already been logged.
       this.#closed(this.#options.login.isRefused ? undefined : closing);
     } else if (this.#options.login.isDue) this.#read();
     else {

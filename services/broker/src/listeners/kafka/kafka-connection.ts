@@ -22,13 +22,14 @@ import { checkKafkaSession } from '../reauthentication.ts';
 import { guessProtocol } from '../unknown-protocol.ts';
 import type { FrameMemory, Receiver } from './frame-memory.ts';
 
-/** Maximum number of unanswered requests of one connection; beyond it, the connection is not read. */
+/** Maximum number of in-flight requests on one connection. At this limit, the connection is no longer read. */
 const outstandingMax = 1_000;
 /**
- * The same in bytes: enough for several of the largest batches, but not for one client to use up the broker's budget.
+ * Maximum size of those requests. It allows several of the largest batches, but prevents one client from exhausting the
+ * broker's budget.
  */
 const outstandingBytesMax = 32 * 1024 * 1024;
-/** Smaller requests are read without a reservation: the network delivers about this much at once anyway. */
+/** Smaller requests are read without a reservation, because a single socket read returns about this much anyway. */
 const unreservedBytesMax = 65_536;
 /** Responses up to this total size are copied into one buffer. */
 const joinedBytesMax = 16_384;
@@ -39,7 +40,7 @@ export interface KafkaConnectionOptions {
   readonly registry: KafkaRegistry;
   readonly budget: RequestBudget;
   readonly requests: RequestMetrics;
-  /** Undefined: there are no quotas. */
+  /** Undefined if no quotas apply. */
   readonly quotas: QuotaEnforcer | undefined;
   /** `socket.request.max.bytes`. */
   readonly frameBytesMax: number;
@@ -52,7 +53,10 @@ export interface KafkaConnectionOptions {
   readonly onClose: (reason: string | undefined) => void;
 }
 
-/** A request whose response has not been sent: it is being handled, or the response waits for earlier ones. */
+/**
+ * A request whose response has not been sent. Either the request is being handled, or its response waits for earlier
+ * responses.
+ */
 interface Slot {
   readonly api: KafkaApi;
   readonly version: number;
@@ -60,9 +64,9 @@ interface Slot {
   readonly costBytes: number;
   readonly timer: RequestTimer;
   readonly frameBytes: number;
-  /** Undefined while the request is not decoded. */
+  /** Undefined until the request is decoded. */
   caller: KafkaCaller | undefined;
-  /** Undefined until the request is answered; empty when no response is sent. */
+  /** The encoded response. Undefined until the request completes, and empty if no response is sent. */
   chunks: readonly Uint8Array[] | undefined;
   cancel: (() => void) | undefined;
 }
@@ -70,14 +74,14 @@ interface Slot {
 type Hold = 'budget' | 'congested' | 'memory' | 'order' | 'outstanding' | 'quota' | 'turn';
 
 /**
- * A connection of a client that speaks Kafka's protocol.
+ * A client connection that uses Kafka's protocol.
  *
  * - Responses are sent in the order of the requests. Requests that may overlap (produce, fetch) start while earlier
- *   ones are running; all others run alone.
- * - The connection is not read while the broker's budget is used up, the client does not read its responses, or the
- *   next request has to wait for earlier ones or for the next turn of the event loop. TCP's flow control then holds
- *   the client back.
- * - Input that violates the protocol closes the connection, with a reason.
+ *   requests are running. All other requests run alone.
+ * - The connection is not read while the broker's budget is exhausted, the client does not read its responses, or the
+ *   next request must wait for earlier requests or for the next turn of the event loop. TCP flow control then slows the
+ *   client down.
+ * - Input that violates the protocol closes the connection, and the reason is logged.
  */
 export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, ResponseReader {
   readonly #connection: Connection;
@@ -86,9 +90,9 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   readonly #share: ResponseShare | undefined;
   readonly #slots: Slot[] = [];
   readonly #holds = new Set<Hold>();
-  /** Holds the client back when it has exceeded a quota. */
+  /** Throttles the client when it has exceeded a quota. */
   readonly #quotaHold: Pausable = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
-  /** A complete request that waits until all earlier ones are answered. */
+  /** A fully received request that waits until all earlier requests have completed. */
   #next: Uint8Array | undefined;
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
   #receivedMs: number | undefined;
@@ -121,14 +125,14 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     return this.#options.session.listener;
   }
 
-  /** The client does not read its responses. */
+  /** Whether the client is failing to read its responses. */
   get isCongested(): boolean {
     return this.#holds.has('congested');
   }
 
   /**
-   * Milliseconds since the last complete request or response; 0 while the broker is busy with a request, or does not
-   * read the connection because of its limits.
+   * Milliseconds since the last complete request or response. Returns 0 while the broker is handling a request or has
+   * paused the connection because of its own limits.
    */
   idleMs(nowMs: number): number {
     const isHeld = this.#holds.has('budget') || this.#holds.has('memory') || this.#holds.has('quota');
@@ -145,14 +149,14 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#read();
   }
 
-  /** Answers the requests that were read, then closes the connection. */
+  /** Responds to the requests that were read, then closes the connection. */
   end(): void {
     if (this.#isClosed) return;
     this.#isEnding = true;
     if (this.#slots.length === 0) this.#connection.end();
   }
 
-  /** Closes the connection at once; `reason` is logged. */
+  /** Closes the connection immediately and logs `reason`. */
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#reason ??= reason;
@@ -235,7 +239,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#flush();
   }
 
-  /** Returns the next complete frame. A large one is read only when there is memory for it. */
+  /** Returns the next complete frame. A large frame is read only when memory is available for it. */
   #nextFrame(): Uint8Array | undefined {
     const frame = this.#frames.next();
     if (frame !== undefined) {
@@ -340,13 +344,13 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#outstandingBytes += costBytes;
     if (this.#slots.length >= outstandingMax || this.#outstandingBytes >= outstandingBytesMax)
       this.#hold('outstanding');
-    // Requests that run alone cannot pile up. They are not held back, so that groups keep working while producers are
-    // paused.
+    // Requests that run alone cannot accumulate. They never pause the connection, so that groups keep working while
+    // producers are paused.
     this.#options.budget.take(costBytes, api.overlappingMax > 0 ? this : undefined);
     return slot;
   }
 
-  /** Answers with version 0, which every client can read; the connection stays open. */
+  /** Responds with version 0, which every client can read. The connection stays open. */
   #refuseApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
     const slot = this.#admit(api, 0, correlationId, 0);
     const response = unsupportedApiVersions(this.#options.registry.values());
@@ -387,7 +391,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (!this.#isReading) this.#flushSoon();
   }
 
-  /** Encodes a response. A client that has exceeded a quota learns from it how long it has to wait (KIP-219). */
+  /** Encodes a response, including the throttle time for a client that has exceeded a quota (KIP-219). */
   *#encode(slot: Slot, response: { readonly throttleTimeMs?: number }): Generator<void, readonly Uint8Array[]> {
     const { api, version, correlationId, caller } = slot;
     const throttleTimeMs = this.#recordCost(slot, response.throttleTimeMs ?? 0);
@@ -400,7 +404,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     return chunks;
   }
 
-  /** Books the bytes of a request to the quotas of its client, and reads no more from it while it exceeds them. */
+  /** Charges the bytes of a request to the client's quotas, and stops reading while the client exceeds them. */
   #recordArrival(slot: Slot, client: KafkaCaller): void {
     const { quotas } = this.#options;
     slot.caller = client;
@@ -409,7 +413,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (slot.timer.throttleMs > 0) quotas.throttles.hold(this.#quotaHold, slot.timer.throttleMs);
   }
 
-  /** The same for what the request has cost otherwise. Returns for how long the client is held back. */
+  /** Charges the other costs of a request to the client's quotas. Returns the throttle time. */
   #recordCost({ api, caller, timer }: Slot, givenMs: number): number {
     const { quotas } = this.#options;
     if (!quotas?.isActive || caller === undefined) return 0;
@@ -459,7 +463,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#continue();
   }
 
-  /** Reads on when enough requests have been answered. */
+  /** Resumes reading when enough requests have completed. */
   #continue(): void {
     if (this.#slots.length < outstandingMax && this.#outstandingBytes < outstandingBytesMax)
       this.#release('outstanding');
@@ -467,7 +471,10 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   }
 }
 
-/** Joins small buffers, as one large write is cheaper than many small ones. Large ones (records) are not copied. */
+/**
+ * Concatenates small buffers, because one large write is cheaper than many small writes. Large buffers (records) are
+ * not copied.
+ */
 function joined(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   if (chunks.length === 1) return chunks;
   const bytes = sizeOf(chunks);

@@ -19,7 +19,7 @@ const address = { host: 'b1', port: 9092 };
 
 type ProduceCall = KafkaCall<RequestOf<typeof apis.produce>, ResponseOf<typeof apis.produce>>;
 
-/** A front with handlers that answer when the test tells them to. */
+/** A listener whose handlers respond when the test instructs them to. */
 class World {
   readonly sim: Simulation = createSimulation({ seed: 1 });
   readonly log: Record<string, unknown>[] = [];
@@ -27,7 +27,7 @@ class World {
   readonly metadatas: (() => void)[] = [];
   readonly fetches: (() => void)[] = [];
   readonly cancelled: number[] = [];
-  /** Writes of the front on all connections. */
+  /** The number of writes on all connections. */
   writes = 0;
   readonly shared: KafkaListener;
   readonly budget: RequestBudget;

@@ -46,10 +46,10 @@ interface Accepted {
 
 /** Maximum time to receive a large request while others wait for memory. */
 const receiveMsMax = 30_000;
-/** Maximum time in which a stopping broker answers the requests that it has read. */
+/** Maximum time that a stopping broker spends responding to the requests that it has read. */
 const endMsMax = 1_000;
 
-/** All connections of clients that speak Kafka's protocol, with their common limits. */
+/** All client connections that use Kafka's protocol, with their common limits. */
 export class KafkaListener {
   readonly #options: KafkaListenerOptions;
   readonly #connectionOptions: Omit<KafkaConnectionOptions, 'session' | 'onClose'>;
@@ -134,7 +134,7 @@ export class KafkaListener {
     else accepted.close('the broker is stopping');
   }
 
-  /** Answers the requests that were read, then closes all connections. */
+  /** Responds to the requests that were read, then closes all connections. */
   async close(): Promise<void> {
     this.#checkTimer?.cancel();
     this.#disconnectLog.close();

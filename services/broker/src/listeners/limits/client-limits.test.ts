@@ -22,7 +22,7 @@ const kafkaAddress = { host: 'b1', port: 9092 };
 const grpcAddress = { host: 'b1', port: 9093 };
 const metadata = { clusterId: 'c', controllerId: 1, brokers: [], topics: [] };
 
-/** Both fronts, with a Metadata handler that takes 6 ms. The next turn begins when the test says so. */
+/** Both protocols, with a Metadata handler that takes 6 ms. The test decides when the next turn begins. */
 class World {
   readonly sim = createSimulation({ seed: 1 });
   readonly client = this.sim.addNode('client').runtime;
@@ -85,7 +85,7 @@ class World {
 
 const member = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: '' };
 
-/** Each connects and returns how to send the two requests, and the number of responses to the first. */
+/** Each function connects, and returns functions that send the two requests and count the responses to the first. */
 const protocols = {
   Kafka: async ({ sim, client }: World) => {
     const [busy, other] = [

@@ -13,7 +13,7 @@ export interface ClientLimitsOptions {
   readonly onClosed: (remoteHost: string, reason: string) => void;
 }
 
-/** What keeps the requests of clients from using up the event loop and the memory, on both protocols. */
+/** Prevents client requests in either protocol from monopolizing the event loop or exhausting memory. */
 export class ClientLimits {
   readonly scheduler: RequestScheduler;
   readonly responses: ResponseMemory;
@@ -27,7 +27,7 @@ export class ClientLimits {
     this.#options = options;
   }
 
-  /** Returns why so many entries are refused. A client can always name everything that exists. */
+  /** Returns an error message if `count` is too large. A client may always list everything that exists. */
   entriesProblem(api: string, count: number): string | undefined {
     const { entriesMax, clusterEntries } = this.#options;
     if (count <= entriesMax || count <= 2 * clusterEntries()) return undefined;
@@ -35,8 +35,8 @@ export class ClientLimits {
   }
 
   /**
-   * Returns why a request is refused. Clients of Kafka's protocol find results by name, so their excess repeats are
-   * removed. In our own protocol results have the positions of their entries, so such a request is refused.
+   * Returns an error message if the request must be rejected. Kafka clients look up results by name, so their excess
+   * duplicates are removed. gRPC clients match results by position, so their request is rejected instead.
    */
   check(api: string, request: object, repeats: 'remove' | 'refuse'): string | undefined {
     const count = entriesOf(request);

@@ -2,7 +2,7 @@ import { FadingSum } from '../../security/quotas/fading-sum.ts';
 
 const windowMs = 10_000;
 
-/** How many new connections a listener gets, and how long they wait; of about the last ten seconds. */
+/** The rate of new connections on a listener and their throttle time, over about the last ten seconds. */
 export class ConnectionArrivals {
   readonly #nowMs: () => number;
   readonly #count = new FadingSum();
@@ -25,7 +25,7 @@ export class ConnectionArrivals {
     return this.#count.at(windowMs, this.#nowMs()) / (windowMs / 1_000);
   }
 
-  /** Mean wait of those that had to wait; 0 when there were none recently. */
+  /** The mean delay of throttled connections, or 0 if none was throttled recently. */
   get throttleMs(): number {
     const nowMs = this.#nowMs();
     const waits = this.#waits.at(windowMs, nowMs);

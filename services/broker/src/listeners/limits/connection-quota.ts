@@ -2,20 +2,20 @@ import type { DescriptorBudget } from '@naru/runtime';
 import type { ProvisionalConnection } from './provisional-connection.ts';
 
 export interface ConnectionLimits {
-  /** `max.connections`: over all listeners. */
+  /** `max.connections`, for all listeners together. */
   readonly connectionsMax: number;
   /** `max.connections.per.ip`. */
   readonly perAddressMax: number;
   /** `max.connections.per.ip.overrides`, by address. */
   readonly perAddressOverrides: ReadonlyMap<string, number>;
-  /** `listener.name.<name>.max.connections`; undefined: no limit of its own. */
+  /** `listener.name.<name>.max.connections`. Undefined if the listener has no limit of its own. */
   readonly ofListener: (name: string) => number | undefined;
 }
 
 /** The listener at which a connection arrives. */
 export interface ListenerRole {
   readonly name: string;
-  /** Brokers only: clients have other listeners. */
+  /** Whether only brokers use this listener. */
   readonly isForBrokers: boolean;
 }
 
@@ -28,7 +28,7 @@ export class ConnectionQuota {
   readonly #perAddress = new Map<string, number>();
   readonly #perListener = new Map<string, number>();
   readonly #descriptors: DescriptorBudget | undefined;
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly #provisionals = new Set<ProvisionalConnection>();
   #count = 0;
 
@@ -42,8 +42,8 @@ export class ConnectionQuota {
   }
 
   /**
-   * Counts a connection from `host`, or returns the reason why it is refused. `max.connections` does not apply to a
-   * listener for brokers only: otherwise clients with enough connections could stop the replication.
+   * Counts a connection from `host`, or returns the reason for rejecting it. `max.connections` does not apply to a
+   * listener that only brokers use, because clients with enough connections could otherwise stop replication.
    */
   open(host: string, { name, isForBrokers }: ListenerRole): string | undefined {
     const { connectionsMax, perAddressMax, perAddressOverrides, ofListener } = this.#limits;
@@ -62,8 +62,8 @@ export class ConnectionQuota {
   }
 
   /**
-   * Why there is no file descriptor for the connection that was counted last, unless it comes from a broker; undefined
-   * if there is one.
+   * Returns the reason why the most recently counted connection may have a file descriptor only if it comes from a
+   * broker. Returns undefined if a descriptor is available for clients.
    */
   shortageAt({ isForBrokers }: ListenerRole): string | undefined {
     if (isForBrokers || this.#descriptors === undefined) return undefined;
@@ -72,7 +72,10 @@ export class ConnectionQuota {
     return `the broker's limit of ${limit} open files allows ${shares.clients} connections, and they are open`;
   }
 
-  /** Clients that keep reconnecting must not occupy the descriptors for brokers, so the oldest probation fails. */
+  /**
+   * Clients that keep reconnecting must not occupy the descriptors reserved for brokers, so the oldest provisional
+   * connection is closed when there are too many.
+   */
   addProvisional(provisional: ProvisionalConnection): void {
     for (const other of this.#provisionals) if (other.isOver) this.#provisionals.delete(other);
     const [oldest] = this.#provisionals;
@@ -80,7 +83,7 @@ export class ConnectionQuota {
     this.#provisionals.add(provisional);
   }
 
-  /** Called when a connection is refused for the reason of `shortageAt`. */
+  /** Called when a connection is rejected for the reason that `shortageAt` returned. */
   refusedForShortage(): void {
     this.#descriptors?.noteRefusal();
   }

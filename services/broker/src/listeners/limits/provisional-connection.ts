@@ -1,19 +1,19 @@
 import { type Admit, RpcError } from '@naru/rpc';
 import type { Connection, Timer, Timers } from '@naru/runtime';
 
-/** Time for another broker to make its first call, milliseconds. */
+/** Time within which another broker must make its first call, in milliseconds. */
 const firstCallMsMax = 2_000;
 /** The services that only brokers call. */
 const betweenBrokers = /^\/naru\.broker\.v1\.(Replication|Controller|Peer)\//;
-/** Carries other calls, each of which is admitted by its own path. */
+/** These methods multiplex other calls, each of which is admitted by its own path. */
 const sharedCalls = /^\/naru\.rpc\.v1\./;
 
 /**
- * A connection that arrived after clients had used up their file descriptors, on a listener that clients and brokers
- * share. Only its calls show whether it comes from a broker: if it does not, it is refused.
+ * A connection that arrived after clients had exhausted their file descriptors, on a listener that clients and brokers
+ * share. Only its calls show whether it comes from a broker. If it does not, it is closed.
  */
 export class ProvisionalConnection {
-  /** The connection has passed, failed or closed. */
+  /** Whether the connection has been accepted, rejected or closed. */
   isOver = false;
   readonly #reason: string;
   readonly #refuse: () => void;
@@ -42,7 +42,7 @@ export class ProvisionalConnection {
     this.#deadline.cancel();
   }
 
-  /** Refuses the calls of clients. Brokers do not use SASL, so no other rule of admission applies. */
+  /** Rejects calls from clients. Brokers do not use SASL, so no other admission check applies. */
   readonly admit: Admit = (path) => {
     if (betweenBrokers.test(path)) {
       this.#hasPassed = true;

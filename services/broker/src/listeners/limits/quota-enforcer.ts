@@ -8,11 +8,11 @@ import { ThrottledCalls } from '../grpc/throttled-calls.ts';
 import type { Pausable } from './request-budget.ts';
 import { Throttles } from './throttles.ts';
 
-/** The client of a connection in our own protocol. */
+/** The quota identity of a gRPC client. */
 export function grpcClient({ session, clientId }: StreamContext): QuotaClient {
   const caller = session as ClientSession;
   return {
-    // It changes with a login.
+    // The principal changes when the client authenticates.
     get principal() {
       return caller.principal;
     },
@@ -20,7 +20,7 @@ export function grpcClient({ session, clientId }: StreamContext): QuotaClient {
   };
 }
 
-/** A request of a stream, as quotas see it. */
+/** The properties of a streamed request that quotas use. */
 export interface StreamedRequest {
   /** Name of the API. */
   readonly api: string;
@@ -28,7 +28,7 @@ export interface StreamedRequest {
   readonly requestBytes: number;
 }
 
-/** A unary call of our own protocol. */
+/** A unary gRPC call. */
 export interface Call {
   readonly api: string;
   readonly context: CallContext;
@@ -36,15 +36,15 @@ export interface Call {
 }
 
 /**
- * A client that is held back writes in small steps: its requests have what its quota allows in this time. Otherwise it
- * would gather records while it waits, and then keep the disk busy for others.
+ * A throttled client is advised to limit each request to the bytes that its quota allows in this time. Otherwise it
+ * would accumulate records while it waits, and its large writes would delay other clients.
  */
 const requestMs = 50;
 
-/** These create and delete partitions. */
+/** The APIs that create and delete partitions. */
 const mutations: ReadonlySet<string> = new Set(['CreateTopics', 'DeleteTopics', 'CreatePartitions']);
 
-/** The quotas of clients, and the connections and streams that they hold back. */
+/** Applies client quotas in both protocols by throttling connections, streams and calls. */
 export class QuotaEnforcer {
   readonly quotas: ClientQuotas;
   readonly throttles: Throttles;
@@ -62,16 +62,16 @@ export class QuotaEnforcer {
   }
 
   /**
-   * Books a request that has arrived, and returns for how long its client must be held back. This cannot wait for the
-   * answer: some clients send thousands of requests before they get the first one.
+   * Charges a request on arrival, and returns the throttle time. This cannot be deferred until the response, because
+   * some clients send thousands of requests before they receive the first response.
    */
   arrived(api: string, client: QuotaClient, bytes: number): number {
     return api === 'Produce' ? this.quotas.produce.use(client, bytes) : 0;
   }
 
   /**
-   * Books what the request has cost when it is answered. A fetch is not held back afterwards: the next one is answered
-   * without records while its client exceeds a quota.
+   * Charges the cost of a completed request, and returns the throttle time. A fetch is not throttled afterwards.
+   * Instead, the next fetch returns no records while the client exceeds a quota.
    */
   served(api: string, client: QuotaClient, busyMs: number): number {
     const { request, mutation } = this.quotas;
@@ -81,8 +81,8 @@ export class QuotaEnforcer {
   }
 
   /**
-   * Books a request of a stream, and reads no more from the stream while its client exceeds a quota. Returns the size
-   * that the client's next requests should not exceed; undefined within the quota.
+   * Charges a streamed request, and pauses the stream while the client exceeds a quota. Returns the size that the
+   * client's next requests should not exceed, or undefined if the client is within its quota.
    */
   recordRequest(
     { api, client, requestBytes }: StreamedRequest,
@@ -94,18 +94,18 @@ export class QuotaEnforcer {
     return waitMs === 0 ? undefined : this.quotas.produce.allowedIn(requestMs, client);
   }
 
-  /** The same for the time that the request has cost until it is answered. */
+  /** Charges the processing time of a completed request, and pauses the stream if necessary. */
   recordTime(api: string, client: QuotaClient, timer: RequestTimer, stream: Pausable): void {
     this.#hold(this.served(api, client, timer.busyMs), timer, stream);
   }
 
-  /** The same for records that are sent to a client. */
+  /** Charges the records that are sent to a client, and pauses the stream if necessary. */
   recordFetch(client: QuotaClient, bytes: number, timer: RequestTimer | undefined, stream: Pausable): void {
     this.quotas.fetch.use(client, bytes);
     this.#hold(this.quotas.fetchWaitMs(client), timer, stream);
   }
 
-  /** Starts a call when its client does not exceed its quota of time. */
+  /** Starts a call once the client is within its request time quota. */
   async call<Answer>({ api, context, timer }: Call, start: () => Promise<Answer>): Promise<Answer> {
     const { request } = this.quotas;
     const client = grpcClient(context);
@@ -114,13 +114,13 @@ export class QuotaEnforcer {
     const { answering } = await this.#throttledCalls.enter(connection, api, async () => {
       timer.throttleMs = request.waitMs(client);
       if (timer.throttleMs > 0) await this.throttles.delay(timer.throttleMs, context.signal);
-      // In an object, because the next call waits for the start of this one and not for its answer.
+      // The promise is wrapped, because the next call waits only until this call starts, not until it completes.
       return { answering: start() };
     });
     return answering;
   }
 
-  /** Books the time of a call when its handler has returned. */
+  /** Charges the processing time of a call after its handler has returned. */
   recordCall(context: CallContext, timer: RequestTimer): void {
     this.quotas.request.use(grpcClient(context), timer.busyMs);
   }

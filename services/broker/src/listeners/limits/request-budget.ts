@@ -7,9 +7,9 @@ export interface Pausable {
 }
 
 /**
- * Bytes of unanswered requests over all connections (`queued.max.request.bytes`). Beyond the limit, streams and Kafka
- * connections that send more are paused, and the transport's flow control holds the client back. Requests that were
- * already read are still served, so each connection can exceed the limit by one request.
+ * The size of the in-flight requests of all connections (`queued.max.request.bytes`). Above the limit, streams and
+ * Kafka connections that send more are paused, and the transport's flow control slows the client down. Requests that
+ * were already read are still served, so each connection can exceed the limit by one request.
  */
 export class RequestBudget {
   /** Budget for unary requests, which cannot be paused. */
@@ -32,7 +32,7 @@ export class RequestBudget {
     return this.#paused.size + this.calls.waitingCount;
   }
 
-  /** `source` is paused when the budget is exceeded; undefined: nothing is paused. */
+  /** Pauses `source`, if there is one, when the budget is exceeded. */
   take(bytes: number, source: Pausable | undefined): void {
     this.#bytes += bytes;
     if (source === undefined || this.#bytes <= this.#bytesMax || this.#paused.has(source)) return;
@@ -42,7 +42,7 @@ export class RequestBudget {
 
   give(bytes: number): void {
     this.#bytes -= bytes;
-    // Half of the budget must be free first. Otherwise every response would let in one request of each connection.
+    // Half of the budget must be free first. Otherwise every response would admit one request from each connection.
     if (this.#paused.size === 0 || this.#bytes > this.#bytesMax / 2) return;
     const waiting = [...this.#paused];
     this.#paused.clear();

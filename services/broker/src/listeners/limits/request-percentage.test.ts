@@ -26,7 +26,7 @@ const grpcAddress = { host: 'b1', port: 9093 };
 const percent = 10;
 const metadata = { clusterId: 'c', controllerId: 1, brokers: [], topics: [] };
 
-/** A broker whose requests take time: handlers move its clock. */
+/** A broker whose handlers advance the clock, so that requests take time. */
 class BusyBroker {
   readonly sim: Simulation = createSimulation({ seed: 3 });
   readonly client: SimulatedNode = this.sim.addNode('c1');
@@ -86,7 +86,7 @@ class BusyBroker {
   }
 }
 
-/** Lets each peer send its next request when it has the answer to the last one. */
+/** Each peer sends its next request when it has received the response to the previous one. */
 async function ask({ sim }: BusyBroker, peers: readonly KafkaPeer[], seconds: number): Promise<void> {
   const sent = peers.map(({ frames }) => frames.length);
   const endMs = sim.nowMs + seconds * 1_000;

@@ -1,12 +1,12 @@
 import { sleep, type Timer, type Timers } from '@naru/runtime';
 import type { Pausable } from './request-budget.ts';
 
-/** A changed quota ends waits after at most this time. */
+/** A quota change ends existing throttling within this time. */
 const checkMs = 1_000;
 
 interface Hold {
   untilMs: number;
-  /** The quotas that caused it. */
+  /** The version of the quotas that caused the throttling. */
   readonly version: unknown;
   timer: Timer;
 }
@@ -14,13 +14,13 @@ interface Hold {
 export interface ThrottlesOptions {
   readonly timers: Timers;
   readonly nowMs: () => number;
-  /** Differs after every change of a quota. */
+  /** Returns a different value after every quota change. */
   readonly quotaVersion: () => unknown;
 }
 
 /**
- * Connections and streams that are not read because their client has exceeded a quota (KIP-219). When a quota is
- * changed they are read again: the next request decides with the new quota.
+ * Connections and streams that are not read because their client has exceeded a quota (KIP-219). When a quota changes,
+ * they are resumed, and the next request is checked against the new quota.
  */
 export class Throttles {
   readonly #options: ThrottlesOptions;
@@ -34,7 +34,7 @@ export class Throttles {
     return this.#holds.size;
   }
 
-  /** Pauses `source` for `ms`, or for longer if it waits already. */
+  /** Pauses `source` for `ms`, unless it is already paused for longer. */
   hold(source: Pausable, ms: number): void {
     const untilMs = this.#options.nowMs() + ms;
     const hold = this.#holds.get(source);
@@ -47,12 +47,12 @@ export class Throttles {
     source.pause();
   }
 
-  /** For calls, which cannot be paused: resolves after `ms`, rejects when `signal` aborts. */
+  /** Throttles a call, which cannot be paused. Resolves after `ms`, and rejects when `signal` aborts. */
   delay(ms: number, signal: AbortSignal): Promise<void> {
     return sleep(this.#options.timers, ms, signal);
   }
 
-  /** To be called when `source` is closed. */
+  /** Must be called when `source` is closed. */
   forget(source: Pausable): void {
     this.#holds.get(source)?.timer.cancel();
     this.#holds.delete(source);

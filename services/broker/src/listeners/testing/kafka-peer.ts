@@ -11,7 +11,7 @@ import {
 import type { Address, Connection, Network } from '@naru/runtime';
 
 const frameBytesMax = 64 * 1024 * 1024;
-/** The answer to a client that begins TLS, which is no frame. */
+/** The broker's response to a TLS handshake. It is not a frame. */
 const noTlsMessage = 'This port does not use TLS';
 
 /** A client connection in Kafka's protocol for tests: sends what the test specifies and stores the responses. */
@@ -58,7 +58,7 @@ export class KafkaPeer {
     return correlationId;
   }
 
-  /** Undefined until it has arrived. */
+  /** Undefined until the response has arrived. */
   response<Response extends Fields>(
     api: Api<Fields, Response>,
     version: number,

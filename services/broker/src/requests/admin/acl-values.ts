@@ -12,7 +12,7 @@ import {
 } from '../../metadata/acl.ts';
 import { canonicalHost } from '../../security/acl-host.ts';
 
-/** An ACL with the resources that it is about. */
+/** An ACL entry with the resource pattern to which it applies. */
 export interface AclBinding {
   readonly pattern: ResourcePattern;
   readonly entry: AclEntry;
@@ -20,18 +20,18 @@ export interface AclBinding {
 
 export type ParsedAcl = { readonly ok: true; readonly binding: AclBinding } | Refusal;
 
-/** Texts in the coordinator's tree are not longer. */
+/** The coordinator's tree cannot store longer strings. */
 const principalLengthMax = 4_000;
-/** Length of the encoded key of a znode. */
+/** Maximum length of the encoded key of a znode. */
 const keyLengthMax = 1_000;
 
-/** Kafka has them, so tools may ask for their ACLs. There are none. */
+/** Kafka has these resource types, so tools may request their ACLs. Naru has no such ACLs. */
 const unusedTypes = ['delegation-token', 'user'];
 const unusedOperations = ['create-tokens', 'describe-tokens', 'two-phase-commit'];
 
 const operationNames: readonly string[] = ['all', ...operations];
 
-/** Checks a new ACL. One that could never match is refused, because its author relies on it. */
+/** Validates a new ACL. An ACL that could never match is rejected, because its author would rely on it. */
 export function parseAcl(acl: broker.Acl): ParsedAcl {
   const problem = patternProblem(acl) ?? entryProblem(acl);
   if (problem !== undefined) return refuse('INVALID_REQUEST', problem);
@@ -82,7 +82,7 @@ function shortened(text: string): string {
   return text.length > 100 ? `${text.slice(0, 100)}…` : text;
 }
 
-/** Finds ACLs; undefined fields match everything. */
+/** Selects ACLs. Undefined fields match everything. */
 export class AclFilter {
   readonly #filter: broker.AclFilter;
 
@@ -90,7 +90,7 @@ export class AclFilter {
     this.#filter = filter;
   }
 
-  /** Undefined if the filter can be used. A typing error must not look like "no such ACLs". */
+  /** Undefined if the filter is valid. A typing error must not appear as an empty result. */
   get problem(): string | undefined {
     const { resourceType, patternType, operation, permission } = this.#filter;
     const fields = [
@@ -103,7 +103,7 @@ export class AclFilter {
     return wrong && notOneOf(wrong[0], wrong[1] as string, wrong[2]);
   }
 
-  /** The entries that match, of a pattern that matches. */
+  /** Returns the matching entries if the resource pattern matches. */
   entriesOf({ pattern, entries = [] }: ResourceAcls): readonly AclEntry[] {
     const { principal, host, operation, permission } = this.#filter;
     if (!this.#matchesPattern(pattern)) return [];

@@ -21,7 +21,7 @@ export interface AclDependencies {
   readonly clock: Clock;
 }
 
-/** Shorter than the time for which clients wait, so that they learn which brokers are behind. */
+/** Shorter than the request timeout of clients, so that the response can name the brokers that are lagging. */
 const timeoutMaxMs = 20_000;
 
 /** Tools interpret this error as "there are no ACLs to show". */
@@ -50,7 +50,7 @@ export const deleteAclsRule = wholeRequest<broker.DeleteAclsRequest, broker.Dele
   (refusal, { filters }) => ({ results: filters.map(() => ({ ...errorFields(refusal), acls: [] })) }),
 );
 
-/** `deps` is undefined without an authorizer; this holds for the other requests, too. */
+/** `deps` is undefined if there is no authorizer, here and in the other ACL requests. */
 export function describeAcls(
   deps: AclDependencies | undefined,
   { filter }: broker.DescribeAclsRequest,
@@ -64,7 +64,7 @@ export function describeAcls(
   return { ...done, acls: found };
 }
 
-/** Creates ACLs. One that exists already is a success, as in Kafka. */
+/** Creates ACLs. Creating an existing ACL succeeds, as in Kafka. */
 export async function createAcls(
   deps: AclDependencies | undefined,
   request: broker.CreateAclsRequest,
@@ -78,7 +78,7 @@ export async function createAcls(
     results: parsed.map((one) => {
       if (!one.ok) return errorFields(one);
       if (!changed.ok) return errorFields(changed);
-      // An Allow may take effect late, but a Deny must be in force when it is answered.
+      // An Allow may take effect late, but a Deny must be in force when the response is sent.
       const isLate = changed.behind.length > 0 && one.binding.entry.permission === 'deny';
       return isLate ? errorFields(refuse('REQUEST_TIMED_OUT', `The ACL was created, but ${lateText(changed)}`)) : done;
     }),
@@ -98,7 +98,7 @@ function additions(acls: SharedMap<ResourceAcls>, bindings: readonly AclBinding[
   return [...changes.values()];
 }
 
-/** Deletes ACLs. Answered when no live broker decides by them any more, or says which ones may. */
+/** Deletes ACLs. Responds when no live broker applies them any longer, or reports the brokers that still might. */
 export async function deleteAcls(
   deps: AclDependencies | undefined,
   request: broker.DeleteAclsRequest,
@@ -130,7 +130,7 @@ function removals(acls: SharedMap<ResourceAcls>, filters: readonly AclFilter[]):
   return changes;
 }
 
-/** An ACL that several filters match is in the results of all of them. */
+/** An ACL that matches several filters appears in the result of each filter. */
 function deletedBy(filter: AclFilter, changes: readonly AclChange[]): broker.Acl[] {
   const deleted = new Map<string, broker.Acl>();
   for (const { before } of changes) {
@@ -145,7 +145,7 @@ function deletedBy(filter: AclFilter, changes: readonly AclChange[]): broker.Acl
 
 type Changed = { readonly ok: true; readonly behind: readonly number[] } & WrittenAcls;
 
-/** Makes a change and waits for the live brokers. `behind`: those that have not confirmed it in time. */
+/** Applies a change and waits for the live brokers. `lagging` lists the brokers that did not confirm it in time. */
 async function change(deps: AclDependencies, plan: AclPlan, timeoutMs: number): Promise<Changed | Refusal> {
   const deadlineMs = deadlineOf(deps.clock, timeoutMs > 0 ? Math.min(timeoutMs, timeoutMaxMs) : timeoutMaxMs);
   try {

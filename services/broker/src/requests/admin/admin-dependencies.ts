@@ -40,7 +40,7 @@ function remainingMs(clock: Clock, deadlineMs: number): number {
 
 type ImageCondition = (image: MetadataImage) => boolean;
 
-/** Waits until this broker's metadata shows a change that the controller made. False when it does not in time. */
+/** Waits until this broker's metadata shows a change that the controller made. Returns false on timeout. */
 export function awaitVisible(deps: AdminDependencies, deadlineMs: number, isVisible: ImageCondition): Promise<boolean> {
   return awaitVisibleWithin(deps.publisher, remainingMs(deps.clock, deadlineMs), isVisible);
 }
@@ -48,8 +48,8 @@ export function awaitVisible(deps: AdminDependencies, deadlineMs: number, isVisi
 const briefWaitMsMax = 5_000;
 
 /**
- * Waits briefly until this broker's metadata shows a change, so that the client can read what it wrote. If the change
- * was overwritten meanwhile, the wait ends after its time limit.
+ * Waits briefly until this broker's metadata shows a change, so that the client can read its own write. If the change
+ * was overwritten in the meantime, the wait times out.
  */
 export async function awaitVisibleBriefly(
   deps: AdminDependencies,
@@ -73,10 +73,10 @@ async function awaitVisibleWithin(
   }
 }
 
-/** Limit for the topics of one request; each is committed separately. */
+/** Maximum number of topics in one request. Each topic is committed separately. */
 export const topicsPerRequestMax = 10_000;
 
-/** Why the controller has not answered a request. */
+/** The error for a forwarded request to which the controller did not respond. */
 export function unanswered(failed: Exclude<Forwarded<unknown>, { readonly ok: true }>): Refusal {
   if (failed.reason === 'timeout') return refuse('REQUEST_TIMED_OUT', 'The controller did not answer in time.');
   const { controllerId } = failed;
@@ -84,7 +84,9 @@ export function unanswered(failed: Exclude<Forwarded<unknown>, { readonly ok: tr
   return refuse('UNSUPPORTED_VERSION', `${cause} Nothing was changed. Upgrade broker ${controllerId}, then repeat it.`);
 }
 
-/** Makes a change as the controller; answers NOT_CONTROLLER when this broker is not, or no longer, the controller. */
+/**
+ * Applies a change as the controller. Returns NOT_CONTROLLER if this broker is not, or is no longer, the controller.
+ */
 export async function asController<Done>(
   controller: Controller,
   change: (term: NonNullable<Controller['term']>) => Promise<Done | Refusal>,
@@ -129,7 +131,7 @@ export function isNotController(response: { readonly topics: readonly broker.Top
   return response.topics.some((topic) => topic.errorCode === errorCodes.NOT_CONTROLLER);
 }
 
-/** Names that occur more than once in a request. It is unknown which entry is meant, so none is executed. */
+/** Names that occur more than once in a request. Such entries are ambiguous, so none of them is executed. */
 export function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   const seen = new Set<string>();
   return new Set(names.filter((name) => seen.size === seen.add(name).size));

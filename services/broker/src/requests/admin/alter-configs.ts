@@ -27,7 +27,7 @@ import { hasOwnConfig, resourceConfigError, resourceKey } from './resource-confi
 
 const timeoutMs = 30_000;
 
-/** What the broker that received the request knows about its own settings. */
+/** The settings of the broker that received the request. */
 export interface BrokerSettings {
   readonly brokerId: number;
   /** Limits for the settings of groups. */
@@ -62,8 +62,8 @@ export async function alterConfigs(
 }
 
 /**
- * Changes log levels, which only this broker has, and checks the settings of groups against this broker's limits.
- * Undefined: the controller has to make the change.
+ * Changes log levels, which are local to this broker, and checks group settings against this broker's limits. Returns
+ * undefined if the controller must apply the change.
  */
 function answerHere(
   own: BrokerSettings,
@@ -160,7 +160,7 @@ async function alterBy(
   if (type === 'topic') return term.alterTopicConfig(name, change, validateOnly);
   if (type === 'broker') return term.alterBrokerConfig(name || defaultBrokerConfig, change, validateOnly);
   if (!hasOwnConfig(type)) return refuse('INVALID_REQUEST', unknownResourceType(type));
-  // The broker that received the request has checked its limits. Here, unknown keys are kept out of the coordinator's
+  // The broker that received the request has checked its limits. This check keeps unknown keys out of the coordinator's
   // tree.
   const invalid = resourceConfigError(resource, change.set, {});
   return invalid === undefined

@@ -33,7 +33,7 @@ export const alterClientQuotasRule = wholeRequest<quotas.AlterClientQuotasReques
 );
 
 const timeoutMs = 30_000;
-/** Limit for one request; each alteration is committed separately. */
+/** Maximum number of alterations in one request. Each alteration is committed separately. */
 const alterationsMax = 1_000;
 
 /** Values of `QuotaFilter.match`. */
@@ -79,7 +79,7 @@ function toWire({ entity, limits }: ClientQuota): quotas.ClientQuotas {
   };
 }
 
-/** Changes quotas, each entity by itself. Answers when this broker applies them. */
+/** Changes the quotas of each entity independently. Responds when this broker applies them. */
 export async function alterClientQuotas(
   deps: AdminDependencies,
   request: quotas.AlterClientQuotasRequest,

@@ -9,8 +9,8 @@ import { asController } from './admin-dependencies.ts';
 
 export type ShutdownResult =
   /**
-   * The partitions that this broker still leads because no other replica could take over. The broker must stop fetching
-   * now: it has been removed from the ISRs.
+   * The partitions that this broker still leads because no other replica could take over. The broker must now stop
+   * fetching, because it has been removed from the ISRs.
    */
   | { readonly ok: true; readonly remaining: readonly PartitionKey[] }
   | { readonly ok: false; readonly reason: 'timeout' | 'stale-broker-epoch' };

@@ -28,7 +28,10 @@ export const createPartitionsRule: Rule<broker.CreatePartitionsRequest, broker.C
   },
 );
 
-/** Adds partitions to topics; their number can never be reduced. Answers when this broker's metadata shows them. */
+/**
+ * Adds partitions to topics. The partition count can never be reduced. Responds when this broker's metadata shows the
+ * new partitions.
+ */
 export async function createPartitions(
   deps: AdminDependencies,
   request: broker.CreatePartitionsRequest,
@@ -46,8 +49,8 @@ export async function createPartitions(
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult, index: number): Promise<broker.TopicResult> => {
     const count = request.topics[index]?.count ?? 0;
-    // A retry, when the first attempt has already added the partitions. Newer controllers recognize it by its id; older
-    // versions answer INVALID_PARTITIONS.
+    // Detects a retry whose first attempt already added the partitions. Newer controllers recognize the retry by its
+    // id, but older versions return INVALID_PARTITIONS.
     const isRepeat =
       mayRepeat && result.errorCode === errorCodes.INVALID_PARTITIONS && (before.get(result.name) ?? 0) < count;
     const now = deps.publisher.image.topics.get(result.name);

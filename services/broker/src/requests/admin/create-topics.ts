@@ -32,7 +32,7 @@ const creation: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = 
   },
 );
 
-/** Clients that may create topics, but not describe this one, do not learn that it exists. */
+/** A client that may create topics but may not describe this topic does not learn that the topic exists. */
 export const createTopicsRule: Rule<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {
   needs: creation.needs,
   apply: (access, request, handle) =>
@@ -48,9 +48,9 @@ export const createTopicsRule: Rule<broker.CreateTopicsRequest, broker.CreateTop
 };
 
 /**
- * Creates topics: forwards the request to the controller, then answers when this broker's metadata shows the topics and
- * every partition has a leader, so that the client can use them at once. The topic id identifies the attempt, so that a
- * retry creates nothing twice. The client or else this broker chooses it.
+ * Creates topics. Forwards the request to the controller, and responds when this broker's metadata shows the topics and
+ * every partition has a leader, so that the client can use them immediately. The topic id, chosen by the client or else
+ * by this broker, identifies the attempt, so that a retry creates nothing twice.
  */
 export async function createTopics(
   deps: AdminDependencies,

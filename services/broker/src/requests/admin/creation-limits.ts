@@ -3,8 +3,9 @@ import { partitionsPerTopicMax } from '../../controller/core/topic-replicas.ts';
 import { type CreationLimits, topicsPerRequestMax } from './admin-dependencies.ts';
 
 /**
- * Refuses a request that would create too much, as a whole and before the controller sees it. `counts` has the number
- * of new partitions of each topic. Invalid numbers do not count: the controller refuses their topics without any work.
+ * Rejects an entire request that would create too many partitions, before it reaches the controller. `counts` contains
+ * the number of new partitions of each topic. Invalid numbers are ignored, because the controller rejects those topics
+ * without doing any work.
  */
 export function creationRefusal(counts: readonly number[], limits: CreationLimits | undefined): Refusal | undefined {
   if (limits === undefined) return undefined;

@@ -33,13 +33,13 @@ export const deleteRecordsRule: Rule<broker.DeleteRecordsRequest, broker.DeleteR
 );
 
 /**
- * DeleteRecords (KIP-107): advances the log start offset of partitions that this broker leads. Answers when the log
- * start of every live replica has reached the offset, so that no new leader brings the records back. If that takes too
- * long, the answer is REQUEST_TIMED_OUT, although the leader has advanced its log start.
+ * DeleteRecords (KIP-107): advances the log start offset of partitions that this broker leads. Responds when the log
+ * start of every live replica has reached the offset, so that no new leader restores the records. If that takes too
+ * long, the result is REQUEST_TIMED_OUT, although the leader has advanced its log start.
  *
- * - OFFSET_OUT_OF_RANGE above the high watermark: only committed records can be deleted.
- * - POLICY_VIOLATION for a topic that is only compacted, INVALID_TOPIC_EXCEPTION for an internal one: their state
- *   depends on all records.
+ * - OFFSET_OUT_OF_RANGE above the high watermark, because only committed records can be deleted.
+ * - POLICY_VIOLATION for a topic that is only compacted, and INVALID_TOPIC_EXCEPTION for an internal topic, because
+ *   their state depends on all records.
  */
 export async function deleteRecords(
   deps: DeleteRecordsDependencies,
@@ -98,7 +98,7 @@ async function deleteFrom(
   return { ...refused(requested, errorCodes.NONE), lowWatermark: lowWatermarkOf(partition, deps.publisher.image) };
 }
 
-/** The lowest log start offset of all live replicas; -1 while one of them has not reported it. */
+/** The lowest log start offset of all live replicas, or -1 while a replica has not reported its offset. */
 function lowWatermarkOf(partition: Partition, image: MetadataImage): number {
   const replicas = image.topics.get(partition.topic)?.partitions[partition.index]?.replicas ?? [];
   const self = partition.state.leader?.leadership.self.brokerId;
@@ -131,7 +131,7 @@ class LowWatermarkWait implements Watcher, Expiring {
     });
     const slot = deadlines.set(this, timeoutMs);
     watchers.add(this);
-    // The metadata may show that a broker has died: its replicas do not count any more.
+    // A metadata update may show that a broker has failed. Its replicas are then no longer considered.
     const unsubscribe = publisher.subscribe(() => this.wake());
     this.wake();
     try {

@@ -39,8 +39,8 @@ export async function deleteTopics(
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult): Promise<broker.TopicResult> => {
     const topicId = known.get(result.name);
-    // A retry, when the first attempt has already deleted the topic. Newer controllers recognize it by its id; older
-    // versions answer UNKNOWN_TOPIC_OR_PARTITION.
+    // Detects a retry whose first attempt already deleted the topic. Newer controllers recognize the retry by its id,
+    // but older versions return UNKNOWN_TOPIC_OR_PARTITION.
     const isDone = mayRepeat && topicId !== undefined && result.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION;
     if (result.errorCode !== errorCodes.NONE && !isDone) return result;
     return untilDeleted(

@@ -19,19 +19,19 @@ export interface DescribeConfigsDependencies {
   readonly topicSettings: Settings;
   /** This broker's defaults for topics. */
   readonly topicDefaults: () => Readonly<Record<string, unknown>>;
-  /** The dynamic overrides of this broker, and those of all brokers. */
+  /** The per-broker and cluster-wide dynamic overrides. */
   readonly dynamic: { readonly overrides: { readonly own: ConfigOverrides; readonly ofAll: ConfigOverrides } };
   readonly dynamicSettings: Settings;
   readonly brokerSettings: Settings;
   readonly brokerValues: Readonly<Record<string, unknown>>;
-  /** The settings of single listeners in the properties file, and the definition of any such setting. */
+  /** The per-listener settings in the properties file, and the definition of any such setting. */
   readonly listenerSettings: ReadonlyMap<string, string>;
   readonly listenerSettingOf: (name: string) => Setting | undefined;
   /** Undefined when the log level is fixed. */
   readonly logThreshold?: LogThreshold | undefined;
 }
 
-/** The settings of brokers, their loggers and of client metrics belong to the cluster. */
+/** For authorization, the settings of brokers, broker loggers and client metrics belong to the cluster resource. */
 export function configuredResource(resource: broker.ConfigResource | undefined): Resources {
   if (resource?.type === 'topic') return { topic: resource.name };
   return resource?.type === 'group' ? { group: resource.name } : theCluster;
@@ -47,8 +47,8 @@ export const describeConfigsRule: Rule<broker.DescribeConfigsRequest, broker.Des
 );
 
 /**
- * Describes all settings of a topic or of this broker, with the source of each value. An empty broker name stands for
- * the settings of all brokers. The settings of another broker are known only to that broker.
+ * Describes all settings of a topic or of this broker, with the source of each value. An empty broker name selects the
+ * cluster-wide settings. The settings of another broker are known only to that broker.
  */
 export function describeConfigs(
   deps: DescribeConfigsDependencies,
@@ -112,7 +112,10 @@ function describeTopic(deps: DescribeConfigsDependencies, resource: broker.Confi
 
 type DefaultEntries = readonly { readonly setting: Setting; readonly underlying: broker.ConfigEntry }[];
 
-/** By the defaults that they describe. All topics share them, so that a request for thousands of topics is cheap. */
+/**
+ * Cached by the defaults that the entries describe. All topics share the entries, so that a request for thousands of
+ * topics is cheap.
+ */
 const defaultEntries = new WeakMap<object, DefaultEntries>();
 
 function defaultEntriesOf(deps: DescribeConfigsDependencies): DefaultEntries {
@@ -167,7 +170,7 @@ function override(deps: DescribeConfigsDependencies, name: string, value: string
   return shownIfKnown(name, value, from, false, setting);
 }
 
-/** A setting that is unknown here may be a secret of a plug-in: as in Kafka, its value is not shown. */
+/** An unknown setting may be a secret of a plug-in, so its value is not shown, as in Kafka. */
 function shownIfKnown(...[name, value, from, readOnly, setting]: Parameters<typeof entry>): broker.ConfigEntry {
   if (setting !== undefined) return entry(name, value, from, readOnly, setting);
   return { ...entry(name, '', from, readOnly, undefined), sensitive: true };

@@ -10,7 +10,7 @@ export interface DescribeLogDirsDependencies {
   readonly replicas: ReplicaManager;
   /** `log.dirs`, of which there is exactly one. */
   readonly logDirectory: string;
-  /** The volume that contains it. */
+  /** The volume that contains the log directory. */
   readonly volume: Volume;
 }
 

@@ -37,7 +37,7 @@ export async function electLeaders(
   if (!forwarded.ok) return failed(unanswered(forwarded));
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
-    // A retry: the first attempt has elected the leader.
+    // Detects a retry whose first attempt already elected the leader.
     const isDone = mayRepeat && result.errorCode === errorCodes.ELECTION_NOT_NEEDED;
     return isDone ? partitionResult(result, undefined) : result;
   });

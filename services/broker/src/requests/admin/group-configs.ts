@@ -128,7 +128,7 @@ export function groupConfigKey(groupId: string): string {
   return `group:${groupId}`;
 }
 
-/** A number of a group: its own, within the broker's limits, or the broker's default. */
+/** A numeric setting of a group: the group's override within the broker's limits, or else the broker's default. */
 function numberOf(image: MetadataImage, groupId: string, name: string, broker: BrokerValues): number {
   const own = Number(image.resourceConfigs.get(groupConfigKey(groupId))?.get(name));
   if (!Number.isSafeInteger(own)) return Number(broker[`group.${name}`]);

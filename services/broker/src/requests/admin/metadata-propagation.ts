@@ -5,13 +5,13 @@ import { addressOf } from '../../metadata/endpoint.ts';
 import { type BrokerImage, isAlive } from '../../metadata/metadata-image.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
 
-/** How long a broker lets another one wait; then that one looks whether this broker is still alive. */
+/** How long another broker may delay its response. This broker then checks whether the other broker is still alive. */
 const attemptMs = 1_000;
 const retryMs = 100;
 
 export interface MetadataPropagationOptions {
   readonly rpc: Rpc;
-  /** The name of the listener that brokers use between each other. */
+  /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly brokerId: number;
   readonly publisher: MetadataPublisher;
@@ -20,12 +20,12 @@ export interface MetadataPropagationOptions {
 }
 
 /**
- * Finds out whether all live brokers know a change of the metadata. Among them are brokers that answer although their
- * registration has ended: they have lost the coordinators, but may still serve clients.
+ * Determines whether all live brokers have applied a metadata change. This includes brokers that respond although their
+ * registration has expired, because they may still serve clients after losing contact with the coordinators.
  */
 export class MetadataPropagation {
   readonly #options: MetadataPropagationOptions;
-  /** Brokers without a registration that may be running. */
+  /** Brokers that have no registration but may still be running. */
   readonly #unregistered = new Map<number, BrokerImage>();
 
   constructor(options: MetadataPropagationOptions) {
@@ -75,7 +75,7 @@ export class MetadataPropagation {
       return await channel.call(peerMethods.awaitMetadata, request, { timeoutMs: request.timeoutMs + attemptMs });
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      // A broker of an earlier release.
+      // A broker of an earlier release does not implement the call.
       return error.code === 'unimplemented' ? 'unsupported' : 'no-answer';
     } finally {
       await channel?.close();
@@ -83,7 +83,7 @@ export class MetadataPropagation {
   }
 }
 
-/** Answers another broker. */
+/** Serves the corresponding request from another broker. */
 export async function awaitMetadata(
   publisher: MetadataPublisher,
   { zxid, timeoutMs }: replication.AwaitMetadataRequest,

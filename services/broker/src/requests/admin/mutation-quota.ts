@@ -38,13 +38,15 @@ export const partitionCreation: Mutation<broker.CreatePartitionsRequest, broker.
 
 interface MutationCaller {
   readonly caller: Caller;
-  /** False for versions of Kafka's requests that do not know the error: they are carried out, and the client waits. */
+  /**
+   * False for Kafka request versions that predate the error. Such requests are executed, and the client is throttled.
+   */
   readonly knowsError?: boolean | undefined;
 }
 
 /**
- * Carries out requests within `controller_mutation_rate` (KIP-599). While a client exceeds it, its topics are refused.
- * What the controller refuses is not counted.
+ * Enforces `controller_mutation_rate` (KIP-599). While a client exceeds the quota, the topics in its requests are
+ * rejected. Topics that the controller rejects are not counted.
  */
 export function mutationLimit(quotas: ClientQuotas, imageNow: () => MetadataImage) {
   return async <Request, Item>(

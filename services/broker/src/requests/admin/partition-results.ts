@@ -1,7 +1,7 @@
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 
-/** `refused` undefined: success. */
+/** The result is a success if `refused` is undefined. */
 export function partitionResult(
   { topic, partition }: { readonly topic: string; readonly partition: number },
   refused: { readonly error: KafkaErrorName; readonly message: string } | undefined,

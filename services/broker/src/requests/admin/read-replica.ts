@@ -10,10 +10,13 @@ import { theCluster } from '../authorization/access.ts';
 import { errorFields, type Rule, wholeRequest } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 
-/** Limit of the batches in one response, apart from a single larger batch. */
+/** Maximum size of the batches in one response. A single batch may be larger. */
 export const readReplicaBytesMax = 1_048_576;
 
-/** Read on the topic is not enough: the request reads the disks of followers, and no consumer quota applies to it. */
+/**
+ * Read permission on the topic is not sufficient, because the request reads from the disks of followers and no consumer
+ * quota applies to it.
+ */
 export const readReplicaRule: Rule<broker.ReadReplicaRequest, broker.ReadReplicaResponse> = wholeRequest(
   [need('read', 'topic'), need('describe', 'cluster')],
   ({ topic }) => ({ topic, ...theCluster }),

@@ -27,7 +27,7 @@ export const alterPartitionReassignmentsRule: Rule<
   (refusal, { partitions }) => ({ partitions: partitions.map((each) => partitionResult(each, refusal)) }),
 );
 
-/** The response has no place for an error. */
+/** The response has no error field. */
 export const listPartitionReassignmentsRule: Rule<
   broker.ListPartitionReassignmentsRequest,
   broker.ListPartitionReassignmentsResponse
@@ -47,7 +47,7 @@ export async function alterPartitionReassignments(
     return { partitions: request.partitions.map((each) => partitionResult(each, unanswered(forwarded))) };
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
-    // A retry: the first attempt has cancelled the reassignment.
+    // Detects a retry whose first attempt already cancelled the reassignment.
     const isDone = mayRepeat && result.errorCode === errorCodes.NO_REASSIGNMENT_IN_PROGRESS;
     return isDone ? partitionResult(result, undefined) : result;
   });

@@ -28,7 +28,7 @@ import {
   unanswered,
 } from './admin-dependencies.ts';
 
-/** Refuses the request for each of its users, as Kafka does. */
+/** A denial is reported for each user in the request, as in Kafka. */
 export const alterScramCredentialsRule: Rule<
   broker.AlterUserScramCredentialsRequest,
   broker.AlterUserScramCredentialsResponse
@@ -51,7 +51,7 @@ const noError = { errorCode: errorCodes.NONE, errorMessage: '' } as const;
 const timeoutMs = 30_000;
 const secretBytes = 32;
 
-/** Sets and removes passwords of users (KIP-554). Answers when this broker accepts the new ones. */
+/** Sets and removes the SCRAM credentials of users (KIP-554). Responds when this broker accepts the new credentials. */
 export async function alterScramCredentials(
   deps: AdminDependencies,
   request: broker.AlterUserScramCredentialsRequest,
@@ -107,7 +107,7 @@ export async function alterScramCredentialsAtController(
   return { users };
 }
 
-/** Kafka's checks of the changes of one user. */
+/** Validates the alterations of one user as Kafka does. */
 function problemOf(image: MetadataImage, alterations: readonly broker.ScramAlteration[]): Refusal | undefined {
   const mechanisms = alterations.map(({ mechanism }) => mechanism);
   if (new Set(mechanisms).size < mechanisms.length) {
@@ -174,7 +174,7 @@ const alterCall: ControllerCall<broker.AlterUserScramCredentialsRequest, broker.
   isNotController: ({ users }) => users.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER),
 };
 
-/** Which passwords users have, but nothing of the passwords. */
+/** Lists the mechanisms and iteration counts of each user's credentials, without any secrets. */
 export function describeScramCredentials(
   { publisher }: Pick<AdminDependencies, 'publisher'>,
   { users: requested }: broker.DescribeUserScramCredentialsRequest,

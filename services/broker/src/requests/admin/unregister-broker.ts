@@ -11,7 +11,7 @@ import { type AdminDependencies, asController, deadlineOf, unanswered } from './
 const forwarded: Need = { ...need('cluster-action', 'cluster'), when: 'from a broker' };
 const removal: Need = { ...need('alter', 'cluster'), when: 'from a client' };
 
-/** A broker forwards the request to the controller after it has checked its client. */
+/** A broker authorizes the client before it forwards the request to the controller. */
 export const unregisterBrokerRule: Rule<broker.UnregisterBrokerRequest, broker.UnregisterBrokerResponse> = {
   needs: [removal, forwarded],
   apply: (access, request, handle) => {
@@ -21,7 +21,7 @@ export const unregisterBrokerRule: Rule<broker.UnregisterBrokerRequest, broker.U
 };
 
 /**
- * Removes a broker that will not return from the brokers that get replicas of new partitions. It keeps its replicas
+ * Excludes a broker that will not return from the replica assignment of new partitions. The broker keeps its replicas
  * until they are reassigned. If it registers again, it is used like any other broker.
  */
 export async function unregisterBroker(

@@ -6,7 +6,7 @@ export interface Volume {
 
 const unknownBytes = -1;
 
-/** Unknown sizes are -1: the disk may have failed, and a simulated one may be unlimited. */
+/** Unknown sizes are -1. The disk may have failed, and a simulated disk may be unlimited. */
 export async function sizesOf(
   volume: Volume,
   path: string,

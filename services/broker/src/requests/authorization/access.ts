@@ -4,7 +4,7 @@ import { type Authorizer, clusterName, type Operation, type ResourceType } from 
 import type { Caller } from '../../security/caller.ts';
 import { anyText, type Need, type Needs } from './required-acls.ts';
 
-/** The resources that a request, or an item of it, names. */
+/** The resources that a request or one of its items names. */
 export type Resources = { readonly [Type in ResourceType]?: string };
 
 export const theCluster: Resources = { cluster: clusterName };
@@ -16,7 +16,7 @@ const errorOf: { readonly [Type in ResourceType]: KafkaErrorName } = {
   'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
 };
 
-/** What the client of a request may do now. */
+/** Checks the current permissions of the client that sent a request. */
 export class Access {
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
@@ -30,19 +30,19 @@ export class Access {
     return this.#authorizer.allows(this.#caller, operation, type, name);
   }
 
-  /** Undefined when the client has everything that is needed. A need for a resource that is not named is not met. */
+  /** Returns undefined if the client has all required permissions. A requirement fails if its resource is not named. */
   refusal(needs: Needs, resources: Resources): Refusal | undefined {
     const missing = needs.find((need) => !this.#meets(need, resources));
     if (missing === undefined) return undefined;
     const named = missing.oneOf.filter(({ type, isAny }) => isAny || resources[type] !== undefined);
-    // Kafka's error is that of the resource; of several, the first.
+    // As in Kafka, the resource type determines the error. With several resources, the first one does.
     const error = errorOf[named[0]?.type ?? 'cluster'];
     const permission = anyText(named, resources);
     this.#authorizer.onDenied?.(this.#caller, permission);
     return refuse(error, `${this.#caller.principal} needs ${permission}.`);
   }
 
-  /** For lists that show only what the client may see: nothing is refused. */
+  /** Filters lists down to the items that the client may see. No denial is reported. */
   meets(needs: Needs, resources: Resources): boolean {
     return needs.every((need) => this.#meets(need, resources));
   }

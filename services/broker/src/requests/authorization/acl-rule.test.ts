@@ -20,7 +20,7 @@ const rule: Rule<Request, Response> = eachItem([need('read', 'topic')], {
   refused: (_, { error, message }) => `${error}: ${message}`,
 });
 
-/** May read the topics whose name begins with a small letter. */
+/** Allows reading the topics whose name begins with a lower-case letter. */
 const authorizer: Authorizer = {
   allows: (_, operation, type, name) => operation === 'read' && type === 'topic' && /^[a-z]/.test(name),
   allowsAny: () => false,

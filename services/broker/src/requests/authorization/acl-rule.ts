@@ -4,13 +4,13 @@ import type { Refusal } from '../../controller/core/refusal.ts';
 import type { Access, Resources } from './access.ts';
 import type { Need, Needs } from './required-acls.ts';
 
-/** Handlers answer at once or later. */
+/** Handlers respond synchronously or asynchronously. */
 export type Awaitable<Response> = Response | Promise<Response>;
 
-/** What the requests of an API need, and how it answers those that lack it. */
+/** The permissions that an API requires, and its response to clients that lack them. */
 export interface Rule<Request, Response> {
   readonly needs: Needs;
-  /** Passes on what the client may do, and nothing else. */
+  /** Passes only the authorized parts of the request to the handler. */
   readonly apply: (
     access: Access,
     request: Request,
@@ -18,7 +18,7 @@ export interface Rule<Request, Response> {
   ) => Awaitable<Response>;
 }
 
-/** A request that is allowed or refused as a whole. */
+/** A request that is allowed or denied as a whole. */
 export function wholeRequest<Request, Response>(
   needs: Needs,
   resourcesOf: (request: Request) => Resources,
@@ -35,7 +35,7 @@ export function wholeRequest<Request, Response>(
 
 type Item<List> = List extends readonly (infer Each)[] ? Each : never;
 
-/** What the response has besides the results. */
+/** The fields of the response other than the results. */
 type Rest<Response, Out extends keyof Response> = [Exclude<keyof Response, Out>] extends [never]
   ? { readonly rest?: undefined; readonly handlesEmptyList?: undefined }
   : /** When no item is allowed: these fields, or what the handler answers for an empty list. */
@@ -50,8 +50,8 @@ type Items<Request, Response, In extends keyof Request, Out extends keyof Respon
 };
 
 /**
- * A request for several items, each allowed or refused. The response has their results in the order of the request, as
- * if the handler had refused them.
+ * A request with several items, each of which is allowed or denied. The response lists the results in the order of the
+ * request, as if the handler had rejected the denied items.
  */
 export function eachItem<Request, Response, In extends keyof Request, Out extends keyof Response>(
   needs: Needs,
@@ -73,7 +73,7 @@ export function eachItem<Request, Response, In extends keyof Request, Out extend
         return { ...response, [output]: all };
       };
       const allowed = items.filter((_, i) => refusals[i] === undefined);
-      // Most handlers take an empty list for everything, or refuse it.
+      // Most handlers interpret an empty list as "everything", or reject it.
       if (allowed.length === 0 && !handlesEmptyList) return merged({ ...rest, [output]: [] } as Response);
       return mapAwaitable(handle({ ...request, [input]: allowed }), merged);
     },
@@ -89,7 +89,7 @@ export function errorFields({ error, message }: Refusal): { errorCode: number; e
   return { errorCode: errorCodes[error], errorMessage: message };
 }
 
-/** A request for items of a group, which needs a right to the group as well. */
+/** A request for items of a group, which also requires a permission on the group. */
 export function inGroup<Request extends { readonly groupId: string }, Response>(
   ofGroup: Need,
   refused: (refusal: Refusal, request: Request) => NoInfer<Response>,
@@ -103,7 +103,7 @@ export function inGroup<Request extends { readonly groupId: string }, Response>(
   };
 }
 
-/** For responses without a place for an error. */
+/** For responses that have no error field. */
 export function permissionDenied({ message }: Refusal): never {
   throw new RpcError('permission-denied', message);
 }

@@ -5,8 +5,8 @@ import type { Awaitable, Rule } from './acl-rule.ts';
 import type { Needs } from './required-acls.ts';
 
 /**
- * A request of clients with its check. `More`: what only one of the protocols knows. Both protocols serve requests only
- * in this form, so none is served without a check.
+ * A request handler combined with its authorization. `More` lists arguments that only one of the protocols supplies.
+ * Both protocols reach handlers only in this form, so no request is served without authorization.
  */
 export interface ClientCall<Request, Response, More extends unknown[] = []> {
   (request: Request, caller: Caller, ...more: More): Awaitable<Response>;

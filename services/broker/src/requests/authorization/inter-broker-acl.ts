@@ -7,14 +7,17 @@ import { need } from './required-acls.ts';
 const needs = [need('cluster-action', 'cluster')];
 
 /**
- * For requests between brokers. Without an authorizer, every client of the listener for brokers may send them, like all
- * other requests. With one, the brokers' principal needs ClusterAction or is a super user, as in Kafka.
+ * The rule for inter-broker requests. Without an authorizer, any client of the inter-broker listener may send them,
+ * like all other requests. With an authorizer, the broker's principal must have ClusterAction or be a super user, as in
+ * Kafka.
  */
 export function fromBroker<Request, Response>(): Rule<Request, Response> {
   return wholeRequest(needs, () => theCluster, permissionDenied);
 }
 
-/** The same for the requests of followers, which are many: undefined when they are allowed. */
+/**
+ * A faster form of the same check for the frequent requests of followers. Returns undefined if the request is allowed.
+ */
 export function followerDenial(authorizer: Authorizer, follower: Caller): string | undefined {
   if (authorizer.allows(follower, 'cluster-action', 'cluster', clusterName)) return undefined;
   return clusterRefusal({ authorizer }, needs, follower)?.message;

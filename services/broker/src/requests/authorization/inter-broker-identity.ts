@@ -3,8 +3,8 @@ import type { BrokerGate } from '../../security/broker-gate.ts';
 import type { UnaryEntry } from '../unary-entry.ts';
 
 /**
- * The same requests, answered only to clients that have proved to be brokers. One about the sender itself must be about
- * the broker whose certificate it has shown.
+ * Restricts requests to clients that have authenticated as brokers. A request about the sender itself must name the
+ * broker that the sender's certificate identifies.
  */
 export function onlyFromBrokers(entries: readonly UnaryEntry[], gate: BrokerGate): readonly UnaryEntry[] {
   return entries.map((each) => ({

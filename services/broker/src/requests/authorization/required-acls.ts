@@ -1,34 +1,37 @@
 import type { Operation, ResourceType } from '../../security/authorizer.ts';
 
-/** The right to do something with the resource of this type that the request names. */
+/** Permission to perform an operation on the resource of this type that the request names. */
 export interface Permission {
   readonly operation: Operation;
   readonly type: ResourceType;
-  /** Any resource of the type will do. */
+  /** Permission on any resource of the type is sufficient. */
   readonly isAny?: true;
 }
 
-/** Of these rights, a client needs one. */
+/** A requirement that is met by any one of several permissions. */
 export interface Need {
   readonly oneOf: readonly Permission[];
-  /** Each request names a resource of one of the types, and needs the right for that. */
+  /** Each request names a resource of one of the types, and requires the permission for that type. */
   readonly isByType?: true;
-  /** Only some requests of the API need it: completes "needs Read on Topic ...". */
+  /** The condition under which the requirement applies. It completes the phrase "needs Read on Topic ...". */
   readonly when?: string;
 }
 
-/** What the requests of an API need: all of these. */
+/**
+ * The requirements of an API, all of which must be met. Each handler declares them in the `Rule` beside it, and
+ * docs/reference/kafka-apis.md lists them for every API.
+ */
 export type Needs = readonly Need[];
 
 /** For requests that every client may send. */
 export const nothing: Needs = [];
 
-/** Needs the operation on one of the resources. */
+/** Requires the operation on one of the resources. */
 export function need(operation: Operation, ...types: readonly ResourceType[]): Need {
   return { oneOf: types.map((type) => ({ operation, type })) };
 }
 
-/** Needs the operation on the resource that the request names, which can have any of the types. */
+/** Requires the operation on the resource that the request names, which can have any of the types. */
 export function needOnNamed(operation: Operation, ...types: readonly ResourceType[]): Need {
   return { ...need(operation, ...types), isByType: true };
 }
@@ -39,7 +42,7 @@ export function textOf(needs: Needs): string {
   return needs.map(({ oneOf, when }) => (when === undefined ? anyText(oneOf) : `${anyText(oneOf)} ${when}`)).join(', ');
 }
 
-/** `names`: of the resources, to be shown. */
+/** `names` contains the resource names to include in the text. */
 export function anyText(
   permissions: readonly Permission[],
   names: { readonly [Type in ResourceType]?: string } = {},

@@ -27,9 +27,9 @@ export interface FetchStreamSessionOptions {
   readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
-  /** `fetch.max.bytes`: limit for a response, except for a first batch that is larger (KIP-74). */
+  /** `fetch.max.bytes`: the maximum size of a response. The first batch may exceed it (KIP-74). */
   readonly responseBytesMax: number;
-  /** Limits the records while responses are unread. Undefined: no limit. */
+  /** Limits the records while responses are unread. Undefined if there is no limit. */
   readonly share?: ResponseShare | undefined;
   readonly send: (answers: Answer[], recordBytes: number) => void;
 }
@@ -80,33 +80,33 @@ type Read = Map<StreamPartition, Pick<FetchedBatches, 'records' | 'sizeBytes' | 
 
 const nothingRead = { records: [], sizeBytes: 0 };
 
-/** A read returns a complete batch however small its limit is, so one from disk counts as at least this many bytes. */
+/** A read returns a complete batch regardless of its limit, so a disk read counts as at least this many bytes. */
 const diskReadBytesMin = 1_048_576;
 /** The reads for one response count as at most this many bytes, unless `fetch.max.bytes` is larger. */
 const readBytesMax = 64 * diskReadBytesMin;
 
 /**
- * The fetch session of a stream in our own protocol. Sessions of Kafka's protocol (KIP-227) are in
+ * The fetch session of a gRPC stream. Sessions of Kafka's protocol (KIP-227) are in
  * `requests/kafka/fetch/fetch-sessions.ts`.
  *
- * The session lives as long as its stream and remembers the partitions that the client reads, so that a poll costs as
- * much as has changed: a consumer of 1,000 partitions names one of them when its position has moved. Records, an error
- * or a divergence remove a partition from the session; to read on, the client names the next position.
+ * The session lives as long as its stream and stores the partitions that the client reads, so that the cost of a poll
+ * depends only on the changes. A consumer of 1,000 partitions names a partition only when its position has moved.
+ * Records, an error or a divergence remove a partition from the session. To continue reading, the client sends the next
+ * position.
  *
- * The invariant: **a partition that the client considers part of the session is in it, or a response for it is on its
- * way.** It holds because the stream is reliable and ordered, the session ends with its stream, and a partition leaves
- * the session only with a response or when the client has forgotten it. Messages can cross:
+ * Invariant: **a partition that the client considers part of the session is in the session, or a response for it is in
+ * flight.** This holds because the stream is reliable and ordered, the session ends with its stream, and a partition
+ * leaves the session only with a response or at the client's request. Messages can cross:
  *
- * - The client seeks while a response is on its way: it has named another position since, or will. The response
- *   contains the position that it answers, and the client drops it.
- * - The client seeks away and back: both responses contain the same records. The first one is used, the second is
- *   dropped.
- * - The leader changes: the partition is refused once, with a hint to the new leader. An isolated leader does not learn
- *   of the change, so a client that learns of a newer leader forgets the partition here.
+ * - The client seeks while a response is in flight, and has sent or will send another position. The response contains
+ *   the position that it refers to, so the client discards it.
+ * - The client seeks away and back. Both responses contain the same records, and the second response is discarded.
+ * - The leader changes. The partition is rejected once, with a hint that names the new leader. An isolated leader is
+ *   not notified of the change, so a client that learns of a newer leader removes the partition from this session.
  *
  * A response is sent when `min_bytes` are available, a partition has an error, or `max_wait_ms` have passed. Until then
- * nothing runs: partitions wake the session when their high watermark advances, with which the last stable offset of
- * read_committed moves, too. Records in the tail of the log are returned in the same turn, without a promise.
+ * no code runs. A partition wakes the session when its high watermark advances, which also moves the last stable offset
+ * for read_committed. Records in the tail of the log are returned in the same turn, without a promise.
  */
 export class FetchStreamSession implements Expiring {
   readonly #options: FetchStreamSessionOptions;
@@ -120,7 +120,7 @@ export class FetchStreamSession implements Expiring {
   #want: broker.FetchRequest | undefined;
   #slot: number | undefined;
   #isExpired = false;
-  /** Of the authorizer, when all partitions were checked. */
+  /** The authorizer's version at the last check of all partitions. */
   #aclVersion: unknown;
   #isReading = false;
   #isClosed = false;
@@ -143,7 +143,7 @@ export class FetchStreamSession implements Expiring {
     return this.#want !== undefined;
   }
 
-  /** Returns false when another fetch is already waiting, which is a bug of the client. */
+  /** Returns false if another fetch is already waiting, which indicates a bug in the client. */
   handle(request: broker.FetchRequest): boolean {
     for (const { topic, partition } of request.forgotten) {
       this.#waiting.remove({ topic, partition });
@@ -179,12 +179,12 @@ export class FetchStreamSession implements Expiring {
   }
 
   /**
-   * Adds a partition to the session, or refuses it:
+   * Adds a partition to the session, or rejects it:
    *
-   * - OFFSET_OUT_OF_RANGE below the log start or above the log end. Between high watermark and log end the client
-   *   waits: it may have seen a higher high watermark from another leader.
-   * - FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH when the client names another epoch than this leader's; a divergence
-   *   when the records that it has read are not in this log (KIP-320).
+   * - OFFSET_OUT_OF_RANGE below the log start or above the log end. Between the high watermark and the log end the
+   *   client waits, because it may have seen a higher high watermark from another leader.
+   * - FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH if the client's leader epoch differs from this leader's. A divergence
+   *   if the records that the client has read are not in this log (KIP-320).
    */
   #add(requested: broker.PartitionFetch, waitedFor?: Wait): void {
     const { replicas } = this.#options;
@@ -239,8 +239,9 @@ export class FetchStreamSession implements Expiring {
   }
 
   /**
-   * The client may have its position from a successor of this leader, and would give it up after an error (row 65). The
-   * response waits meanwhile. Otherwise a busy partition would keep the client from ever getting the error.
+   * The client may have obtained its position from a successor of this leader, and would reset the position after an
+   * error (row 65). The response is delayed until the confirmation. Otherwise a busy partition could prevent the client
+   * from ever receiving the error.
    */
   #confirm(requested: broker.PartitionFetch, partition: Partition): void {
     this.#waiting.awaitConfirmation(requested, partition, (isLeader) => {
@@ -262,7 +263,7 @@ export class FetchStreamSession implements Expiring {
     this.#failed.push({ ...answerTo(requested, undefined), errorCode, errorMessage });
   }
 
-  /** A right can be removed while the client waits: after that, its partitions are refused. */
+  /** A permission can be revoked while the client waits. The affected partitions are then rejected. */
   #checkPermissions(): void {
     const { version } = this.#options.authorizer;
     if (version === this.#aclVersion) return;
@@ -305,8 +306,8 @@ export class FetchStreamSession implements Expiring {
   };
 
   /**
-   * A fetch that waits only for a leader election is answered when that has ended, even with a `max_wait_ms` of 0: the
-   * first fetch from a new topic.
+   * A fetch that waits only for a leader election completes when the election has ended, even with a `max_wait_ms` of
+   * 0. This is typical of the first fetch from a new topic.
    */
   #isDue(bytes: number): boolean {
     return this.#isExpired && (bytes > 0 || this.#waiting.isEmpty);
@@ -328,7 +329,7 @@ export class FetchStreamSession implements Expiring {
     return Math.min(want.maxBytes, this.#options.responseBytesMax);
   }
 
-  /** How much the broker's memory for responses allows. Without room, the fetch is tried again until it expires. */
+  /** The number of bytes that the response memory allows. If it allows none, the fetch is retried until it expires. */
   #roomBytes(): number {
     const { share } = this.#options;
     if (share === undefined || this.#ready.size === 0) return Number.POSITIVE_INFINITY;
@@ -405,12 +406,12 @@ export class FetchStreamSession implements Expiring {
   }
 
   /**
-   * The response describes each partition as it is now, after the read (row 16). The records were below the high
-   * watermark when they were read, and the log of a leader only grows at its end. They are dropped if this broker has
-   * lost the leadership meanwhile, or the log start has passed them.
+   * The response describes the state of each partition after the read (row 16). The records were below the high
+   * watermark when they were read, and the log of a leader only grows at its end. The records are dropped if this
+   * broker has lost the leadership in the meantime, or if the log start has passed them.
    *
-   * Only the first partition with records may exceed the limits (KIP-74). Another one whose first batch exceeds them is
-   * the first one in the next response.
+   * Only the first partition with records may exceed the limits (KIP-74). A later partition whose first batch exceeds
+   * them comes first in the next response.
    */
   #decide(want: broker.FetchRequest, read: Read, bytes: number): void {
     this.#checkPermissions();
@@ -446,7 +447,7 @@ export class FetchStreamSession implements Expiring {
       this.#remove(entry);
       entry.partition.traffic.bytesOut.add(sizeBytes);
       const answer = { ...answerTo(entry.requested, entry.partition), records: records as Uint8Array[] };
-      // KafkaJS needs them in this order to find those that overlap.
+      // KafkaJS requires this order to find overlapping transactions.
       if (aborted !== undefined) {
         answer.abortedTransactions = aborted.map(abortedOf).sort((a, b) => a.firstOffset - b.firstOffset);
       }
@@ -470,7 +471,7 @@ export class FetchStreamSession implements Expiring {
   }
 }
 
-/** A response without records and error. `partition` undefined: its state is unknown. */
+/** A result without records or an error. `partition` is undefined if its state is unknown. */
 function answerTo(
   { topic, partition: index, fetchOffset }: broker.PartitionFetch,
   partition: Partition | undefined,

@@ -3,15 +3,16 @@ import type { Caller } from '../../security/caller.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { FetchStreamSession, type FetchStreamSessionOptions } from './fetch-stream-session.ts';
 
-/** A fetch of Kafka's protocol. Its sessions (KIP-227) determine the partitions before this. */
+/** A fetch in Kafka's protocol. The fetch session (KIP-227) has already determined the partitions. */
 export type SingleFetch = Omit<broker.FetchRequest, 'wantData' | 'forgotten'>;
 
 /**
  * Fetch: returns complete batches from the requested offset up to the high watermark (C9). `FetchStreamSession`
- * determines contents and time of a response.
+ * determines the contents and the timing of a response.
  *
  * - The first batch is returned even if it exceeds all limits (KIP-74).
- * - With read_committed, batches are returned up to the last stable offset, with the aborted transactions among them.
+ * - With read_committed, batches are returned up to the last stable offset, together with the aborted transactions
+ *   among them.
  */
 export class FetchHandler {
   readonly #options: Omit<FetchStreamSessionOptions, 'caller' | 'send'>;

@@ -5,7 +5,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
 
 let positions: WaitingPositions;
-/** Each ends one wait. */
+/** Each function ends one wait. */
 let pending: Set<() => void>;
 let done: number[];
 

@@ -3,7 +3,7 @@ import type { LeaderConfirmation } from '../../replication/leader-confirmation.t
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
-/** What a position can wait for: that this broker becomes the leader, or confirms that it still is. */
+/** A position can wait for this broker to be elected leader, or to confirm that it is still the leader. */
 export type Wait = 'election' | 'confirmation';
 
 export interface WaitingPositionsOptions {
@@ -17,7 +17,7 @@ interface WaitingPosition {
   readonly cancel?: () => void;
 }
 
-/** The positions that wait before they are added to a fetch session, one for each partition at most. */
+/** The positions that wait before they are added to a fetch session, at most one per partition. */
 export class WaitingPositions {
   readonly #options: WaitingPositionsOptions;
   readonly #waiting = new Map<string, WaitingPosition>();

@@ -15,7 +15,7 @@ const ofGroups: Rule<groups.ConsumerGroupDescribeRequest, groups.ConsumerGroupDe
 );
 const ofTopics: Need = { ...need('describe', 'topic'), when: 'of its members' };
 
-/** A group whose members have topics that the client may not describe is refused as a whole, as in Kafka. */
+/** A group whose members use topics that the client may not describe is denied as a whole, as in Kafka. */
 export const consumerGroupDescribeRule: Rule<
   groups.ConsumerGroupDescribeRequest,
   groups.ConsumerGroupDescribeResponse

@@ -53,7 +53,7 @@ export const consumerGroupHeartbeatRule: Rule<
   },
 };
 
-/** What a heartbeat says of its client besides the request. */
+/** The properties of a member that come from its connection rather than from the heartbeat request. */
 export function memberOf(caller: Caller, authorizer: Authorizer): Pick<MemberHeartbeat, 'clientHost' | 'view'> {
   const { principal, host, listener } = caller;
   const view = {
@@ -64,8 +64,8 @@ export function memberOf(caller: Caller, authorizer: Authorizer): Pick<MemberHea
 }
 
 /**
- * ConsumerGroupHeartbeat (KIP-848): answers when the changes are replicated, and without changes when there is news for
- * the member or after `max_wait_ms`.
+ * ConsumerGroupHeartbeat (KIP-848): responds when the changes are replicated. A heartbeat without changes waits until
+ * there is an update for the member or `max_wait_ms` has passed.
  */
 export async function consumerGroupHeartbeat(
   deps: GroupDependencies,

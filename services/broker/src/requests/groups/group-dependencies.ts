@@ -17,7 +17,7 @@ export interface WireError {
 
 export const noError: WireError = { errorCode: errorCodes.NONE, errorMessage: '' };
 
-/** `error` undefined: success. `message` defaults to the general text of the error. */
+/** An undefined `error` means success. `message` defaults to the standard text of the error. */
 export function wireError(error: KafkaErrorName | undefined, message?: string): WireError {
   if (error === undefined || error === 'NONE') return noError;
   const errorCode = errorCodes[error];

@@ -33,7 +33,7 @@ export async function joinGroup(
     // Version 0 has one timeout for both.
     rebalanceTimeoutMs: request.rebalanceTimeoutMs > 0 ? request.rebalanceTimeoutMs : sessionTimeoutMs,
     protocolType,
-    // Copies the metadata: a kept slice would keep the whole message in memory.
+    // Copies the metadata, because a retained slice would keep the whole message in memory.
     protocols: protocols.map(({ name, metadata }) => ({ name, metadata: Uint8Array.from(metadata) })),
     admitWithoutMemberId: request.admitWithoutMemberId,
   });

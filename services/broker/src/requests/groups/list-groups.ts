@@ -5,7 +5,7 @@ import { mapAwaitable, type Rule } from '../authorization/acl-rule.ts';
 import { need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, wireError } from './group-dependencies.ts';
 
-/** Leaves out the groups that the client may not describe. */
+/** Omits the groups that the client may not describe. */
 export const listGroupsRule: Rule<groups.ListGroupsRequest, groups.ListGroupsResponse> = {
   needs: [need('describe', 'group', 'cluster')],
   apply: (access, request, handle) =>

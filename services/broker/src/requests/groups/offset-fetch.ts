@@ -17,7 +17,7 @@ const ofPartitions: Rule<groups.OffsetFetchRequest, groups.OffsetFetchResponse> 
   },
 );
 
-/** A request for all partitions leaves out the topics that the client may not describe. */
+/** A request for all partitions omits the topics that the client may not describe. */
 export const offsetFetchRule: Rule<groups.OffsetFetchRequest, groups.OffsetFetchResponse> = inGroup(
   need('describe', 'group'),
   (refusal) => ({ ...errorFields(refusal), offsets: [] }),
@@ -33,8 +33,8 @@ export const offsetFetchRule: Rule<groups.OffsetFetchRequest, groups.OffsetFetch
 );
 
 /**
- * OffsetFetch: returns replicated offsets only. With `require_stable`, an offset that an open transaction may change is
- * answered UNSTABLE_OFFSET_COMMIT, and the consumer asks again (KIP-447). The coordinator first confirms that it has no
+ * OffsetFetch: returns only replicated offsets. With `require_stable`, an offset that an open transaction may change is
+ * reported as UNSTABLE_OFFSET_COMMIT, and the consumer retries (KIP-447). The coordinator first confirms that it has no
  * successor with later offsets (row 65).
  */
 export async function offsetFetch(

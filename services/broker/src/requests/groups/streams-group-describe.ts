@@ -15,7 +15,7 @@ const ofGroups: Rule<Request, Response> = eachItem([need('describe', 'group')], 
   refused: (groupId, refusal) => ({ ...errorFields(refusal), ...nothingOf(groupId) }),
 });
 
-/** A group with topics that the client may not describe is refused as a whole, without the names of these. */
+/** A group with topics that the client may not describe is denied as a whole, without naming those topics. */
 export const streamsGroupDescribeRule: Rule<Request, Response> = {
   needs: [...ofGroups.needs, topologyNeed],
   apply: (access, request, handle) =>
@@ -30,7 +30,7 @@ export const streamsGroupDescribeRule: Rule<Request, Response> = {
 
 /** StreamsGroupDescribe: the topology, the members and the tasks of streams groups. */
 export function streamsGroupDescribe(deps: GroupDependencies, { groupIds }: Request): Response {
-  // A description can be large, so an id that is repeated gets only one.
+  // A description can be large, so a repeated id is described only once.
   const seen = new Set<string>();
   return {
     groups: groupIds.map((groupId) => {

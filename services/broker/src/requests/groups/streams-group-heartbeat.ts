@@ -19,7 +19,7 @@ import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
 
 type Request = groups.StreamsGroupHeartbeatRequest;
 type Response = groups.StreamsGroupHeartbeatResponse;
-/** CreateTopics as clients get it: with their rights and quotas, and with the audit log. */
+/** CreateTopics as it is served to clients, with authorization, quotas and the audit log. */
 export type CreateTopicsCall = ClientCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse>;
 
 const creationTimeoutMs = 10_000;
@@ -53,8 +53,8 @@ export const streamsGroupHeartbeatRule: Rule<Request, Response> = {
 };
 
 /**
- * StreamsGroupHeartbeat (KIP-1071): answers when the changes are replicated, and without changes when there is news for
- * the member or after `max_wait_ms`.
+ * StreamsGroupHeartbeat (KIP-1071): responds when the changes are replicated. A heartbeat without changes waits until
+ * there is an update for the member or `max_wait_ms` has passed.
  */
 export async function streamsGroupHeartbeat(
   deps: GroupDependencies,
@@ -86,7 +86,7 @@ export async function streamsGroupHeartbeat(
   };
 }
 
-/** The audit log wraps the finished calls, so the heartbeat gets CreateTopics only when it is served. */
+/** The audit log wraps the complete set of calls, so CreateTopics is passed to the heartbeat only when it is served. */
 export function withTopicCreation(
   heartbeat: ClientCall<Request, Response, [CreateTopicsCall]>,
   createTopics: CreateTopicsCall,

@@ -10,7 +10,7 @@ const leaveEpoch = -1;
 const clientTagsMax = 100;
 const portMax = 65_535;
 
-/** Refuses a heartbeat that is wrong for any group. */
+/** Rejects a heartbeat that is invalid regardless of the state of the group. */
 export function invalidHeartbeat(heartbeat: StreamsHeartbeat): StreamsRefusal | undefined {
   const malformed = sizeProblem(heartbeat) ?? fieldProblem(heartbeat);
   if (malformed !== undefined) return { ok: false, error: 'INVALID_REQUEST', message: malformed };

@@ -28,8 +28,8 @@ export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<K
 }
 
 /**
- * Checks the request. A client that expects another broker has an outdated address, for example one that was
- * reassigned: it should look up its cluster again (KIP-1242).
+ * Validates the request. A client that expects another broker has an outdated address, for example an address that was
+ * reassigned, and should bootstrap again (KIP-1242).
  */
 function errorOf(deps: KafkaDependencies, request: Request): number {
   const { clientSoftwareName, clientSoftwareVersion, clusterId, nodeId } = request;
@@ -42,8 +42,8 @@ function errorOf(deps: KafkaDependencies, request: Request): number {
 }
 
 /**
- * The response to an unknown version of ApiVersions, with the body of version 0: the client retries with a version from
- * it.
+ * The response to an unknown version of ApiVersions, encoded as version 0. The client retries with a version that the
+ * response lists.
  */
 export function unsupportedApiVersions(served: Iterable<KafkaApi>): Response {
   return { errorCode: errorCodes.UNSUPPORTED_VERSION, apiKeys: apiKeysOf(served) };

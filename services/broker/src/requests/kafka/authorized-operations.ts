@@ -22,19 +22,19 @@ const operations = {
   group: ['read', 'delete', 'describe'],
 } as const satisfies { readonly [Type in ResourceType]?: readonly Operation[] };
 
-/** What the client may do with a resource. */
+/** The operations that the client may perform on a resource. */
 export function authorizedOperations(access: Access, type: keyof typeof operations, name: string): number {
   const allowed = operations[type].filter((operation) => access.allows(operation, type, name));
   return allowed.reduce((bits, operation) => bits | (1 << codes[operation]), 0);
 }
 
-/** `errorCode`: of the topic in the response. */
+/** `errorCode` is the error of the topic in the response. */
 export function topicOperations(access: Access, name: string, errorCode: number): number {
   const isHidden = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED;
   return isHidden ? noAuthorizedOperations : authorizedOperations(access, 'topic', name);
 }
 
-/** None for a client that may not describe the cluster, as in Kafka. */
+/** A client that may not describe the cluster receives no operations, as in Kafka. */
 export function clusterOperations(access: Access): number {
   return access.allows('describe', 'cluster', clusterName) ? authorizedOperations(access, 'cluster', clusterName) : 0;
 }

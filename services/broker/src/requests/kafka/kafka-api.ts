@@ -35,24 +35,23 @@ export interface KafkaCall<Request, Response> {
 
 /**
  * An API that this broker serves in Kafka's protocol. This is the only place that defines its versions, its cost and
- * what it needs.
+ * its required permissions.
  */
 export interface KafkaApi<Request = never, Response = never> {
   readonly api: Api;
   /** The versions that are advertised and served. */
   readonly versions: VersionRange;
   /**
-   * Memory that a request needs until it is answered, in addition to its own bytes; counted against
+   * Memory that a request occupies until it completes, in addition to its own bytes. It counts against
    * `queued.max.request.bytes`.
    */
   readonly costBytes: number;
   /**
-   * Maximum number of requests of this API that run at once on a connection, started while earlier ones wait for their
-   * responses. 0: the request runs alone, as all requests do in Kafka, so that a request after a change sees the
-   * change.
+   * Maximum number of requests of this API that run concurrently on a connection. With 0, the request runs alone, as
+   * all requests do in Kafka, so that a request that follows a change observes the change.
    */
   readonly overlappingMax: number;
-  /** Checked by the call that it shares with our own protocol, or by its handler. */
+  /** The required permissions. They are checked by the call that the API shares with gRPC, or by its handler. */
   readonly needs: Needs;
   /** Can return a function that cancels the request; `answer` is not called after that. */
   readonly serve: (call: KafkaCall<Request, Response>) => (() => void) | undefined;
@@ -84,7 +83,10 @@ export function kafkaApi<Request extends Fields, Response extends Fields>(
   };
 }
 
-/** The connection is closed after an exception. Can return the reason, if the handler threw it to that end. */
+/**
+ * Called for an exception, after which the connection is closed. Returns the reason if the handler threw the exception
+ * in order to close the connection.
+ */
 type ErrorHandler = (error: unknown, name: string) => string | undefined;
 
 /** An API whose handler returns its response. */

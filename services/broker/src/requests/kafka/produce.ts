@@ -12,8 +12,8 @@ type Call = KafkaCall<RequestOf<typeof apis.produce>, ResponseOf<typeof apis.pro
 type Answer = ResponseOf<typeof apis.produce>['topics'][number]['partitions'][number];
 
 /**
- * Earlier versions contain message sets, which are no longer supported (KIP-724). Version 0 is advertised because
- * librdkafka before 2.11 compresses only then; it never sends that version.
+ * Earlier versions contain message sets, which are no longer supported (KIP-724). Version 0 is still advertised,
+ * because librdkafka before 2.11 otherwise disables compression. It never sends that version.
  */
 const oldestVersion = 3;
 /** Since this version, clients know TRANSACTION_ABORTABLE (KIP-890). */
@@ -39,7 +39,7 @@ export function produceApi(deps: KafkaDependencies): KafkaApi {
 }
 
 /**
- * The position of a partition in the response. `earlyError`: the error code when the partition was refused before it
+ * The position of a partition in the response. `earlyError` is the error code if the partition was rejected before it
  * reached the handler.
  */
 interface Slot {
@@ -131,8 +131,8 @@ class KafkaProduce {
 }
 
 /**
- * Checks only the rules of Kafka's protocol that the handler does not know: formats and codecs of the version, a single
- * batch, transactions only with a transactional id.
+ * Checks the rules that are specific to Kafka's protocol: the formats and codecs of the version, a single batch per
+ * partition, and a transactional id for transactional batches.
  */
 function errorOfRecords(records: Uint8Array, version: number, hasTransactionalId: boolean): number {
   if (version < oldestVersion) return errorCodes.UNSUPPORTED_VERSION;

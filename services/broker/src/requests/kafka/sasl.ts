@@ -16,7 +16,7 @@ const authenticationApiKeys: readonly number[] = [
 
 export const saslHandshakeKey = apis.saslHandshake.key;
 
-/** Whether a client may send the API before it has logged in. */
+/** Whether a client may use the API before it has authenticated. */
 export function isAllowedBeforeAuthentication(apiKey: number): boolean {
   return authenticationApiKeys.includes(apiKey);
 }
@@ -45,8 +45,8 @@ export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
 }
 
 /**
- * On a listener without logins, a client that wants to log in is told that there is no mechanism for it. Without that
- * response it would see a broken connection and retry.
+ * On a listener without SASL, the response reports that no mechanism is enabled. Without that response, the client
+ * would see only a closed connection and retry.
  */
 function handshake(login: Login | undefined, mechanism: string): KafkaResult<Handshake> {
   const mechanisms = [...(login?.rules.mechanisms.keys() ?? [])];

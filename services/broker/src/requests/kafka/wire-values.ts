@@ -2,12 +2,12 @@ import { zeroUuid } from '@naru/kafka-protocol';
 import { addressOf } from '../../metadata/endpoint.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
-/** Our texts are never null, but Kafka's message is null on success. */
+/** Protobuf strings are never null, but Kafka's error message is null on success. */
 export function orNull(text: string): string | null {
   return text === '' ? null : text;
 }
 
-/** No topic id is '' in our own protocol and a zero UUID in Kafka's. */
+/** A missing topic id is '' over gRPC and the zero UUID in Kafka's protocol. */
 export function wireTopicId(topicId: string): string {
   return topicId === '' ? zeroUuid : topicId;
 }

@@ -28,10 +28,10 @@ export function entriesOf(message: unknown): number {
   return count;
 }
 
-/** How often a request that only reads is answered for the same thing. */
+/** The maximum number of results that a read-only request returns for the same item. */
 export const repeatsMax = 3;
 
-/** APIs that return the state of each entry in full, however often it is named. The others merge or refuse repeats. */
+/** APIs that return the full state of an entry each time it is named. The other APIs merge or reject duplicates. */
 export function respondsToRepeats(api: string): boolean {
   return describingApis.has(api);
 }
@@ -47,16 +47,16 @@ const describingApis: ReadonlySet<string> = new Set([
   'StreamsGroupDescribe',
 ]);
 
-/** The lists that name things, and the fields that identify an entry of them. */
+/** The lists that name items, and the fields that identify an entry in those lists. */
 const namingLists = ['resources', 'groups', 'groupIds', 'transactionalIds', 'topics', 'partitions', 'partitionIndexes'];
 const namingFields = ['resourceType', 'type', 'resourceName', 'groupId', 'name', 'topic', 'topicId', 'partition'];
 
-/** Removes from a request the entries that name something for more than `repeatsMax` times. Returns how many. */
+/** Removes the entries that name an item more than `repeatsMax` times. Returns the number of removed entries. */
 export function removeRepeats(request: object): number {
   return removeFrom(request as Struct, { count: 0, children: undefined });
 }
 
-/** How often something was named, and the same for the things within it. */
+/** How often an item was named, and the counts of its nested items. */
 interface Named {
   count: number;
   children: Map<unknown, Named> | undefined;
@@ -72,7 +72,7 @@ function removeFrom(struct: Struct, parent: Named): number {
       // A topic may occur once for each of its partitions.
       if (!hasEntries(entry)) return ++named.count <= repeatsMax;
       removed += removeFrom(entry, named);
-      // Without its entries, it could stand for everything within it.
+      // An item that has lost all of its entries is removed, because an empty list could mean "everything".
       return hasEntries(entry);
     });
     removed += entries.length - kept.length;

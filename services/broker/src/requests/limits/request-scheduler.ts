@@ -1,13 +1,13 @@
 import type { Clock, Timers } from '@naru/runtime';
 
-/** Time for the requests of clients in one turn of the event loop. The step that exceeds it is completed. */
+/** The time available to client requests in one turn of the event loop. The step that exceeds it runs to completion. */
 const turnMsMax = 10;
-/** Entries of a list that take a few milliseconds together. */
+/** The number of list entries that take a few milliseconds to process. */
 const sliceItems = 1_000;
 
 /**
- * Shares the event loop between the requests of clients and everything else. When requests have used their time, the
- * following steps wait for the next turn, so that timers, heartbeats and replication run in between.
+ * Shares the event loop between client requests and all other work. When requests have used their time, further steps
+ * wait for the next turn, so that timers, heartbeats and replication run in between.
  */
 export class RequestScheduler {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -21,7 +21,7 @@ export class RequestScheduler {
     this.#timers = timers;
   }
 
-  /** True when a step must wait, with `later`. */
+  /** True if further steps must be deferred with `later`. */
   get isSpent(): boolean {
     return this.#spentMs >= turnMsMax;
   }
@@ -32,7 +32,7 @@ export class RequestScheduler {
     if (this.isSpent) this.#schedule();
   }
 
-  /** Runs a step at once and counts its time. */
+  /** Runs a step immediately and counts its time. */
   measure<Result>(step: () => Result): Result {
     const startedMs = this.#clock.monotonicMs();
     try {
@@ -42,13 +42,13 @@ export class RequestScheduler {
     }
   }
 
-  /** Calls back in a later turn that has time left, in the order of the calls. The step counts its own time. */
+  /** Runs `step` in a later turn that has time left, in the order of the calls. The step must count its own time. */
   later(step: () => void): void {
     this.#waiting.push(step);
     this.#schedule();
   }
 
-  /** Like `later`, but ahead of the waiting steps: for work that has begun, and holds memory until it is done. */
+  /** Like `later`, but ahead of the waiting steps. Used for work that has begun and holds memory until it is done. */
   first(step: () => void): void {
     this.#waiting.unshift(step);
     this.#schedule();
@@ -90,7 +90,7 @@ export class RequestScheduler {
     return (await Promise.all(slices)).flat();
   }
 
-  /** Resolves in a later turn, which it has for itself: what follows a promise cannot be measured. */
+  /** Resolves in a later turn and uses up that turn, because the work that follows a promise cannot be measured. */
   next(): Promise<void> {
     return new Promise((resolve) => {
       this.later(() => {

@@ -1,11 +1,17 @@
 import type { Clock, Timer, Timers } from '@naru/runtime';
 
-/** Limit for a fetch response while memory is short, and the unread bytes from which a connection must read first. */
+/**
+ * While memory is low, the maximum size of a fetch response, and the amount of unread data at which a connection is no
+ * longer served.
+ */
 const smallBytes = 1_048_576;
-/** Sockets report progress only when a whole write is complete, so a large response gets time for this rate. */
+/**
+ * Sockets report progress only when a whole write is complete, so a large response is allowed enough time to be read at
+ * this rate.
+ */
 const readBytesPerMs = 1_024;
 const checkIntervalMs = 50;
-/** While memory is short, all connections are measured at most this often. */
+/** While memory is low, all connections are measured at most once per this interval. */
 const measureIntervalMs = 5;
 
 export interface ResponseLimits {
@@ -25,15 +31,17 @@ export interface ResponseReader {
 }
 
 /**
- * Memory for the responses that clients have not read yet, over all connections of both protocols. Replication and the
- * requests of other brokers do not count and never wait.
+ * Memory for the responses that clients have not read yet, across all connections of both protocols. Replication and
+ * other inter-broker requests are not counted and never wait.
  *
  * - Below half of the limit, no response is delayed.
- * - From there on, memory is short: fetch responses are small, and a connection is served only when it has read its
- *   earlier responses. So a client that never reads takes little of the second half, which serves the others.
- * - At the limit, fetches get no records until there is room.
+ * - Above half of the limit, memory is low. Fetch responses are small, and a connection is served only when it has read
+ *   its earlier responses. A client that never reads therefore uses little of the second half, which remains available
+ *   to other clients.
+ * - At the limit, fetches return no records until memory is released.
  *
- * A connection that reads nothing is closed: soon while memory is short, otherwise like an idle one.
+ * A connection that reads nothing is closed after a short timeout while memory is low, and otherwise after the idle
+ * timeout.
  */
 export class ResponseMemory {
   readonly #limits: ResponseLimits;
@@ -67,7 +75,7 @@ export class ResponseMemory {
     this.#checkLater();
   }
 
-  /** Counts records while they are read from disk. Negative when the read has ended. */
+  /** Counts records while they are read from disk. Called with a negative value when the read has ended. */
   reserve(bytes: number): void {
     this.#bytes += bytes;
   }
@@ -82,13 +90,13 @@ export class ResponseMemory {
 
   /** The limit for the records of the connection's next fetch response. 0: the fetch must wait. */
   fetchBytesFor(reader: ResponseReader): number {
-    // Responses that were read since the last measurement must not make this one smaller.
+    // Responses that were read since the last measurement must not reduce the size of this response.
     this.#measure(reader, this.#clock.monotonicMs());
     if (this.isBehind(reader) || this.#isFull) return 0;
     return Math.max(smallBytes, this.#limits.bytesMax / 2 - this.#bytes);
   }
 
-  /** Calls back once, when it is worth asking again. */
+  /** Calls `callback` once, after the next measurement. */
   retry(callback: () => void): void {
     this.#waiting.add(callback);
     this.#checkLater();
@@ -153,7 +161,7 @@ export class ResponseMemory {
   }
 }
 
-/** The memory for responses, as one connection uses it. */
+/** One connection's access to the response memory. */
 export interface ResponseShare {
   readonly memory: ResponseMemory;
   readonly reader: ResponseReader;

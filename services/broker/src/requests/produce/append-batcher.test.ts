@@ -12,7 +12,7 @@ interface Request {
   readonly requiresAll: boolean;
 }
 
-/** Two leaders of the same records: the first gets them together, the second one by one. */
+/** Two leaders for the same records. The first receives them together, the second one at a time. */
 async function twoLeaders(): Promise<{ world: ReplicaWorld; batching: Partition; single: Partition }> {
   const world = new ReplicaWorld(1);
   await world.start();
@@ -157,7 +157,7 @@ describe('appends that arrive together', () => {
       queued.add(partitions[index] as Partition, { records, requiresAll: false, settle });
     };
     const large = 8 * 1024 * 1024;
-    // The first answer lets in another request at once.
+    // The first response immediately admits another request.
     add(0, large, 'a', () => add(1, 10, 'd'));
     add(1, large, 'b');
     add(2, 10, 'c');

@@ -3,12 +3,12 @@ import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
 
-/** Maximum size of a joint write; a larger request is written without copying. */
+/** Maximum size of a combined write. A larger request is written without copying. */
 const combinedBytesMax = 64 * 1024;
 
 /**
- * Bytes that are appended in one turn of the event loop, some milliseconds of work. The rest of a large request follows
- * in the next turns, so that other clients are served in between.
+ * Maximum bytes to append in one turn of the event loop, which is a few milliseconds of work. The rest of a large
+ * request follows in later turns, so that other clients are served in between.
  */
 const turnBytesMax = 8 * 1024 * 1024;
 
@@ -21,24 +21,24 @@ export interface Append {
 }
 
 /**
- * Joins the appends that arrive together (pipelined requests of a client are read at once), in their order, so that
- * small requests do not cost a write each.
+ * Combines appends that arrive together, such as the pipelined requests of a client, so that small requests do not each
+ * cost a write. The order of the appends is preserved.
  *
- * A joint write gives the same results as separate ones. It is made only if each of its requests would be appended on
- * its own. Otherwise nothing has been written, and each request is appended, answered as a duplicate or refused
- * separately. That is the case for:
+ * A combined write has the same results as separate writes, because it happens only if each of its requests would be
+ * appended on its own. Otherwise nothing is written, and each request is separately appended, reported as a duplicate
+ * or rejected. This happens in the following cases:
  *
- * - a batch that is already in the log or is out of sequence (KIP-98). Checking the joined requests of a producer gives
- *   the same result as checking each after the previous one.
- * - acks=all below `min.insync.replicas`, together with an acks=1 that can be appended.
- * - a transactional batch with acks=1, which is refused, together with others.
- * - a full disk, which may have room for the first requests: a failed write leaves nothing behind.
+ * - A batch is already in the log or is out of sequence (KIP-98). Checking the combined requests of a producer gives
+ *   the same result as checking them one after another.
+ * - An acks=all request below `min.insync.replicas` is combined with an acks=1 request that can be appended.
+ * - A transactional batch with acks=1, which is rejected, is combined with other batches.
+ * - The disk is full but may have room for the first requests. A failed write leaves no data in the log.
  */
 export class AppendBatcher {
   readonly #nowMs: () => number;
   readonly #nextTurn: (run: () => void) => void;
   #queued = new Map<Partition, Append[]>();
-  /** What did not fit into this turn. */
+  /** The appends that did not fit into this turn. */
   #rest = new Map<Partition, Append[]>();
   #sinceMs = 0;
 
@@ -90,7 +90,8 @@ export class AppendBatcher {
 
   #postpone(partition: Partition, appends: readonly Append[]): void {
     if (this.#rest.size === 0) this.#nextTurn(this.#runRest);
-    // An answer that was sent meanwhile can have let in further requests. They must not overtake.
+    // A response that was sent in the meantime may have admitted further requests. They must not overtake these
+    // appends.
     const later = this.#queued.get(partition) ?? [];
     this.#queued.delete(partition);
     this.#rest.set(partition, [...appends, ...later]);
@@ -112,7 +113,7 @@ function* runsOf(appends: readonly Append[], bytesMax: number): Generator<readon
   yield from === 0 ? appends : appends.slice(from);
 }
 
-/** Measures what appends cost. */
+/** Measures the time that appends take. */
 class Stopwatch {
   readonly #nowMs: () => number;
   readonly #sinceMs: number;
@@ -143,7 +144,7 @@ function appendRun(partition: Partition, run: readonly Append[], stopwatch: Stop
   }
 }
 
-/** Returns false when nothing was appended and no request was answered. */
+/** Returns false if nothing was appended and no request was settled. */
 function appendTogether(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): boolean {
   stopwatch.start();
   const records = Buffer.concat(run.map((append) => append.records));

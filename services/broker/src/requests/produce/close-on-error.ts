@@ -1,7 +1,7 @@
 import { errorCodes, kafkaError } from '@naru/kafka-protocol';
 
 /**
- * Handles the results of a produce request with acks=0, whose client gets no response: the first refusal ends its
+ * Handles the results of a produce request with acks=0, whose client receives no response. The first error closes the
  * connection or stream, as in Kafka. Otherwise the client would keep producing to a former leader until its metadata
  * expires. Returns whether `end` was called.
  */

@@ -8,10 +8,10 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
 const noOffset = -1;
 
-/** `work`: the appends. */
+/** `work` is the time spent on the appends. */
 export type Produced = (response: broker.ProduceResponse, work?: LaterWork) => void;
 
-/** The response to a produce request while its partitions are being answered. */
+/** Collects the results of the partitions into the response to a produce request. */
 export class PendingProduce implements Expiring {
   readonly #correlationId: number;
   readonly #timeoutMs: number;
@@ -31,7 +31,7 @@ export class PendingProduce implements Expiring {
     { replicas, deadlines }: { readonly replicas: ReplicaManager; readonly deadlines: Deadlines },
     done: Produced,
   ) {
-    // The request is not kept: the log owns its records.
+    // The request is not retained, because the log owns its records.
     this.#correlationId = request.correlationId;
     this.#timeoutMs = request.timeoutMs;
     this.#replicas = replicas;

@@ -203,5 +203,8 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
   }
 }
 
-/** Records that resume after validation are appended alone and immediately, while the outcome of their wait holds. */
+/**
+ * Records that resume after validation are appended alone and immediately, before the state of their producer can
+ * change.
+ */
 type AppendMode = 'batched' | 'alone';

@@ -41,9 +41,10 @@ export function decodeBudgetOf(
 type RecordCheck = (record: RecordReader) => string | undefined;
 
 /**
- * Validates all batches before the first one is appended, as all or none are. Returns undefined when they are valid.
- * Records are decoded only if the topic requires it, or to list the invalid ones. Before and after it decodes a batch,
- * it yields the decoded bytes, so that the caller can continue in another turn of the event loop.
+ * Validates all batches before the first is appended, because the append is atomic. Returns undefined if they are
+ * valid. Records are decoded only if the topic requires it, or to list the invalid records. The generator yields the
+ * number of decoded bytes before and after each batch that it decodes, so that the caller can continue in another turn
+ * of the event loop.
  */
 export function* validateRecords(
   requested: broker.PartitionRecords,
@@ -161,7 +162,7 @@ function timesAround(nowMs: number, config: LogConfig): Times {
   return { nowMs, firstMs, lastMs: nowMs + config['message.timestamp.after.max.ms'] };
 }
 
-/** Records without a timestamp (-1) are always accepted; they count as old as their segment. */
+/** Records without a timestamp (-1) are always accepted. They are considered as old as their segment. */
 function isWithin(timestampMs: number, { firstMs, lastMs }: Times): boolean {
   return timestampMs < 0 || (timestampMs >= firstMs && timestampMs <= lastMs);
 }

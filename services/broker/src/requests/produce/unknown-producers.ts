@@ -1,9 +1,9 @@
 import type { Deadlines, Expiring } from '@naru/runtime';
 import type { Partition } from '../../replication/partition.ts';
 
-/** How long to wait for preceding batches, in milliseconds: enough for some retries of Kafka's clients. */
+/** How long to wait for preceding batches, in milliseconds. This allows Kafka clients several retries. */
 const predecessorWaitMs = 500;
-/** Limit for the bytes of waiting batches; further ones are refused. */
+/** Maximum size of all waiting batches. Further batches are rejected. */
 const waitingBytesMax = 8 * 1024 * 1024;
 
 export interface UnknownProducerAppend {
@@ -32,16 +32,16 @@ class WaitingAppend implements Expiring {
 }
 
 /**
- * Holds batches that continue a sequence of a producer that the log does not know, sent by clients of Kafka's protocol.
- * There are two possible reasons:
+ * Delays batches from Kafka clients that continue the sequence of a producer unknown to the log. There are two possible
+ * causes:
  *
  * - The topic was deleted and recreated, or the producer's state has expired. Kafka accepts such batches (KIP-360), and
- *   some clients fail permanently when they are refused.
- * - The first batch to a new partition was refused, and the second has overtaken it. If the second were accepted, the
- *   first could never be appended (row 40, KAFKA-15591).
+ *   some clients fail permanently if they are rejected.
+ * - The first batch to a new partition was rejected, and the second batch has overtaken it. If the second batch were
+ *   accepted, the first could never be appended (row 40, KAFKA-15591).
  *
- * In the second case the client is retrying the first batch. So the batches wait for it briefly, and are accepted if it
- * does not arrive.
+ * In the second case the client is retrying the first batch. The batches therefore wait for it briefly, and are
+ * accepted if it does not arrive.
  */
 export class UnknownProducers {
   readonly #deadlines: Deadlines;
@@ -81,7 +81,7 @@ export class UnknownProducers {
     const { append, partition, slot } = waiting;
     const queue = this.#waiting.get(partition) ?? [];
     const at = queue.indexOf(waiting);
-    // An append in this loop may already have continued the batches behind it.
+    // An earlier append in the caller's loop may already have resumed these batches.
     if (at < 0) return;
     queue.splice(at, 1);
     if (queue.length === 0) this.#waiting.delete(partition);

@@ -1,14 +1,16 @@
 import type { RequestScheduler } from '../limits/request-scheduler.ts';
 
-/** An estimate instead of a measurement, so that the simulation spreads the same work over turns. */
+/**
+ * An estimate is used instead of a measurement, so that the simulation distributes the work over turns in the same way.
+ */
 const decodedBytesPerMs = 256 * 1024;
 
-/** Does a part of the work, and yields the decoded bytes of each batch. */
+/** Each step does a part of the validation and yields the number of decoded bytes. */
 export type Check = Iterator<number, void>;
 
 /**
- * Runs the checks of produced records over several turns of the event loop when they decode much. The checks of a
- * partition complete in the order of their arrival, and partitions take turns.
+ * Spreads the validation of produced records over several turns of the event loop when it decodes a lot of data. The
+ * checks of one partition complete in the order of their arrival, and partitions are served round-robin.
  */
 export class ValidationQueue {
   readonly #scheduler: RequestScheduler;
@@ -18,7 +20,9 @@ export class ValidationQueue {
     this.#scheduler = scheduler;
   }
 
-  /** Runs the check at once, as far as the turn has time, unless an earlier one of the partition is waiting. */
+  /**
+   * Runs the check immediately for as long as the turn has time, unless an earlier check of the partition is waiting.
+   */
   add(partition: object, check: Check): void {
     const earlier = this.#waiting.get(partition);
     if (earlier !== undefined) earlier.push(check);

@@ -16,8 +16,8 @@ export const describeTransactionsRule: Rule<
 });
 
 /**
- * DescribeTransactions: `topics` are all partitions that wait for a marker, also for one of the transaction before.
- * Tools take any other open transaction for hanging, and operators abort it.
+ * DescribeTransactions: `topics` lists all partitions that wait for a marker, including a marker of the previous
+ * transaction. Tools consider any other open transaction to be hanging, and operators abort it.
  */
 export function describeTransactions(
   deps: TransactionDependencies,

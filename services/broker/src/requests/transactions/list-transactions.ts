@@ -7,7 +7,7 @@ import { need } from '../authorization/required-acls.ts';
 import { noError, wireError } from '../groups/group-dependencies.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 
-/** Kafka's names. */
+/** Kafka's names for the states. */
 export const stateNames: { readonly [Status in TransactionStatus]: string } = {
   empty: 'Empty',
   ongoing: 'Ongoing',
@@ -20,7 +20,7 @@ const knownStates: ReadonlySet<string> = new Set([...Object.values(stateNames), 
 
 const needs = [need('describe', 'transactional-id')];
 
-/** Lists what the client may see. */
+/** Omits the transactions that the client may not describe. */
 export const listTransactionsRule: Rule<transactions.ListTransactionsRequest, transactions.ListTransactionsResponse> = {
   needs,
   apply: (access: Access, request, handle) =>
@@ -32,7 +32,7 @@ export const listTransactionsRule: Rule<transactions.ListTransactionsRequest, tr
     })),
 };
 
-/** ListTransactions: those that this broker coordinates. */
+/** ListTransactions: the transactions that this broker coordinates. */
 export function listTransactions(
   { coordinator }: TransactionDependencies,
   { states, producerIds, durationMs, pattern }: transactions.ListTransactionsRequest,

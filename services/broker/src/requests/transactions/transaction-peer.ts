@@ -2,7 +2,10 @@ import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
 import type { TransactionCoordinator } from '../../transactions/coordinator/transaction-coordinator.ts';
 
-/** What a broker does for the transactions of others: as their coordinator, and as the leader of their partitions. */
+/**
+ * The transaction requests that a broker serves for other brokers, as a transaction coordinator and as a partition
+ * leader.
+ */
 export interface TransactionPeer {
   readonly joinTransaction: (
     request: replication.JoinTransactionRequest,
@@ -12,7 +15,7 @@ export interface TransactionPeer {
   ) => Promise<replication.WriteTransactionMarkersResponse>;
 }
 
-/** A leader asks before it appends the first records of a transaction. */
+/** Called by a partition leader before it appends the first records of a transaction. */
 export async function joinTransaction(
   coordinator: TransactionCoordinator,
   { transactionalId, producerId, producerEpoch, topics, isRegistered }: replication.JoinTransactionRequest,

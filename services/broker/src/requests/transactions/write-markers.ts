@@ -25,9 +25,10 @@ export const writeMarkersRule: Rule<transactions.WriteMarkersRequest, transactio
 
 /**
  * WriteTxnMarkers, with which operators end transactions that no coordinator knows. The coordinators of this cluster
- * send their markers between brokers.
+ * send their markers with an inter-broker request instead.
  *
- * - INVALID_PRODUCER_EPOCH: the producer has a newer epoch here, so another transaction is open or none.
+ * - INVALID_PRODUCER_EPOCH: the producer has a newer epoch in this partition, so a different transaction or no
+ *   transaction is open.
  * - TRANSACTION_COORDINATOR_FENCED: a later coordinator has already written a marker for the producer.
  */
 export async function writeMarkers(
@@ -73,7 +74,7 @@ function refusalOf(
   if (producer.epoch < 0 || producer.epoch > epochMax) {
     return ['INVALID_REQUEST', `${producer.epoch} is not an epoch of a producer.`];
   }
-  // The partition would refuse the markers of the real coordinators from then on.
+  // With a higher epoch, the partition would reject all later markers from the real coordinators.
   if (coordinatorEpoch > lastEpoch) {
     return ['INVALID_REQUEST', `No coordinator has the epoch ${coordinatorEpoch}: the highest is ${lastEpoch}.`];
   }

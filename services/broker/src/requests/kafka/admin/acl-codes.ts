@@ -1,12 +1,12 @@
 import type { broker } from '@naru/rpc';
 
-/** Kafka's codes by the names of our own protocol. */
+/** Kafka's codes, by their names in the gRPC protocol. */
 interface Codes {
   readonly [name: string]: number;
 }
 
 const any = 1;
-/** Resource types, operations and pattern types that this version does not have are passed on by this name. */
+/** Resource types, operations and pattern types that this version does not know are passed on under this name. */
 const unknownName = 'unknown';
 const unknownCode = 0;
 

@@ -188,7 +188,10 @@ function invalid(error: InvalidChange['error'], message: string): InvalidChange 
   return { error, message };
 }
 
-/** The current value, as this broker knows it. Clients do not get to see it, so it needs no right to describe. */
+/**
+ * The current value in this broker's metadata. It is not returned to the client, so DescribeConfigs permission is not
+ * required.
+ */
 function effective(deps: KafkaDependencies, resource: broker.ConfigResource, name: string): string {
   const [described] = describeConfigs(deps.describe, { resources: [resource] }).results;
   return described?.entries.find((entry) => entry.name === name)?.value ?? '';

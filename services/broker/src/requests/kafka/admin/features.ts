@@ -8,8 +8,8 @@ import { unexpected } from '../unexpected-error.ts';
 
 /**
  * The supported features of Kafka, each with its only level: server-assigned groups (KIP-848), eligible leader replicas
- * (KIP-966), streams groups (KIP-1071) and transactions with an epoch each (KIP-890). Clients treat a feature that is
- * not listed as unsupported.
+ * (KIP-966), streams groups (KIP-1071) and one epoch per transaction (KIP-890). Clients treat a feature that is not
+ * listed as unsupported.
  */
 const levels: ReadonlyMap<string, number> = new Map([
   ['eligible.leader.replicas.version', 1],

@@ -89,8 +89,8 @@ function wireDirectory({
 }
 
 /**
- * AlterReplicaLogDirs 1–2: a broker has only one log directory. Another one is refused with LOG_DIR_NOT_FOUND; a
- * replica that is already in the requested directory is a success.
+ * AlterReplicaLogDirs 1–2. A broker has only one log directory, so any other directory is rejected with
+ * LOG_DIR_NOT_FOUND. The request succeeds for a replica that is already in the requested directory.
  */
 export function alterReplicaLogDirsApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [1, 2], needs: alterCluster, onError: unexpected(deps.logger) } as const;

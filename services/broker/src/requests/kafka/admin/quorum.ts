@@ -7,7 +7,7 @@ import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { CoordinatorAccess, KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
 
-/** Tools ask for the log of Kafka's own quorum; the coordinators' log is described under that name. */
+/** Tools request the log of Kafka's own quorum. The coordinators' log is described under that name. */
 const quorumTopic = '__cluster_metadata';
 /** The name that tools show for the coordinators' listener. */
 const listenerName = 'COORDINATOR';
@@ -49,7 +49,7 @@ export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
   });
 }
 
-/** The status of all coordinators that answer: the configured ones, then others that these know. */
+/** The status of all coordinators that respond: first the configured coordinators, then any others that they know. */
 async function statusesOf({ servers, status }: CoordinatorAccess): Promise<readonly Status[]> {
   const ask = async (addresses: Iterable<string>): Promise<Status[]> => {
     const requested = [...new Set(addresses)].map((address) => status(address).catch(() => undefined));
@@ -59,7 +59,7 @@ async function statusesOf({ servers, status }: CoordinatorAccess): Promise<reado
   const known = new Set(first.map(({ nodeId }) => nodeId));
   const others = first.flatMap(({ members }) => members).filter(({ id }) => !known.has(id));
   const all = [...first, ...(await ask(others.map(({ clientAddress }) => clientAddress)))];
-  // Two nodes may consider themselves leader for a moment: the one with the higher term is.
+  // Two nodes may briefly both consider themselves the leader. The node with the higher term is the real leader.
   return all.sort((a, b) => b.term - a.term);
 }
 

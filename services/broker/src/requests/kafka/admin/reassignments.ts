@@ -40,7 +40,7 @@ export function electLeadersApi(deps: KafkaDependencies): KafkaApi {
         caller,
       );
       const { errorCode, errorMessage } = elected;
-      // Version 0 has no error code for the whole request, so each partition gets it.
+      // Version 0 has no top-level error code, so the error is reported for each partition.
       const results =
         version === 0 && errorCode !== errorCodes.NONE
           ? named.map((each) => ({ ...each, errorCode, errorMessage }))
@@ -105,7 +105,8 @@ export function listPartitionReassignmentsApi(deps: KafkaDependencies): KafkaApi
     const named = topics?.flatMap(({ name: topic, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic, partition })),
     );
-    // In Kafka's protocol an empty list means no partitions; in ours it means all.
+    // In Kafka's protocol an empty list means no partitions, whereas the shared handler interprets it as all
+    // partitions.
     const isNone = named?.length === 0;
     const { partitions } = isNone
       ? { partitions: [] }

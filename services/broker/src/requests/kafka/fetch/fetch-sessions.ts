@@ -3,12 +3,13 @@ import { errorCodes } from '@naru/kafka-protocol';
 /** Kafka's max.incremental.fetch.session.cache.slots and min.incremental.fetch.session.eviction.ms. */
 const sessionsMax = 1_000;
 const evictionMsMin = 120_000;
-/** Limit for the partitions of all sessions together. */
+/** Maximum number of partitions in all sessions together. */
 const partitionsMax = 200_000;
 
 const noSession = 0;
 /**
- * Session epochs with a special meaning (KIP-227): the client requests a session; it wants none, or closes its session.
+ * Session epochs with a special meaning (KIP-227). The initial epoch requests a new session. The final epoch requests
+ * no session, or closes the existing session.
  */
 const initialEpoch = 0;
 const finalEpoch = -1;
@@ -75,8 +76,9 @@ export class KafkaFetchSession {
   }
 
   /**
-   * Stores the offsets that the client gets, and returns whether an incremental response has to contain the partition.
-   * Partitions with records move to the end of the list, so that others come first in the next response.
+   * Stores the offsets that are sent to the client, and returns whether an incremental response must contain the
+   * partition. Partitions with records move to the end of the list, so that other partitions come first in the next
+   * response.
    */
   update(partition: SessionPartition, answer: PartitionStatus): boolean {
     const isChanged =
@@ -107,8 +109,8 @@ export interface PartitionStatus {
 }
 
 /**
- * The fetch sessions (KIP-227) of all clients of this broker. Their number is bounded: while all of them are in use,
- * further clients get no session and send full requests.
+ * The fetch sessions (KIP-227) of all clients of this broker. Their number is bounded. While all sessions are in use,
+ * further clients receive no session and send full requests.
  */
 export class KafkaFetchSessions {
   readonly #nowMs: () => number;
@@ -193,8 +195,8 @@ export class KafkaFetchSessions {
     session.lastUsedMs = this.#nowMs();
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
-    // The session has grown beyond the common limit: this request is still answered, the next one gets
-    // FETCH_SESSION_ID_NOT_FOUND.
+    // The session has exceeded the limit for all sessions. This request is still served, but the next request fails
+    // with FETCH_SESSION_ID_NOT_FOUND.
     if (this.#partitionsCount > partitionsMax) this.#remove(session.id);
   }
 
@@ -207,8 +209,8 @@ export class KafkaFetchSessions {
 }
 
 /**
- * FETCH_SESSION_TOPIC_ID_ERROR: a session uses either names or ids. It is not in the table of error codes, as only
- * clients of Kafka's protocol can get it.
+ * FETCH_SESSION_TOPIC_ID_ERROR: a session uses either topic names or topic ids. The code is not in the table of error
+ * codes, because only Kafka clients can receive it.
  */
 const fetchSessionTopicIdError = 106;
 

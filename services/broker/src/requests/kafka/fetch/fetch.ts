@@ -15,8 +15,8 @@ type Answer = Response['topics'][number]['partitions'][number];
 const topicIdVersion = 13;
 const noSession = 0;
 /**
- * Maximum number of fetches that run at once on a connection: each response can have `fetch.max.bytes`, whether the
- * client reads it or not.
+ * Maximum number of concurrent fetches on a connection. Each response can occupy `fetch.max.bytes`, whether or not the
+ * client reads it.
  */
 const overlappingMax = 4;
 
@@ -29,7 +29,7 @@ export function fetchApi(deps: KafkaDependencies): KafkaApi {
   );
   return kafkaApi(apis.fetch, options, (call) => {
     const throttleTimeMs = deps.quotas.isActive ? deps.quotas.fetchWaitMs(call.caller) : 0;
-    // A new session would be lost, because the client only believes a response with partitions.
+    // A new session would be lost, because the client accepts a session only from a response that contains partitions.
     if (throttleTimeMs > 0 && call.request.sessionEpoch <= 0) {
       call.answer({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
       return undefined;
@@ -70,7 +70,7 @@ class KafkaFetch {
     const requested = this.#requested();
     const isRefused = requested.length < this.#plan.partitions.length;
     const fetch: SingleFetch = {
-      // Errors are returned at once, as in Kafka; so is the response to a fetch without partitions.
+      // As in Kafka, errors and the response to a fetch without partitions are returned immediately.
       maxWaitMs: isRefused || requested.length === 0 ? 0 : request.maxWaitMs,
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
@@ -85,8 +85,8 @@ class KafkaFetch {
   #requested(): broker.PartitionFetch[] {
     const { request } = this.#call;
     const requested: broker.PartitionFetch[] = [];
-    // Followers fetch through the listener for brokers. A client that claims to be a replica must not get into the ISR
-    // (CVE-2018-1288).
+    // Followers fetch through the inter-broker listener. A client that claims to be a replica must not be able to join
+    // the ISR (CVE-2018-1288).
     const replicaId = request.replicaState?.replicaId ?? request.replicaId;
     const replicaError = replicaId >= 0 ? errorCodes.CLUSTER_AUTHORIZATION_FAILED : errorCodes.NONE;
     for (const { topic, topicId, partitionMaxBytes, ...position } of this.#plan.partitions) {

@@ -59,7 +59,7 @@ async function endOf(
   if (found.kind !== 'partition' || outcome !== 'leader') {
     return refused(partition, codeOf[outcome as Exclude<typeof outcome, 'leader' | 'partition'>]);
   }
-  // A replaced leader would call the records of its successor truncated (row 65).
+  // A replaced leader would report the records of its successor as truncated (row 65).
   if (!(await deps.leaders.confirm(found.partition))) return refused(partition, codeOf['not-leader']);
   const { log } = found.partition;
   const { epoch, endOffset } = log.leaderEpochs.endOffsetFor(leaderEpoch, log.logEndOffset);

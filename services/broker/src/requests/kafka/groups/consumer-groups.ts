@@ -14,7 +14,9 @@ import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const costBytes = 65_536;
-/** Since this version, members generate their own ids (KIP-1082). Before, the coordinator does. */
+/**
+ * Since this version, members generate their own ids (KIP-1082). In earlier versions, the coordinator generates them.
+ */
 const ownMemberIdVersion = 1;
 const joinEpoch = 0;
 const memberTypes = { classic: 0, consumer: 1 };

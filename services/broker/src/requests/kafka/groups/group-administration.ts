@@ -10,7 +10,7 @@ import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
 
 const costBytes = 65_536;
-/** Before this version, a group that does not exist is in state "Dead" and no error (KIP-1043). */
+/** Before this version, a nonexistent group is reported in state "Dead" without an error (KIP-1043). */
 const notFoundVersion = 6;
 
 /** DescribeGroups 0–6, ListGroups 0–5, DeleteGroups 0–3. */

@@ -21,8 +21,8 @@ const memberIdRequiredVersion = 4;
 const nullableProtocolVersion = 7;
 
 /**
- * Group APIs. Classic protocol: FindCoordinator 0–6, JoinGroup 0–9, SyncGroup 0–5, Heartbeat 0–4, LeaveGroup 0–5; with
- * them the APIs for offsets, administration and server-assigned groups.
+ * Group APIs. The classic protocol has FindCoordinator 0–6, JoinGroup 0–9, SyncGroup 0–5, Heartbeat 0–4 and LeaveGroup
+ * 0–5. The list also includes the APIs for offsets, administration and server-assigned groups.
  */
 export function groupApis(deps: KafkaDependencies): readonly KafkaApi[] {
   return [

@@ -22,7 +22,10 @@ type Request = RequestOf<typeof apis.streamsGroupHeartbeat>;
 type Response = ResponseOf<typeof apis.streamsGroupHeartbeat>;
 
 const costBytes = 65_536;
-/** A heartbeat of this protocol cannot wait for news, so a member that waits for tasks asks more often. */
+/**
+ * In Kafka's protocol a heartbeat cannot wait for updates, so a member that is waiting for tasks sends heartbeats more
+ * often.
+ */
 const waitingIntervalMs = 500;
 
 /** Streams groups (KIP-1071): StreamsGroupHeartbeat 0, StreamsGroupDescribe 0. */

@@ -8,7 +8,9 @@ import { unexpected } from '../unexpected-error.ts';
 import { controllerOf } from './metadata.ts';
 
 const brokersEndpoint = 1;
-/** UNSUPPORTED_ENDPOINT_TYPE. It is not in the table of error codes, as only clients of Kafka's protocol can get it. */
+/**
+ * UNSUPPORTED_ENDPOINT_TYPE. The code is not in the table of error codes, because only Kafka clients can receive it.
+ */
 const unsupportedEndpointType = 115;
 
 /** DescribeCluster 0–2. Describes only brokers: the controller is one of them. */

@@ -48,7 +48,7 @@ async function page(
     const first = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
     if (left === 0) return { topics: found, nextCursor: { topicName: name, partitionIndex: first } };
     const [topic] = (await deps.calls.metadata({ topics: [name], allTopics: false }, caller)).topics;
-    // The previous page ended within this topic, and it was deleted meanwhile.
+    // The previous page ended within this topic, and the topic has since been deleted.
     if (topic === undefined || (topic.errorCode !== errorCodes.NONE && cursor?.topicName === name)) continue;
     const partitions = topic.partitions.slice(first, first + left);
     found.push({

@@ -17,7 +17,7 @@ type Response = ResponseOf<typeof apis.metadata>;
 type Topic = Response['topics'][number];
 
 const costBytes = 65_536;
-/** Shorter than the time limits of clients, which retry. */
+/** Shorter than the request timeouts of clients, which retry. */
 const autoCreateTimeoutMs = 5_000;
 const brokerDefault = -1;
 const none: ReadonlySet<string> = new Set();
@@ -50,7 +50,7 @@ async function answer(
   const access = new Access(deps.authorizer, caller);
   const { topics } = request;
   const isAll = topics === null || (version === 0 && topics.length === 0);
-  // The Java client sends '' as the name of a topic that it identifies by id, other clients send null.
+  // The Java client sends '' as the name of a topic that it identifies by id. Other clients send null.
   const isById = ({ name, topicId }: RequestedTopic): boolean => name === null || topicId !== zeroUuid;
   const byId = (topics ?? []).filter(isById);
   const names = (topics ?? []).flatMap((topic) => (isById(topic) ? [] : (topic.name ?? [])));
@@ -111,7 +111,7 @@ function wireTopic(topic: broker.TopicMetadata, version: number): Topic {
   };
 }
 
-/** Clients before version 6 do not know LISTENER_NOT_FOUND and get LEADER_NOT_AVAILABLE instead. */
+/** Clients before version 6 do not know LISTENER_NOT_FOUND and receive LEADER_NOT_AVAILABLE instead. */
 function partitionError(errorCode: number, version: number): number {
   const isUnknownToClient = version < 6 && errorCode === errorCodes.LISTENER_NOT_FOUND;
   return isUnknownToClient ? errorCodes.LEADER_NOT_AVAILABLE : errorCode;
@@ -124,8 +124,9 @@ function unknownTopicId(topicId: string, version: number): Topic {
 }
 
 /**
- * Creates missing topics (`auto.create.topics.enable`) that the client may describe, and returns those that it may not
- * create. If that fails otherwise, the client gets UNKNOWN_TOPIC_OR_PARTITION, and the reason is in the debug log.
+ * Creates missing topics (`auto.create.topics.enable`) that the client may describe, and returns the topics that it may
+ * not create. If creation fails for another reason, the client receives UNKNOWN_TOPIC_OR_PARTITION, and the reason is
+ * logged at debug level.
  */
 async function createMissing(
   deps: KafkaDependencies,

@@ -17,7 +17,7 @@ export function initProducerIdApi(deps: KafkaDependencies): KafkaApi {
   } as const;
   return simpleApi(apis.initProducerId, options, async (request, version, caller) => {
     const { transactionalId, transactionTimeoutMs, producerId: id, producerEpoch: epoch } = request;
-    // An empty id is not the same as none.
+    // An empty id is not the same as a null id.
     if (transactionalId === '' || id < 0 !== epoch < 0) return { errorCode: errorCodes.INVALID_REQUEST };
     const current = id < 0 ? undefined : { id, epoch };
     const { errorCode, producerId, producerEpoch } = await deps.calls.initProducerId(

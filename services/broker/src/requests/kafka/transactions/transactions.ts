@@ -52,13 +52,15 @@ function senderOf(
   return { producer: { id, epoch }, connectedMs };
 }
 
-/** A late request closes its connection: an answer could only confuse a client that no longer waits for it. */
+/**
+ * A delayed request closes its connection, because a response could only confuse a client that no longer waits for it.
+ */
 function closing({ logger }: KafkaDependencies): (error: unknown, name: string) => string | undefined {
   const failed = unexpected(logger);
   return (error, name) => (error instanceof OutdatedConnectionError ? error.message : failed(error, name));
 }
 
-/** Registers all partitions or none: after an error in one, the others are answered OPERATION_NOT_ATTEMPTED. */
+/** Registers all partitions or none. After an error in one partition, the others report OPERATION_NOT_ATTEMPTED. */
 function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
   const needs = [writeTransaction, writeTopic];
   const options = { versions: [0, 3], needs, onError: closing(deps) } as const;
@@ -156,7 +158,8 @@ function commitOffsetsApi(deps: KafkaDependencies): KafkaApi {
     let next = 0;
     const errorCode = (): number => {
       const code = committed.offsets[next++]?.errorCode ?? committed.errorCode;
-      // Producers know only this one of the two, and abort. After any other error they cannot be used any more.
+      // Producers know only ILLEGAL_GENERATION, and abort the transaction when they receive it. Any other error is
+      // fatal to the producer.
       if (code === errorCodes.STALE_MEMBER_EPOCH) return errorCodes.ILLEGAL_GENERATION;
       const isLoading = code === errorCodes.COORDINATOR_LOAD_IN_PROGRESS && version < loadingVersion;
       return isLoading ? errorCodes.COORDINATOR_NOT_AVAILABLE : code;
