@@ -103,7 +103,7 @@ function firstParts(ownKeys: readonly string[]): ReadonlySet<string> {
   return new Set([...ownKeys, ...unsupported].map((key) => key.split('.', 1)[0] as string));
 }
 
-/** Refuses references such as `${provider:path:key}`, which Kafka replaces by the value of a provider. */
+/** Rejects references such as `${provider:path:key}`, which Kafka replaces by the value of a provider. */
 function checkReferences(settings: ConfigInput, input: ConfigInput): void {
   if (String(input['config.providers'] ?? '').trim() === '') return;
   const referring = Object.entries(settings).find(([, value]) => /\$\{[^}]+:[^}]*\}/.test(String(value)));

@@ -46,7 +46,7 @@ export const alterConfigsRule: Rule<broker.AlterConfigsRequest, broker.AlterConf
 
 /**
  * Sets and removes config overrides, key by key (Kafka's IncrementalAlterConfigs), of topics, brokers, groups and other
- * resources. Answers when this broker's metadata shows the change.
+ * resources. Responds when this broker's metadata shows the change.
  */
 export async function alterConfigs(
   deps: AdminDependencies,

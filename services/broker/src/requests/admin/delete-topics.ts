@@ -23,7 +23,7 @@ export const deleteTopicsRule: Rule<broker.DeleteTopicsRequest, broker.DeleteTop
 );
 
 /**
- * Deletes topics. Answers when the deletion is committed and this broker's metadata shows it. Brokers that are down
+ * Deletes topics. Responds when the deletion is committed and this broker's metadata shows it. Brokers that are down
  * delete their logs when they restart and find the record of the deletion.
  */
 export async function deleteTopics(

@@ -25,7 +25,7 @@ export const electLeadersRule: Rule<broker.ElectLeadersRequest, broker.ElectLead
 );
 
 /**
- * Elects the preferred leaders or, for partitions without a leader, any live replica (KIP-460). Answers when this
+ * Elects the preferred leaders or, for partitions without a leader, any live replica (KIP-460). Responds when this
  * broker's metadata shows the new leaders.
  */
 export async function electLeaders(

@@ -34,7 +34,7 @@ export const listPartitionReassignmentsRule: Rule<
 > = wholeRequest([need('describe', 'cluster')], () => theCluster, permissionDenied);
 
 /**
- * Starts reassignments of partitions to other brokers, or cancels them (KIP-455). Answers when this broker's metadata
+ * Starts reassignments of partitions to other brokers, or cancels them (KIP-455). Responds when this broker's metadata
  * shows the reassignment, not when it has finished.
  */
 export async function alterPartitionReassignments(

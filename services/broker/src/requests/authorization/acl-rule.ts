@@ -38,7 +38,7 @@ type Item<List> = List extends readonly (infer Each)[] ? Each : never;
 /** The fields of the response other than the results. */
 type Rest<Response, Out extends keyof Response> = [Exclude<keyof Response, Out>] extends [never]
   ? { readonly rest?: undefined; readonly handlesEmptyList?: undefined }
-  : /** When no item is allowed: these fields, or what the handler answers for an empty list. */
+  : /** When no item is allowed: these fields, or what the handler responds for an empty list. */
       | { readonly rest: Omit<Response, Out>; readonly handlesEmptyList?: undefined }
       | { readonly rest?: undefined; readonly handlesEmptyList: true };
 

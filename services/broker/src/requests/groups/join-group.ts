@@ -14,7 +14,7 @@ export const joinGroupRule: Rule<groups.JoinGroupRequest, groups.JoinGroupRespon
 );
 
 /**
- * JoinGroup: answers when all members have joined, or the rebalance timeout has expired, and the new generation is
+ * JoinGroup: responds when all members have joined, or the rebalance timeout has expired, and the new generation is
  * replicated.
  */
 export async function joinGroup(

@@ -19,7 +19,7 @@ export const offsetCommitRule: Rule<groups.OffsetCommitRequest, groups.OffsetCom
   }),
 );
 
-/** OffsetCommit: answers when the offsets are replicated to all in-sync replicas. */
+/** OffsetCommit: responds when the offsets are replicated to all in-sync replicas. */
 export async function offsetCommit(
   { coordinator }: GroupDependencies,
   request: groups.OffsetCommitRequest,

@@ -12,7 +12,7 @@ export const syncGroupRule: Rule<groups.SyncGroupRequest, groups.SyncGroupRespon
   ({ error, message }) => failed(error, message),
 );
 
-/** SyncGroup: answers when the leader's assignments are replicated to all in-sync replicas (G2). */
+/** SyncGroup: responds when the leader's assignments are replicated to all in-sync replicas (G2). */
 export async function syncGroup(
   { coordinator }: GroupDependencies,
   request: groups.SyncGroupRequest,

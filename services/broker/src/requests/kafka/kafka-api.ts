@@ -66,7 +66,7 @@ export interface KafkaApiOptions {
   readonly overlappingMax?: number;
 }
 
-/** An API whose handler answers by callback. */
+/** An API whose handler responds by callback. */
 export function kafkaApi<Request extends Fields, Response extends Fields>(
   api: Api<Request, Response>,
   options: KafkaApiOptions,

@@ -25,7 +25,7 @@ const zstdVersion = 7;
 const zstd = compressions.indexOf('zstd');
 const noBytes = new Uint8Array(0);
 
-/** Produce 0–13. Versions below 3 are refused for each partition. */
+/** Produce 0–13. Versions below 3 are rejected for each partition. */
 export function produceApi(deps: KafkaDependencies): KafkaApi {
   const options = {
     versions: [0, 13],
@@ -87,7 +87,7 @@ class KafkaProduce {
     return this.#call.version >= 13 ? this.#deps.admin.publisher.image.topicNames.get(topicId) : name;
   }
 
-  /** An error here refuses all partitions. */
+  /** An error here rejects all partitions. */
   #transactionError(): number {
     const { request, caller } = this.#call;
     if (request.transactionalId === null) return errorCodes.NONE;
@@ -136,7 +136,7 @@ class KafkaProduce {
  */
 function errorOfRecords(records: Uint8Array, version: number, hasTransactionalId: boolean): number {
   if (version < oldestVersion) return errorCodes.UNSUPPORTED_VERSION;
-  // The handler refuses records that are not a complete batch of the current format, and explains why.
+  // The handler rejects records that are not a complete batch of the current format, and explains why.
   if (records.length < batchHeaderBytes || records[batchLayout.magic] !== currentMagic) return errorCodes.NONE;
   const attributes = records[batchLayout.attributes + 1] as number;
   if ((attributes & attributeBits.compression) === zstd && version < zstdVersion) {

@@ -21,7 +21,7 @@ export function isAllowedBeforeAuthentication(apiKey: number): boolean {
   return authenticationApiKeys.includes(apiKey);
 }
 
-/** SaslHandshake 0–1, SaslAuthenticate 0–2, and DescribeDelegationToken 1–3, which is always refused. */
+/** SaslHandshake 0–1, SaslAuthenticate 0–2, and DescribeDelegationToken 1–3, which is always rejected. */
 export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const onError = unexpected(deps.logger);
   const tokens = { versions: [1, 3], needs: nothing, onError } as const;

@@ -17,7 +17,7 @@ const badRecordsMax = 1_000;
 
 const noTime = { maxTimestampMs: -1 };
 
-/** A request may always decode to this multiple of its size, so that only extreme compression is refused. */
+/** A request may always decode to this multiple of its size, so that only extreme compression is rejected. */
 const requestExpansionAllowed = 100;
 
 export interface DecodeLimits {

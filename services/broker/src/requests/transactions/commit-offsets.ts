@@ -31,7 +31,7 @@ export interface TransactionOffsetDependencies {
   readonly links: TransactionLinks;
 }
 
-/** TxnOffsetCommit: answers when the offsets are replicated. They take effect when the transaction is committed. */
+/** TxnOffsetCommit: responds when the offsets are replicated. They take effect when the transaction is committed. */
 export async function commitTransactionOffsets(
   { groups: { coordinator }, links }: TransactionOffsetDependencies,
   { transactionalId, producer, commit }: Request,

@@ -17,7 +17,7 @@ export const endTransactionRule: Rule<transactions.EndTransactionRequest, transa
  */
 export type TransactionProtocol = { readonly version: 1; readonly connectedMs: number } | { readonly version: 2 };
 
-/** EndTxn: answers when the decision is replicated. The markers follow. */
+/** EndTxn: responds when the decision is replicated. The markers follow. */
 export async function endTransaction(
   { coordinator }: TransactionDependencies,
   { transactionalId, producer, committed }: transactions.EndTransactionRequest,

@@ -18,7 +18,7 @@ type QuorumPartition = Quorum['topics'][number]['partitions'][number];
 type QuorumReplica = QuorumPartition['currentVoters'][number];
 type Status = coordinator.StatusResponse;
 
-/** DescribeQuorum 0–2: describes the coordinators. The log end offset of a node that does not answer is -1. */
+/** DescribeQuorum 0–2: describes the coordinators. The log end offset of a node that does not respond is -1. */
 export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: describeCluster, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.describeQuorum, options, async ({ topics }, _, caller) => {

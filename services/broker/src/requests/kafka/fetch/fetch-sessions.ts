@@ -59,7 +59,7 @@ export interface FetchPlan {
 
 /**
  * A fetch session of Kafka's protocol (KIP-227): the partitions that a client fetches, so that it does not have to send
- * the list with every request. Sessions of our own protocol are in `requests/fetch/fetch-stream-session.ts`.
+ * the list with every request. Sessions of gRPC streams are in `requests/fetch/fetch-stream-session.ts`.
  */
 export class KafkaFetchSession {
   readonly id: number;
@@ -128,7 +128,7 @@ export class KafkaFetchSessions {
     return this.#sessions.size;
   }
 
-  /** Returns the partitions to fetch, or the error code with which the request is refused. */
+  /** Returns the partitions to fetch, or the error code with which the request is rejected. */
   plan(
     request: SessionRequest,
     usesTopicIds: boolean,

@@ -53,7 +53,7 @@ class KafkaFetch {
   readonly #deps: KafkaDependencies;
   readonly #call: Call;
   readonly #plan: FetchPlan;
-  /** For each partition of the plan, the error code with which it was refused before it reached the handler. */
+  /** For each partition of the plan, the error code with which it was rejected before it reached the handler. */
   readonly #earlyErrors: number[] = [];
 
   constructor(deps: KafkaDependencies, call: Call, plan: FetchPlan) {
