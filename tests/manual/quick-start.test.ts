@@ -1,13 +1,13 @@
 // Follows the tutorials in docs/start/ as a reader would. The commands, programs and expected output come from the
 // pages. Only the ports are changed.
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePortOffset } from '../../bench/local-cluster.ts';
+import { freePortOffset } from '../harness/ports.ts';
+import { run } from '../harness/processes.ts';
 import { type CodeBlock, codeBlocks, read, root } from './pages.ts';
 
 const timeout = 240_000;
@@ -30,11 +30,10 @@ function codeIn(blocks: readonly CodeBlock[], language: string): string[] {
 
 /** Runs commands in one shell, which stops at the first failure. Returns the output as a terminal would show it. */
 async function shell(commands: string): Promise<string> {
-  const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
   const argv = ['-e', '-o', 'pipefail', '-c', `exec 2>&1\n${commands}`];
-  const { stdout } = await promisify(execFile)('bash', argv, { cwd: directory, env, timeout }).catch((error) => {
-    throw new Error(`${error.message}\n${error.stdout}`);
-  });
+  const { status, stdout, stderr } = await run('bash', argv, { cwd: directory, env, timeoutMs: timeout });
+  expect(status, stdout + stderr).toBe(0);
   return stdout;
 }
 

@@ -1,11 +1,12 @@
 // Every TypeScript sample in the manual compiles against the sources of the public API.
-import { execFile } from 'node:child_process';
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../harness/processes.ts';
 import { codeBlocks, manualPages, read, readmes, root } from './pages.ts';
+
+const timeoutMs = 180_000;
 
 /** Declares the names that a sample may use without defining or importing them. */
 const context = `
@@ -41,7 +42,7 @@ function samplesOf(page: string): [name: string, code: string][] {
     .map(({ code, line }) => [`${page.replaceAll('/', '_')}_${line}.ts`, `${'\n'.repeat(line)}${code}export {};\n`]);
 }
 
-test('every TypeScript sample compiles', { timeout: 180_000 }, async () => {
+test('every TypeScript sample compiles', { timeout: timeoutMs }, async () => {
   const samples = [...manualPages, ...readmes].flatMap(samplesOf);
   expect(samples.length).toBeGreaterThan(40);
 
@@ -57,9 +58,6 @@ test('every TypeScript sample compiles', { timeout: 180_000 }, async () => {
   for (const [name, text] of files) await writeFile(join(directory, name), text);
 
   const compiler = join(root, 'node_modules/typescript/bin/tsc');
-  const errors = await promisify(execFile)(process.execPath, [compiler], { cwd: directory }).then(
-    () => '',
-    (error: Error & { stdout?: string }) => `${error.stdout}${error.message}`,
-  );
-  expect(errors).toBe('');
+  const output = await run(process.execPath, [compiler], { cwd: directory, timeoutMs });
+  expect(output).toEqual({ status: 0, stdout: '', stderr: '' });
 });
