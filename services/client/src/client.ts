@@ -1,6 +1,6 @@
 import type { Runtime } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
-import { Admin } from './admin/admin-names.ts';
+import { Admin } from './admin/admin.ts';
 import { parseBootstrapServers } from './cluster/addresses.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { KnownProtocols } from './cluster/transport.ts';
@@ -150,7 +150,7 @@ export class Client {
     mustBe(isObject(options), 'admin takes settings: { requestTimeoutMs: 5_000 }');
     const config = parseAdminConfig(this.#settings, options);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
-    return this.#opened(new Admin(cluster, config), cluster);
+    return this.#opened(new Admin(cluster), cluster);
   }
 
   /**

@@ -5,8 +5,9 @@
  */
 export { decodeAssignment, decodeSubscription } from '@naru/kafka-protocol';
 export * from './admin/acl-results.ts';
-export * from './admin/admin.ts';
-export * from './admin/admin-names.ts';
+// `AdminCalls` is a released name of `Admin`.
+export { Admin, Admin as AdminCalls } from './admin/admin.ts';
+export * from './admin/admin-options.ts';
 export * from './admin/admin-results.ts';
 export * from './admin/group-results.ts';
 export * from './admin/log-results.ts';

@@ -1,4 +1,4 @@
-import { type broker, brokerMethods, type UnaryMethod } from '@naru/rpc';
+import { type broker, brokerMethods } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type {
@@ -10,7 +10,9 @@ import type {
   NewAcl,
   ResourcePattern,
 } from './acl-results.ts';
-import { toError } from './admin-answers.ts';
+import { checkAclFilters, checkAcls } from './admin-usage.ts';
+import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
+import { toError } from './conversions.ts';
 
 /** Share of the time that brokers have, so that their answer arrives before the call ends. */
 const brokerShare = 0.8;
@@ -23,38 +25,37 @@ export class AclAdmin {
     this.#cluster = cluster;
   }
 
-  async describe(filter: AclBindingFilter, timeoutMs: number): Promise<AclBinding[]> {
+  async describe(filter: AclBindingFilter, limit: TimeLimit): Promise<AclBinding[]> {
+    checkAclFilters('describeAcls', [filter]);
     const request = { filter: toWireFilter(filter) };
-    const { errorCode, errorMessage, acls } = await this.#call(brokerMethods.describeAcls, request, timeoutMs);
+    const { errorCode, errorMessage, acls } = await sendToAnyBroker(
+      this.#cluster,
+      brokerMethods.describeAcls,
+      request,
+      limit,
+    );
     if (errorCode !== 0) throw errorFromCode(errorCode, errorMessage);
     return acls.map(toBinding);
   }
 
-  async create(acls: readonly NewAcl[], timeoutMs: number): Promise<AclOutcome[]> {
-    const request = { acls: acls.map(toWireAcl), timeoutMs: Math.floor(timeoutMs * brokerShare) };
-    const { results } = await this.#call(brokerMethods.createAcls, request, timeoutMs);
+  async create(acls: readonly NewAcl[], limit: TimeLimit): Promise<AclOutcome[]> {
+    checkAcls(acls);
+    const request = { acls: acls.map(toWireAcl), timeoutMs: Math.floor(limit.timeoutMs() * brokerShare) };
+    const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.createAcls, request, limit);
     return results.map(({ errorCode, errorMessage }, i) => {
       return { acl: acls[i] as NewAcl, error: toError(errorCode, errorMessage) };
     });
   }
 
-  async delete(filters: readonly AclBindingFilter[], timeoutMs: number): Promise<DeletedAcls[]> {
-    const request = { filters: filters.map(toWireFilter), timeoutMs: Math.floor(timeoutMs * brokerShare) };
-    const { results } = await this.#call(brokerMethods.deleteAcls, request, timeoutMs);
+  async delete(filters: readonly AclBindingFilter[], limit: TimeLimit): Promise<DeletedAcls[]> {
+    checkAclFilters('deleteAcls', filters);
+    const request = { filters: filters.map(toWireFilter), timeoutMs: Math.floor(limit.timeoutMs() * brokerShare) };
+    const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.deleteAcls, request, limit);
     return results.map(({ errorCode, errorMessage, acls }, i) => ({
       filter: filters[i] as AclBindingFilter,
       error: toError(errorCode, errorMessage),
       acls: acls.map(toBinding),
     }));
-  }
-
-  #call<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    timeoutMs: number,
-  ): Promise<Response> {
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
-    return this.#cluster.call(({ brokers }) => brokers.values().next().value, method, request, { deadlineMs });
   }
 }
 

@@ -164,3 +164,47 @@ export interface ConfigOutcome<Resource = ConfigResource> {
   readonly resource: Resource;
   readonly error: KafkaError | undefined;
 }
+
+/** An offset in a partition of the requested topic. */
+export interface PartitionAt {
+  readonly partition: number;
+  readonly offset: bigint;
+}
+
+/** The first and the end offset of a partition. `offset` equals `high`. */
+export interface PartitionRange extends PartitionAt {
+  /** End offset: that of the next record to be written. */
+  readonly high: bigint;
+  /** Offset of the first record. */
+  readonly low: bigint;
+}
+
+/** A group's committed offsets of one topic. */
+export interface TopicOffsets {
+  readonly topic: string;
+  /** `offset` is -1n where no offset is committed. */
+  readonly partitions: readonly (PartitionAt & { readonly metadata: string })[];
+}
+
+/** The state of the quorum that stores the cluster's metadata: Naru's coordinators, or Kafka's KRaft controllers. */
+export interface QuorumInfo {
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+  /** The offset after the last committed entry of the metadata log. */
+  readonly highWatermark: bigint;
+  readonly voters: readonly QuorumReplicaState[];
+  /** The nodes that replicate the metadata log but do not vote. */
+  readonly observers: readonly QuorumReplicaState[];
+  /** The addresses of the nodes. Kafka reports them from version 3.9 onwards. */
+  readonly nodes: readonly {
+    readonly nodeId: number;
+    readonly endpoints: readonly { readonly name: string; readonly host: string; readonly port: number }[];
+  }[];
+}
+
+/** A node that replicates the metadata log. */
+export interface QuorumReplicaState {
+  readonly replicaId: number;
+  /** Undefined if it is unknown, for example because the node does not respond. */
+  readonly logEndOffset: bigint | undefined;
+}

@@ -1,28 +1,9 @@
-import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, brokerMethods, type UnaryMethod } from '@naru/rpc';
-import { groupBy, randomUuid } from '@naru/runtime';
-import { abortable } from '../abortable.ts';
-import type { Cluster, Target } from '../cluster/cluster.ts';
-import type { MetadataImage } from '../cluster/metadata.ts';
-import type { CommonConfig } from '../config.ts';
-import { lookupOffsets } from '../consumer/offset-lookup.ts';
-import { type KafkaError, NotControllerError, TopicExistsError, UnknownTopicOrPartitionError } from '../errors.ts';
-import { errorFromCode } from '../errors-from-wire.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import { checkOptions, checkPartitions, isCount, isListOf, mustBe } from '../usage.ts';
 import { AclAdmin } from './acl-admin.ts';
 import type { AclBinding, AclBindingFilter, AclOutcome, DeletedAcls, NewAcl } from './acl-results.ts';
-import {
-  asText,
-  describeTopic,
-  toEntry,
-  toError,
-  toOutcome,
-  toResource,
-  toTimestamp,
-  toWireTopic,
-  withoutError,
-} from './admin-answers.ts';
+import type { AdminCallOptions, CreateTopicsOptions, DeleteTopicsOptions } from './admin-options.ts';
 import type {
   AnyConfigResource,
   AnyConfigSource,
@@ -35,23 +16,17 @@ import type {
   NewPartitions,
   NewTopic,
   OffsetSpec,
+  PartitionAt,
+  PartitionRange,
+  QuorumInfo,
   TopicDescription,
   TopicListing,
+  TopicOffsets,
   TopicOutcome,
 } from './admin-results.ts';
-import {
-  checkAclFilters,
-  checkAcls,
-  checkAlterations,
-  checkGroup,
-  checkMembers,
-  checkNames,
-  checkNewPartitions,
-  checkNewTopics,
-  checkReassignments,
-  checkRecordsToDelete,
-  checkResources,
-} from './admin-usage.ts';
+import { CallRunner } from './call-runner.ts';
+import { ClusterAdmin } from './cluster-admin.ts';
+import { ConfigAdmin } from './config-admin.ts';
 import { GroupAdmin } from './group-admin.ts';
 import type {
   GroupDescription,
@@ -62,10 +37,12 @@ import type {
   GroupOutcome,
   MemberOutcome,
   MemberToRemove,
+  StreamsGroupDescription,
 } from './group-results.ts';
+import { KafkaJsAdmin } from './kafkajs-admin.ts';
 import { LogAdmin } from './log-admin.ts';
-import type { DeletedRecords, LogDirDescription, RecordsToDelete } from './log-results.ts';
-import { type MayFail, type Outcomes, outcomesOf } from './outcomes.ts';
+import type { DeletedRecords, LogDirDescription, RecordsToDelete, ReplicaBatches, ReplicaRead } from './log-results.ts';
+import type { Outcomes } from './outcomes.ts';
 import { PlacementAdmin } from './placement-admin.ts';
 import type {
   ElectionType,
@@ -73,89 +50,69 @@ import type {
   PartitionOutcome,
   PartitionReassignmentTarget,
 } from './placement-results.ts';
-import { UncheckedFailures } from './unchecked-failures.ts';
+import { QuotaAdmin } from './quota-admin.ts';
+import type { ClientQuota, ClientQuotaAlteration, ClientQuotaFilter, ClientQuotaOutcome } from './quota-results.ts';
+import { TopicAdmin } from './topic-admin.ts';
+import { TransactionAdmin } from './transaction-admin.ts';
+import type {
+  PartitionProducers,
+  TransactionDescription,
+  TransactionFilter,
+  TransactionListing,
+  TransactionToAbort,
+} from './transaction-results.ts';
 import { UserAdmin } from './user-admin.ts';
 import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } from './user-results.ts';
-
-/** Options of every admin call. */
-export interface AdminCallOptions {
-  /** Time limit of the whole call in milliseconds, retries included; default: `default.api.timeout.ms`. */
-  readonly timeoutMs?: number | undefined;
-  /** Validates the request without changing anything; default: false. */
-  readonly validateOnly?: boolean | undefined;
-  /** Aborting rejects the call with the signal's reason. The broker may still carry out the request. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** Options of `createTopics`. */
-export interface CreateTopicsOptions extends AdminCallOptions {
-  /** Treats a topic that exists already as success, regardless of its number of partitions; default: false. */
-  readonly ifNotExists?: boolean | undefined;
-}
-
-/** Options of `deleteTopics`. */
-export interface DeleteTopicsOptions extends AdminCallOptions {
-  /** Treats a topic that does not exist as success; default: false. */
-  readonly ifExists?: boolean | undefined;
-}
 
 /**
  * Administration calls. A call for several topics or resources resolves with one outcome for each: check every `error`,
  * or let `await admin.createTopics(topics).orThrow()` throw the first one. Errors of changes that the application does
  * not check are logged. An error of the whole call, such as an unreachable cluster or a timeout, is thrown.
  */
-export class AdminCalls {
+export class Admin {
   readonly #cluster: Cluster;
-  readonly #config: CommonConfig;
+  readonly #calls: CallRunner;
+  readonly #topics: TopicAdmin;
+  readonly #brokers: ClusterAdmin;
+  readonly #configs: ConfigAdmin;
   readonly #groups: GroupAdmin;
   readonly #placement: PlacementAdmin;
   readonly #logs: LogAdmin;
   readonly #acls: AclAdmin;
   readonly #users: UserAdmin;
-  readonly #unchecked: UncheckedFailures;
+  readonly #quotas: QuotaAdmin;
+  readonly #transactions: TransactionAdmin;
+  readonly #kafkaJs: KafkaJsAdmin = new KafkaJsAdmin(this);
 
   /** @internal Created by `Client.admin`. */
-  constructor(cluster: Cluster, config: CommonConfig) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
+    this.#calls = new CallRunner(cluster);
+    this.#topics = new TopicAdmin(cluster);
+    this.#brokers = new ClusterAdmin(cluster);
+    this.#configs = new ConfigAdmin(cluster);
     this.#groups = new GroupAdmin(cluster);
     this.#placement = new PlacementAdmin(cluster);
     this.#logs = new LogAdmin(cluster);
     this.#acls = new AclAdmin(cluster);
     this.#users = new UserAdmin(cluster);
-    this.#unchecked = new UncheckedFailures(cluster.runtime, cluster.logger);
-    this.#config = config;
+    this.#quotas = new QuotaAdmin(cluster);
+    this.#transactions = new TransactionAdmin(cluster);
   }
+
+  // ---- Topics
 
   /**
    * Creates topics. Errors per topic: `TopicExistsError`, `InvalidTopicError`, `InvalidPartitionsError`,
    * `InvalidReplicationFactorError`, `InvalidConfigError`.
    */
   createTopics(topics: readonly NewTopic[], options: CreateTopicsOptions = {}): Outcomes<TopicOutcome> {
-    return this.#change('createTopics', async () => {
-      checkNewTopics(topics);
-      const request = {
-        topics: topics.map((topic) => toWireTopic(topic, this.#newId())),
-        timeoutMs: this.#timeoutMs(options),
-        validateOnly: options.validateOnly ?? false,
-      };
-      const check = (answer: broker.CreateTopicsResponse): KafkaError | undefined => notController(answer.topics);
-      const answer = await this.#call(toController, brokerMethods.createTopics, request, options, check);
-      const outcomes = answer.topics.map(toOutcome);
-      return options.ifNotExists ? outcomes.map((outcome) => withoutError(outcome, TopicExistsError)) : outcomes;
-    });
+    return this.#calls.change('createTopics', options, (limit) => this.#topics.create(topics, options, limit));
   }
 
   /** Deletes topics and their records. Errors per topic: `UnknownTopicOrPartitionError`, `TopicAuthorizationError`. */
   deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Outcomes<TopicOutcome> {
-    return this.#change('deleteTopics', async () => {
-      checkNames("deleteTopics(['orders'])", names);
-      const request = { names: [...names], timeoutMs: this.#timeoutMs(options), requestId: this.#newId() };
-      const check = (answer: broker.DeleteTopicsResponse): KafkaError | undefined => notController(answer.topics);
-      const answer = await this.#call(toController, brokerMethods.deleteTopics, request, options, check);
-      const outcomes = answer.topics.map(toOutcome);
-      if (!options.ifExists) return outcomes;
-      return outcomes.map((outcome) => withoutError(outcome, UnknownTopicOrPartitionError));
-    });
+    return this.#calls.change('deleteTopics', options, (limit) => this.#topics.delete(names, options, limit));
   }
 
   /**
@@ -163,31 +120,14 @@ export class AdminCalls {
    * `InvalidPartitionsError` when the topic has that many partitions already, `UnknownTopicOrPartitionError`.
    */
   createPartitions(topics: readonly NewPartitions[], options: AdminCallOptions = {}): Outcomes<TopicOutcome> {
-    return this.#change('createPartitions', async () => {
-      checkNewPartitions(topics);
-      const request = {
-        topics: topics.map(({ topic, count, assignments }) => ({
-          name: topic,
-          count,
-          assignments: (assignments ?? []).map((brokerIds) => ({ brokerIds: [...brokerIds] })),
-        })),
-        timeoutMs: this.#timeoutMs(options),
-        validateOnly: options.validateOnly ?? false,
-        requestId: this.#newId(),
-      };
-      const check = (answer: broker.CreatePartitionsResponse): KafkaError | undefined => notController(answer.topics);
-      const answer = await this.#call(toController, brokerMethods.createPartitions, request, options, check);
-      return answer.topics.map(toOutcome);
-    });
+    return this.#calls.change('createPartitions', options, (limit) =>
+      this.#topics.addPartitions(topics, options, limit),
+    );
   }
 
   /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
-  async listTopics(options: AdminCallOptions & { readonly includeInternal?: boolean } = {}): Promise<TopicListing[]> {
-    const answer = await this.#metadata({ topics: [], allTopics: true }, options);
-    return answer.topics
-      .filter((topic) => topic.errorCode === 0 && (options.includeInternal === true || !topic.internal))
-      .map(({ name, topicId, internal }) => ({ name, topicId, internal }))
-      .sort((a, b) => (a.name < b.name ? -1 : 1));
+  listTopics(options: AdminCallOptions & { readonly includeInternal?: boolean } = {}): Promise<TopicListing[]> {
+    return this.#calls.run('listTopics', options, (limit) => this.#topics.list(options, limit));
   }
 
   /**
@@ -198,48 +138,38 @@ export class AdminCalls {
     names?: readonly string[],
     options: AdminCallOptions = {},
   ): Outcomes<TopicDescription | { readonly name: string; readonly error: KafkaError }> {
-    return outcomesOf(async () => {
-      if (names !== undefined) checkNames("describeTopics(['orders'])", names);
-      const request = { topics: [...(names ?? [])], allTopics: names === undefined };
-      const { topics } = await this.#metadata(request, options);
-      const byName = new Map(topics.map((topic) => [topic.name, topic]));
-      return (names ?? [...byName.keys()].sort()).map((name) => {
-        const topic = byName.get(name);
-        const code = topic?.errorCode ?? errorCodes.UNKNOWN_TOPIC_OR_PARTITION;
-        if (code === errorCodes.UNKNOWN_TOPIC_OR_PARTITION || topic === undefined) {
-          return { name, error: new UnknownTopicOrPartitionError(`topic ${name} does not exist`, { topic: name }) };
-        }
-        if (code !== errorCodes.NONE) return { name, error: errorFromCode(code, '', { topic: name }) };
-        return describeTopic(topic);
-      });
-    });
-  }
-
-  /** Returns the cluster id, the controller and the live brokers. */
-  async describeCluster(options: AdminCallOptions = {}): Promise<ClusterDescription> {
-    const answer = await this.#metadata({ topics: [], allTopics: false }, options);
-    return {
-      clusterId: answer.clusterId,
-      controller: answer.controllerId < 0 ? undefined : answer.controllerId,
-      brokers: answer.brokers
-        .map(({ id, host, port, rack }) => ({ id, host, port, rack: rack === '' ? undefined : rack }))
-        .sort((a, b) => a.id - b.id),
-    };
+    return this.#calls.each('describeTopics', options, (limit) => this.#topics.describe(names, limit));
   }
 
   /** Looks up one offset for each query, in the order of the queries. */
-  async listOffsets(
+  listOffsets(
     queries: readonly (TopicPartition & { readonly spec: OffsetSpec })[],
     options: AdminCallOptions & { readonly isolationLevel?: 'read_uncommitted' | 'read_committed' } = {},
   ): Promise<ListedOffset[]> {
-    checkPartitions('listOffsets', queries, ", spec: 'latest'");
-    const asked = queries.map(({ topic, partition, spec }) => ({ topic, partition, timestamp: toTimestamp(spec) }));
-    const found = await lookupOffsets(this.#cluster, asked, {
-      isolationLevel: options.isolationLevel === 'read_committed' ? 1 : 0,
-      deadlineMs: this.#deadlineMs(options),
-      signal: options.signal,
-    });
-    return found.map((result) => ({ ...result, offset: result.offset < 0 ? undefined : BigInt(result.offset) }));
+    return this.#calls.run('listOffsets', options, (limit) => this.#topics.listOffsets(queries, options, limit));
+  }
+
+  // ---- Cluster and settings
+
+  /** Returns the cluster id, the controller and the live brokers. */
+  describeCluster(options: AdminCallOptions = {}): Promise<ClusterDescription> {
+    return this.#calls.run('describeCluster', options, (limit) => this.#brokers.describe(limit));
+  }
+
+  /**
+   * Describes the quorum that stores the cluster's metadata: Naru's coordinators, or Kafka's KRaft controllers. Retries
+   * while the quorum has no leader. Requires the Describe permission on the cluster.
+   */
+  describeMetadataQuorum(options: AdminCallOptions = {}): Promise<QuorumInfo> {
+    return this.#calls.run('describeMetadataQuorum', options, (limit) => this.#brokers.describeQuorum(limit));
+  }
+
+  /**
+   * Removes a broker that will not return, so that new partitions get no replicas on it. Throws `ApiError` while the
+   * broker is running, or if it is unknown.
+   */
+  unregisterBroker(brokerId: number, options: AdminCallOptions = {}): Promise<void> {
+    return this.#calls.run('unregisterBroker', options, (limit) => this.#brokers.unregisterBroker(brokerId, limit));
   }
 
   /**
@@ -253,22 +183,9 @@ export class AdminCalls {
     options?: AdminCallOptions,
   ): Outcomes<ConfigDescription<AnyConfigResource, AnyConfigSource>>;
   describeConfigs(resources: readonly AnyConfigResource[], options: AdminCallOptions = {}): Outcomes<never> {
-    return outcomesOf(async () => {
-      checkResources(resources);
-      const results = await this.#byBroker(
-        resources,
-        (r) => r,
-        async (target, asked) => {
-          const request = { resources: asked.map((r) => ({ ...r })) };
-          return (await this.#call(target, brokerMethods.describeConfigs, request, options)).results;
-        },
-      );
-      return results.map((result) => ({
-        resource: toResource(result),
-        error: toError(result.errorCode, result.errorMessage),
-        entries: result.entries.map(toEntry),
-      }));
-    }) as Outcomes<never>;
+    return this.#calls.each('describeConfigs', options, (limit) =>
+      this.#configs.describe(resources, limit),
+    ) as Outcomes<never>;
   }
 
   /** Sets and resets single settings; settings that are not named keep their values (KIP-339). */
@@ -285,56 +202,42 @@ export class AdminCalls {
     alterations: readonly ConfigAlteration<AnyConfigResource>[],
     options: AdminCallOptions = {},
   ): Outcomes<never> {
-    return this.#change('incrementalAlterConfigs', async () => {
-      checkAlterations(alterations);
-      const request = {
-        resources: alterations.map(({ resource, set, remove }) => ({
-          resource: { ...resource },
-          set: asText(set ?? {}),
-          remove: [...(remove ?? [])],
-        })),
-        validateOnly: options.validateOnly ?? false,
-      };
-      const check = (answer: broker.AlterConfigsResponse): KafkaError | undefined => notController(answer.results);
-      const answer = await this.#call(toController, brokerMethods.alterConfigs, request, options, check);
-      return answer.results.map((result) => ({
-        resource: toResource(result),
-        error: toError(result.errorCode, result.errorMessage),
-      }));
-    }) as Outcomes<never>;
+    return this.#calls.change('incrementalAlterConfigs', options, (limit) =>
+      this.#configs.alter(alterations, options, limit),
+    ) as Outcomes<never>;
   }
 
+  // ---- Groups
+
   /** Lists the groups of all brokers, sorted by id. `states` and `types` filter them. */
-  async listGroups(
+  listGroups(
     options: AdminCallOptions & {
       readonly states?: readonly string[] | undefined;
       readonly types?: readonly string[] | undefined;
     } = {},
   ): Promise<GroupListing[]> {
-    const { brokers } = await this.describeCluster(options);
-    const ids = brokers.map(({ id }) => id);
-    const { states = [], types = [] } = options;
-    const listed = this.#groups.list(ids, { states, types }, this.#deadlineMs(options));
-    return abortable(listed, options.signal);
+    return this.#calls.run('listGroups', options, (limit) => this.#groups.list(options, limit));
   }
 
   /** Describes groups in the order of the ids. A group that does not exist has an `error`. */
   describeGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupDescription> {
-    return outcomesOf(async () => {
-      checkNames("describeGroups(['billing'])", groupIds);
-      return abortable(this.#groups.describe(groupIds, this.#deadlineMs(options)), options.signal);
-    });
+    return this.#calls.each('describeGroups', options, (limit) => this.#groups.describe(groupIds, limit));
+  }
+
+  /** Describes streams groups with their topologies and tasks, in the order of the ids. Other ids have an `error`. */
+  describeStreamsGroups(
+    groupIds: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<StreamsGroupDescription> {
+    return this.#calls.each('describeStreamsGroups', options, (limit) => this.#groups.describeStreams(groupIds, limit));
   }
 
   /** Returns a group's committed offsets: of `partitions` in their order, or of every partition that has one. */
-  async listGroupOffsets(
+  listGroupOffsets(
     groupId: string,
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
   ): Promise<GroupOffset[]> {
-    checkGroup("listGroupOffsets('billing')", groupId);
-    if (options.partitions !== undefined) checkPartitions("listGroupOffsets's option 'partitions'", options.partitions);
-    const listed = this.#groups.listOffsets(groupId, options.partitions, this.#deadlineMs(options));
-    return abortable(listed, options.signal);
+    return this.#calls.run('listGroupOffsets', options, (limit) => this.#groups.listOffsets(groupId, options, limit));
   }
 
   /**
@@ -346,11 +249,9 @@ export class AdminCalls {
     offsets: readonly GroupOffsetChange[],
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
-    return this.#change('alterGroupOffsets', async () => {
-      checkGroup("alterGroupOffsets('billing', offsets)", groupId);
-      checkPartitions("alterGroupOffsets('billing', offsets)", offsets, ', offset: 5n');
-      return abortable(this.#groups.alterOffsets(groupId, offsets, this.#deadlineMs(options)), options.signal);
-    });
+    return this.#calls.change('alterGroupOffsets', options, (limit) =>
+      this.#groups.alterOffsets(groupId, offsets, limit),
+    );
   }
 
   /** Deletes committed offsets of topics that no member of the group is subscribed to. */
@@ -359,19 +260,14 @@ export class AdminCalls {
     partitions: readonly TopicPartition[],
     options: AdminCallOptions = {},
   ): Outcomes<GroupOffsetOutcome> {
-    return this.#change('deleteGroupOffsets', async () => {
-      checkGroup("deleteGroupOffsets('billing', partitions)", groupId);
-      checkPartitions("deleteGroupOffsets('billing', partitions)", partitions);
-      return abortable(this.#groups.deleteOffsets(groupId, partitions, this.#deadlineMs(options)), options.signal);
-    });
+    return this.#calls.change('deleteGroupOffsets', options, (limit) =>
+      this.#groups.deleteOffsets(groupId, partitions, limit),
+    );
   }
 
   /** Deletes groups that have no members, and their committed offsets. */
   deleteGroups(groupIds: readonly string[], options: AdminCallOptions = {}): Outcomes<GroupOutcome> {
-    return this.#change('deleteGroups', async () => {
-      checkNames("deleteGroups(['billing'])", groupIds);
-      return abortable(this.#groups.delete(groupIds, this.#deadlineMs(options)), options.signal);
-    });
+    return this.#calls.change('deleteGroups', options, (limit) => this.#groups.delete(groupIds, limit));
   }
 
   /** Removes members from a group, such as static members that will not return; without `members`, all of them. */
@@ -380,13 +276,12 @@ export class AdminCalls {
     members?: readonly MemberToRemove[],
     options: AdminCallOptions = {},
   ): Outcomes<MemberOutcome> {
-    return this.#change('removeMembersFromConsumerGroup', async () => {
-      checkGroup("removeMembersFromConsumerGroup('billing')", groupId);
-      if (members !== undefined) checkMembers(members);
-      const named = members ?? (await this.describeGroups([groupId], options))[0]?.members ?? [];
-      return abortable(this.#groups.removeMembers(groupId, named, this.#deadlineMs(options)), options.signal);
-    });
+    return this.#calls.change('removeMembersFromConsumerGroup', options, (limit) =>
+      this.#groups.removeMembers(groupId, members, options, limit),
+    );
   }
+
+  // ---- Replicas and logs
 
   /**
    * Elects leaders. `preferred` makes a partition's first replica the leader. `unclean` lets any live replica lead
@@ -398,14 +293,7 @@ export class AdminCalls {
     partitions?: readonly TopicPartition[],
     options: AdminCallOptions = {},
   ): Outcomes<PartitionOutcome> {
-    return this.#change('electLeaders', async () => {
-      mustBe(
-        type === 'preferred' || type === 'unclean',
-        "electLeaders takes 'preferred' or 'unclean', then partitions",
-      );
-      if (partitions !== undefined) checkPartitions("electLeaders('preferred', partitions)", partitions);
-      return abortable(this.#placement.elect(type, partitions, this.#timeoutMs(options)), options.signal);
-    });
+    return this.#calls.change('electLeaders', options, (limit) => this.#placement.elect(type, partitions, limit));
   }
 
   /**
@@ -419,21 +307,17 @@ export class AdminCalls {
       readonly allowReplicationFactorChange?: boolean | undefined;
     } = {},
   ): Outcomes<PartitionOutcome> {
-    return this.#change('alterPartitionReassignments', async () => {
-      checkReassignments(targets);
-      const keepReplicationFactor = options.allowReplicationFactorChange === false;
-      const request = { timeoutMs: this.#timeoutMs(options), keepReplicationFactor };
-      return abortable(this.#placement.reassign(targets, request), options.signal);
-    });
+    return this.#calls.change('alterPartitionReassignments', options, (limit) =>
+      this.#placement.reassign(targets, options, limit),
+    );
   }
 
   /** Lists the reassignments in progress, of `partitions` or of all partitions. */
-  async listPartitionReassignments(
+  listPartitionReassignments(
     partitions?: readonly TopicPartition[],
     options: AdminCallOptions = {},
   ): Promise<OngoingReassignment[]> {
-    if (partitions !== undefined) checkPartitions('listPartitionReassignments', partitions);
-    return abortable(this.#placement.list(partitions, this.#timeoutMs(options)), options.signal);
+    return this.#calls.run('listPartitionReassignments', options, (limit) => this.#placement.list(partitions, limit));
   }
 
   /**
@@ -441,61 +325,40 @@ export class AdminCalls {
    * deleted them, with outcomes in the order of the targets.
    */
   deleteRecords(targets: readonly RecordsToDelete[], options: AdminCallOptions = {}): Outcomes<DeletedRecords> {
-    return this.#change('deleteRecords', async () => {
-      checkRecordsToDelete(targets);
-      return abortable(this.#logs.deleteRecords(targets, this.#timeoutMs(options)), options.signal);
-    });
-  }
-
-  /**
-   * Removes a broker that will not return, so that new partitions get no replicas on it. Throws `ApiError` while the
-   * broker is running, or if it is unknown.
-   */
-  async unregisterBroker(brokerId: number, options: AdminCallOptions = {}): Promise<void> {
-    mustBe(isCount(brokerId), 'unregisterBroker takes the id of a broker, which is a number: unregisterBroker(3)');
-    const request = { brokerId, timeoutMs: this.#timeoutMs(options) };
-    const check = ({ errorCode, errorMessage }: broker.UnregisterBrokerResponse): KafkaError | undefined => {
-      const error = toError(errorCode, errorMessage);
-      return error?.retriable ? error : undefined;
-    };
-    const answer = await this.#call(toController, brokerMethods.unregisterBroker, request, options, check);
-    const error = toError(answer.errorCode, answer.errorMessage);
-    if (error !== undefined) throw error;
+    return this.#calls.change('deleteRecords', options, (limit) => this.#logs.deleteRecords(targets, limit));
   }
 
   /** Describes the log directories of brokers, by broker id; without `brokerIds`, of all live brokers. */
-  async describeLogDirs(
+  describeLogDirs(
     brokerIds?: readonly number[],
     options: AdminCallOptions = {},
   ): Promise<ReadonlyMap<number, readonly LogDirDescription[]>> {
-    const isRight = brokerIds === undefined || isListOf(isCount, brokerIds);
-    mustBe(isRight, 'describeLogDirs takes a list of broker ids, which are numbers: describeLogDirs([1, 2])');
-    const ids = brokerIds ?? (await this.describeCluster(options)).brokers.map(({ id }) => id);
-    const deadlineMs = this.#deadlineMs(options);
-    const described = ids.map(async (id) => [id, await this.#logs.describeDirs(id, deadlineMs)] as const);
-    return new Map(await abortable(Promise.all(described), options.signal));
+    return this.#calls.run('describeLogDirs', options, (limit) => this.#logs.describeDirs(brokerIds, limit));
   }
 
+  /**
+   * Reads committed batches from the disk of one replica, also of a follower, to compare it with others. Needs Read on
+   * the topic and Describe on the cluster.
+   */
+  readReplica(read: ReplicaRead, options: AdminCallOptions = {}): Promise<ReplicaBatches> {
+    return this.#calls.run('readReplica', options, (limit) => this.#logs.readReplica(read, limit));
+  }
+
+  // ---- ACLs, users and quotas
+
   /** Returns the ACLs that match the filter; without one, all. Fails if the brokers have no authorizer. */
-  async describeAcls(filter: AclBindingFilter = {}, options: AdminCallOptions = {}): Promise<AclBinding[]> {
-    checkAclFilters('describeAcls', [filter]);
-    return abortable(this.#acls.describe(filter, this.#timeoutMs(options)), options.signal);
+  describeAcls(filter: AclBindingFilter = {}, options: AdminCallOptions = {}): Promise<AclBinding[]> {
+    return this.#calls.run('describeAcls', options, (limit) => this.#acls.describe(filter, limit));
   }
 
   /** Creates ACLs. One that exists already is a success. */
   createAcls(acls: readonly NewAcl[], options: AdminCallOptions = {}): Outcomes<AclOutcome> {
-    return this.#change('createAcls', async () => {
-      checkAcls(acls);
-      return abortable(this.#acls.create(acls, this.#timeoutMs(options)), options.signal);
-    });
+    return this.#calls.change('createAcls', options, (limit) => this.#acls.create(acls, limit));
   }
 
   /** Deletes the ACLs that match the filters. Resolves when all live brokers have stopped to decide by them. */
   deleteAcls(filters: readonly AclBindingFilter[], options: AdminCallOptions = {}): Outcomes<DeletedAcls> {
-    return this.#change('deleteAcls', async () => {
-      checkAclFilters('deleteAcls', filters);
-      return abortable(this.#acls.delete(filters, this.#timeoutMs(options)), options.signal);
-    });
+    return this.#calls.change('deleteAcls', options, (limit) => this.#acls.delete(filters, limit));
   }
 
   /** Sets and removes the passwords with which users log in. */
@@ -503,21 +366,183 @@ export class AdminCalls {
     changes: readonly ScramCredentialAlteration[],
     options: AdminCallOptions = {},
   ): Outcomes<UserOutcome> {
-    const alter = () => abortable(this.#users.alter(changes, this.#timeoutMs(options)), options.signal);
-    return this.#change('alterUserScramCredentials', alter);
+    return this.#calls.change('alterUserScramCredentials', options, (limit) => this.#users.alter(changes, limit));
   }
 
   /** Returns with which mechanisms users can log in; without names, of all users. */
-  async describeUserScramCredentials(
+  describeUserScramCredentials(
     users: readonly string[] = [],
     options: AdminCallOptions = {},
   ): Promise<UserScramCredentials[]> {
-    return abortable(this.#users.describe(users, this.#timeoutMs(options)), options.signal);
+    return this.#calls.run('describeUserScramCredentials', options, (limit) => this.#users.describe(users, limit));
+  }
+
+  /** Lists the quotas of users, client ids and addresses; without a filter, all. */
+  describeClientQuotas(filter: ClientQuotaFilter = {}, options: AdminCallOptions = {}): Promise<ClientQuota[]> {
+    return this.#calls.run('describeClientQuotas', options, (limit) => this.#quotas.describe(filter, limit));
+  }
+
+  /** Changes quotas, each entity by itself. Every broker holds back clients that exceed them. */
+  alterClientQuotas(
+    alterations: readonly ClientQuotaAlteration[],
+    options: AdminCallOptions = {},
+  ): Outcomes<ClientQuotaOutcome> {
+    return this.#calls.each('alterClientQuotas', options, (limit) => this.#quotas.alter(alterations, options, limit));
+  }
+
+  // ---- Transactions
+
+  /** Lists the transactional ids that the brokers know, or those that match the filters, sorted. */
+  listTransactions(options: AdminCallOptions & TransactionFilter = {}): Promise<TransactionListing[]> {
+    return this.#calls.run('listTransactions', options, (limit) => this.#transactions.list(options, limit));
+  }
+
+  /** Describes transactional ids with their open transactions, in the order of the ids. */
+  describeTransactions(
+    transactionalIds: readonly string[],
+    options: AdminCallOptions = {},
+  ): Outcomes<TransactionDescription> {
+    return this.#calls.each('describeTransactions', options, (limit) =>
+      this.#transactions.describe(transactionalIds, limit),
+    );
+  }
+
+  /**
+   * Describes the idempotent and transactional producers that write to partitions, as their leaders know them, or
+   * another broker that has replicas of them.
+   */
+  describeProducers(
+    partitions: readonly TopicPartition[],
+    options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
+  ): Outcomes<PartitionProducers> {
+    return this.#calls.each('describeProducers', options, (limit) =>
+      this.#transactions.describeProducers(partitions, options, limit),
+    );
+  }
+
+  /**
+   * Aborts a transaction in one partition. Only for a transaction that no coordinator knows: of any other, the rest
+   * could still be committed.
+   */
+  abortTransaction(transaction: TransactionToAbort, options: AdminCallOptions = {}): Promise<void> {
+    return this.#calls.run('abortTransaction', options, (limit) => this.#transactions.abort(transaction, limit));
+  }
+
+  /** Aborts the open transaction of a transactional id. Its producer can send nothing more. */
+  forceTerminateTransaction(transactionalId: string, options: AdminCallOptions = {}): Promise<void> {
+    return this.#calls.run('forceTerminateTransaction', options, (limit) =>
+      this.#transactions.fence(transactionalId, limit),
+    );
+  }
+
+  // ---- The names of Java's Admin
+
+  /** Lists consumer groups, including groups that have only committed offsets. */
+  async listConsumerGroups(options: Parameters<Admin['listGroups']>[0] = {}): Promise<GroupListing[]> {
+    const groups = await this.listGroups(options);
+    return groups.filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '');
+  }
+
+  /** `describeGroups` by the name of Java's Admin. */
+  describeConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupDescription> {
+    return this.describeGroups(groupIds, options);
+  }
+
+  /** `listGroupOffsets` by the name of Java's Admin. */
+  listConsumerGroupOffsets(
+    groupId: string,
+    options?: Parameters<Admin['listGroupOffsets']>[1],
+  ): Promise<GroupOffset[]> {
+    return this.listGroupOffsets(groupId, options);
+  }
+
+  /** `alterGroupOffsets` by the name of Java's Admin. */
+  alterConsumerGroupOffsets(
+    groupId: string,
+    offsets: readonly GroupOffsetChange[],
+    options?: AdminCallOptions,
+  ): Outcomes<GroupOffsetOutcome> {
+    return this.alterGroupOffsets(groupId, offsets, options);
+  }
+
+  /** `deleteGroupOffsets` by the name of Java's Admin. */
+  deleteConsumerGroupOffsets(
+    groupId: string,
+    partitions: readonly TopicPartition[],
+    options?: AdminCallOptions,
+  ): Outcomes<GroupOffsetOutcome> {
+    return this.deleteGroupOffsets(groupId, partitions, options);
+  }
+
+  /** `deleteGroups` by the name of Java's Admin. */
+  deleteConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupOutcome> {
+    return this.deleteGroups(groupIds, options);
+  }
+
+  // ---- The names of KafkaJS. These calls throw the first error, and their offsets are bigints.
+
+  /** Describes topics with their partitions; without `topics`, all but the internal ones. */
+  fetchTopicMetadata(
+    request: { readonly topics?: readonly string[] | undefined } = {},
+    options: AdminCallOptions = {},
+  ): Promise<{ readonly topics: readonly TopicDescription[] }> {
+    return this.#kafkaJs.fetchTopicMetadata(request, options);
+  }
+
+  /** Returns the first and the end offset of each partition of a topic. Throws `UnknownTopicOrPartitionError`. */
+  fetchTopicOffsets(topic: string, options: AdminCallOptions = {}): Promise<PartitionRange[]> {
+    return this.#kafkaJs.fetchTopicOffsets(topic, options);
+  }
+
+  /**
+   * Returns for each partition the offset of the first record whose timestamp is at or after `timestamp` (milliseconds
+   * since the epoch), or the end offset where there is none.
+   */
+  fetchTopicOffsetsByTimestamp(
+    topic: string,
+    timestamp: number,
+    options: AdminCallOptions = {},
+  ): Promise<PartitionAt[]> {
+    return this.#kafkaJs.fetchTopicOffsetsByTimestamp(topic, timestamp, options);
+  }
+
+  /**
+   * Returns a group's committed offsets by topic: of all partitions of `topics`, or without `topics` of every partition
+   * that has one.
+   */
+  fetchOffsets(
+    request: { readonly groupId: string; readonly topics?: readonly string[] | undefined },
+    options: AdminCallOptions = {},
+  ): Promise<TopicOffsets[]> {
+    return this.#kafkaJs.fetchOffsets(request, options);
+  }
+
+  /** Commits offsets for a group, which must have no members. */
+  setOffsets(
+    request: {
+      readonly groupId: string;
+      readonly topic: string;
+      readonly partitions: readonly { readonly partition: number; readonly offset: bigint | number | string }[];
+    },
+    options: AdminCallOptions = {},
+  ): Promise<void> {
+    return this.#kafkaJs.setOffsets(request, options);
+  }
+
+  /**
+   * Resets a group's committed offsets of a topic to the end offsets, or with `earliest` to the first ones. The group
+   * must have no members.
+   */
+  resetOffsets(
+    request: { readonly groupId: string; readonly topic: string; readonly earliest?: boolean | undefined },
+    options: AdminCallOptions = {},
+  ): Promise<void> {
+    return this.#kafkaJs.resetOffsets(request, options);
   }
 
   /** Closes the connections. Pending calls fail. */
   async close(): Promise<void> {
-    this.#unchecked.close();
+    this.#calls.close();
     await this.#cluster.close();
   }
 
@@ -525,74 +550,4 @@ export class AdminCalls {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-
-  /** Runs a call that changes something. Its errors are logged unless the application checks them. */
-  #change<Outcome extends MayFail>(name: string, call: () => Promise<Outcome[]>): Outcomes<Outcome> {
-    return outcomesOf(async () => this.#unchecked.watch(name, await call()));
-  }
-
-  /** Returns an id for the request, by which the broker recognizes a retry. */
-  #newId(): string {
-    // Kafka's tools would parse a name with a leading dash as an option.
-    for (;;) {
-      const id = randomUuid(this.#cluster.runtime.random);
-      if (!id.startsWith('-')) return id;
-    }
-  }
-
-  #timeoutMs(options: AdminCallOptions): number {
-    checkOptions('a call of the admin', options);
-    return options.timeoutMs ?? this.#config['default.api.timeout.ms'];
-  }
-
-  #deadlineMs(options: AdminCallOptions): number {
-    return this.#cluster.nowMs() + this.#timeoutMs(options);
-  }
-
-  #call<Request, Response>(
-    target: Target,
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    options: AdminCallOptions,
-    check?: (answer: Response) => KafkaError | undefined,
-  ): Promise<Response> {
-    const callOptions = { deadlineMs: this.#deadlineMs(options), ...(check === undefined ? {} : { check }) };
-    return abortable(this.#cluster.call(target, method, request, callOptions), options.signal);
-  }
-
-  /** Returns metadata from any broker; retries until the deadline. */
-  #metadata(request: broker.MetadataRequest, options: AdminCallOptions): Promise<broker.MetadataResponse> {
-    return abortable(this.#cluster.metadataBy(request, this.#deadlineMs(options)), options.signal);
-  }
-
-  /**
-   * Requests a broker's settings from that broker and all others from any broker. Returns results in the order of the
-   * items.
-   */
-  async #byBroker<Item, Result extends { resource?: broker.ConfigResource | undefined }>(
-    items: readonly Item[],
-    resourceOf: (item: Item) => AnyConfigResource,
-    ask: (target: Target, items: readonly Item[]) => Promise<readonly Result[]>,
-  ): Promise<Result[]> {
-    const groups = groupBy(items, (item) => {
-      const { type, name } = resourceOf(item);
-      return type === 'broker' && name !== '' ? Number(name) : -1;
-    });
-    const asked = [...groups].map(([id, group]) => ask(id < 0 ? toAnyBroker : toBroker(id), group));
-    const results = (await Promise.all(asked)).flat();
-    const byName = new Map(results.map((result) => [`${result.resource?.type}/${result.resource?.name}`, result]));
-    return items.flatMap((item) => byName.get(`${resourceOf(item).type}/${resourceOf(item).name}`) ?? []);
-  }
-}
-
-const toController: Target = (image) => image.brokers.get(image.controllerId);
-const toAnyBroker: Target = (image) => image.brokers.values().next().value;
-
-function toBroker(id: number): Target {
-  return (image: MetadataImage) => image.brokers.get(id);
-}
-
-function notController(results: readonly { readonly errorCode: number }[]): KafkaError | undefined {
-  const hit = results.find((result) => result.errorCode === 41);
-  return hit === undefined ? undefined : new NotControllerError('the controller has moved');
 }

@@ -1,11 +1,17 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups, type UnaryMethod } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
+import { abortable } from '../abortable.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { wireOffset } from '../consumer/groups/offset-commits.ts';
 import { type KafkaError, UnsupportedVersionError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
+import { checkPartitions, isListOf, isText, mustBe } from '../usage.ts';
+import type { AdminCallOptions } from './admin-options.ts';
+import { checkGroup, checkMembers, checkNames } from './admin-usage.ts';
+import type { TimeLimit } from './call-runner.ts';
+import { liveBrokerIds } from './cluster-admin.ts';
 import { describedByCoordinator, describedClassic } from './group-description.ts';
 import type {
   GroupDescription,
@@ -51,10 +57,12 @@ export class GroupAdmin {
   }
 
   async list(
-    brokerIds: readonly number[],
-    { states, types }: { readonly states: readonly string[]; readonly types: readonly string[] },
-    deadlineMs: number,
+    filter: { readonly states?: readonly string[] | undefined; readonly types?: readonly string[] | undefined },
+    limit: TimeLimit,
   ): Promise<GroupListing[]> {
+    const brokerIds = await liveBrokerIds(this.#cluster, limit);
+    const deadlineMs = limit.deadlineMs();
+    const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
     const answers = await Promise.all(
       brokerIds.map((id) => retried(this.#cluster, deadlineMs, () => this.#askForList(id, request, deadlineMs))),
@@ -70,13 +78,15 @@ export class GroupAdmin {
     request: groups.ListGroupsRequest,
     deadlineMs: number,
   ): Promise<groups.ListGroupsResponse> {
-    const answer = await this.#cluster.callOnce(brokerId, groupMethods.listGroups, request, deadlineMs);
+    const answer = await this.#cluster.calls.sendOnce(brokerId, groupMethods.listGroups, request, deadlineMs);
     if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage, { broker: brokerId });
     return answer;
   }
 
   /** The classic API reports groups of other types as dead, so dead groups are looked up with their APIs as well. */
-  async describe(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
+  async describe(groupIds: readonly string[], limit: TimeLimit): Promise<GroupDescription[]> {
+    checkNames("describeGroups(['billing'])", groupIds);
+    const deadlineMs = limit.deadlineMs();
     const classic = await this.#atCoordinators(groupIds, groupMethods.describeGroups, deadlineMs);
     const described = new Map<string, GroupDescription>();
     for (const [groupId, { answer, place }] of classic) described.set(groupId, describedClassic(answer, place));
@@ -92,7 +102,12 @@ export class GroupAdmin {
     return groupIds.map((groupId) => described.get(groupId) as GroupDescription);
   }
 
-  async describeStreams(groupIds: readonly string[], deadlineMs: number): Promise<StreamsGroupDescription[]> {
+  async describeStreams(groupIds: readonly string[], limit: TimeLimit): Promise<StreamsGroupDescription[]> {
+    mustBe(isListOf(isText, groupIds), "describeStreamsGroups takes ids: describeStreamsGroups(['word-count'])");
+    return this.#describeStreams(groupIds, limit.deadlineMs());
+  }
+
+  async #describeStreams(groupIds: readonly string[], deadlineMs: number): Promise<StreamsGroupDescription[]> {
     const answers = await this.#atCoordinators(groupIds, groupMethods.streamsGroupDescribe, deadlineMs);
     return groupIds.map((groupId) => {
       const { answer, place } = answers.get(groupId) as Placed<groups.DescribedStreamsGroup>;
@@ -101,7 +116,7 @@ export class GroupAdmin {
   }
 
   async #streamsGroupsAmong(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
-    const described = await this.describeStreams(groupIds, deadlineMs).catch((error: unknown) => {
+    const described = await this.#describeStreams(groupIds, deadlineMs).catch((error: unknown) => {
       // Brokers of earlier releases have none.
       if (error instanceof UnsupportedVersionError) return [];
       throw error;
@@ -109,7 +124,10 @@ export class GroupAdmin {
     const found = described.filter(({ error }) => error === undefined);
     if (found.length === 0) return [];
     const inputs = new Set(found.flatMap(({ subtopologies }) => subtopologies.flatMap(inputsOf)));
-    const { topics } = await this.#cluster.metadataBy({ topics: [...inputs], allTopics: false }, deadlineMs);
+    const { topics } = await this.#cluster.metadata.fetchWithRetries(
+      { topics: [...inputs], allTopics: false },
+      deadlineMs,
+    );
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]));
     return found.map((group) => withPartitions(group, counts));
   }
@@ -117,9 +135,13 @@ export class GroupAdmin {
   /** `partitions` undefined: all that have a committed offset. */
   async listOffsets(
     groupId: string,
-    partitions: readonly TopicPartition[] | undefined,
-    deadlineMs: number,
+    options: { readonly partitions?: readonly TopicPartition[] | undefined },
+    limit: TimeLimit,
   ): Promise<GroupOffset[]> {
+    checkGroup("listGroupOffsets('billing')", groupId);
+    const deadlineMs = limit.deadlineMs();
+    const { partitions } = options;
+    if (partitions !== undefined) checkPartitions("listGroupOffsets's option 'partitions'", partitions);
     const request = {
       groupId,
       memberId: '',
@@ -138,10 +160,13 @@ export class GroupAdmin {
 
   async alterOffsets(
     groupId: string,
-    changes: readonly GroupOffsetChange[],
-    deadlineMs: number,
+    offsets: readonly GroupOffsetChange[],
+    limit: TimeLimit,
   ): Promise<GroupOffsetOutcome[]> {
-    const request = { groupId, ...outsider, offsets: changes.map(wireOffset) };
+    checkGroup("alterGroupOffsets('billing', offsets)", groupId);
+    checkPartitions("alterGroupOffsets('billing', offsets)", offsets, ', offset: 5n');
+    const deadlineMs = limit.deadlineMs();
+    const request = { groupId, ...outsider, offsets: offsets.map(wireOffset) };
     const { answer } = await this.#atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
     return answer.offsets.map(({ topic, partition, errorCode }) => {
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
@@ -151,8 +176,11 @@ export class GroupAdmin {
   async deleteOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
-    deadlineMs: number,
+    limit: TimeLimit,
   ): Promise<GroupOffsetOutcome[]> {
+    checkGroup("deleteGroupOffsets('billing', partitions)", groupId);
+    checkPartitions("deleteGroupOffsets('billing', partitions)", partitions);
+    const deadlineMs = limit.deadlineMs();
     const request = { groupId, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) };
     const { answer } = await this.#atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
     const error = toError(answer);
@@ -162,18 +190,25 @@ export class GroupAdmin {
     });
   }
 
-  async delete(groupIds: readonly string[], deadlineMs: number): Promise<GroupOutcome[]> {
-    const deleted = await this.#atCoordinators(groupIds, groupMethods.deleteGroups, deadlineMs);
+  async delete(groupIds: readonly string[], limit: TimeLimit): Promise<GroupOutcome[]> {
+    checkNames("deleteGroups(['billing'])", groupIds);
+    const deleted = await this.#atCoordinators(groupIds, groupMethods.deleteGroups, limit.deadlineMs());
     return groupIds.map((groupId) => ({ groupId, error: toError(deleted.get(groupId)?.answer as Answer) }));
   }
 
   async removeMembers(
     groupId: string,
-    members: readonly MemberToRemove[],
-    deadlineMs: number,
+    members: readonly MemberToRemove[] | undefined,
+    options: AdminCallOptions,
+    limit: TimeLimit,
   ): Promise<MemberOutcome[]> {
-    if (members.length === 0) return [];
-    const leaving = members.map(({ memberId = '', groupInstanceId = '' }) => {
+    checkGroup("removeMembersFromConsumerGroup('billing')", groupId);
+    if (members !== undefined) checkMembers(members);
+    // No member is removed if the call is aborted while the members are being looked up.
+    const named = members ?? (await abortable(this.describe([groupId], limit), options?.signal))[0]?.members ?? [];
+    const deadlineMs = limit.deadlineMs();
+    if (named.length === 0) return [];
+    const leaving = named.map(({ memberId = '', groupInstanceId = '' }) => {
       return { memberId, groupInstanceId, reason: 'removed by an administrator' };
     });
     const request = { groupId, members: leaving };
@@ -199,11 +234,11 @@ export class GroupAdmin {
   ): Promise<{ readonly answer: Response; readonly coordinator: groups.Coordinator }> {
     return retried(this.#cluster, deadlineMs, async () => {
       const question = { keyType: groupKeyType, keys: [groupId] };
-      const { coordinators } = await this.#cluster.callAny(groupMethods.findCoordinator, question);
+      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
       const coordinator = coordinators[0] as groups.Coordinator;
       const missing = toError(coordinator);
       if (missing !== undefined) throw missing;
-      const answer = await this.#cluster.callOnce(coordinator.nodeId, method, request, deadlineMs);
+      const answer = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs);
       const outcome = outcomeOf(answer);
       if (outcome !== undefined && isElsewhere(outcome.errorCode)) throw toError(outcome) as KafkaError;
       return { answer, coordinator };
@@ -222,7 +257,7 @@ export class GroupAdmin {
     const answers = new Map<string, Placed<Result>>();
     const ask = async (coordinator: groups.Coordinator, ids: string[]): Promise<KafkaError | undefined> => {
       const { nodeId: id, host, port } = coordinator;
-      const response = await this.#cluster.callOnce(id, method, { groupIds: ids }, deadlineMs);
+      const response = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs);
       let elsewhere: KafkaError | undefined;
       for (const [i, answer] of response.groups.entries()) {
         if (isElsewhere(answer.errorCode)) elsewhere = toError(answer);
@@ -236,7 +271,7 @@ export class GroupAdmin {
       await retried(this.#cluster, deadlineMs, async () => {
         const keys = part.filter((groupId) => !answers.has(groupId));
         const question = { keyType: groupKeyType, keys };
-        const { coordinators } = await this.#cluster.callAny(groupMethods.findCoordinator, question);
+        const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
         const found = coordinators.map((coordinator, i) => ({ coordinator, groupId: keys[i] as string }));
         const known = found.filter(({ coordinator }) => coordinator.errorCode === 0);
         const missing = found.find(({ coordinator }) => coordinator.errorCode !== 0);

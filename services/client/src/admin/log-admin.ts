@@ -1,7 +1,12 @@
 import { type broker, brokerMethods } from '@naru/rpc';
+import { toBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
+import { isCount, isListOf, isObject, isText, mustBe } from '../usage.ts';
+import { checkRecordsToDelete } from './admin-usage.ts';
+import type { TimeLimit } from './call-runner.ts';
+import { liveBrokerIds } from './cluster-admin.ts';
 import type { DeletedRecords, LogDirDescription, RecordsToDelete, ReplicaBatches, ReplicaRead } from './log-results.ts';
 
 const replicaBytesMax = 1_048_576;
@@ -15,19 +20,27 @@ export class LogAdmin {
   }
 
   /** Each partition gets a request of its own to its leader, so that one without a leader does not delay the others. */
-  deleteRecords(targets: readonly RecordsToDelete[], timeoutMs: number): Promise<DeletedRecords[]> {
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
+  async deleteRecords(targets: readonly RecordsToDelete[], limit: TimeLimit): Promise<DeletedRecords[]> {
+    checkRecordsToDelete(targets);
+    const deadlineMs = limit.deadlineMs();
     return Promise.all(targets.map((target) => this.#deleteFrom(target, deadlineMs)));
   }
 
-  async describeDirs(brokerId: number, deadlineMs: number): Promise<LogDirDescription[]> {
+  async describeDirs(
+    brokerIds: readonly number[] | undefined,
+    limit: TimeLimit,
+  ): Promise<ReadonlyMap<number, readonly LogDirDescription[]>> {
+    const isRight = brokerIds === undefined || isListOf(isCount, brokerIds);
+    mustBe(isRight, 'describeLogDirs takes a list of broker ids, which are numbers: describeLogDirs([1, 2])');
+    const ids = brokerIds ?? (await liveBrokerIds(this.#cluster, limit));
+    const deadlineMs = limit.deadlineMs();
+    const described = ids.map(async (id) => [id, await this.#dirsOf(id, deadlineMs)] as const);
+    return new Map(await Promise.all(described));
+  }
+
+  async #dirsOf(brokerId: number, deadlineMs: number): Promise<LogDirDescription[]> {
     const method = brokerMethods.describeLogDirs;
-    const answer = await this.#cluster.call(
-      ({ brokers }) => brokers.get(brokerId),
-      method,
-      { partitions: [] },
-      { deadlineMs },
-    );
+    const answer = await this.#cluster.calls.send(toBroker(brokerId), method, { partitions: [] }, { deadlineMs });
     return answer.directories.map(({ path, errorCode, replicas, totalBytes, usableBytes }) => ({
       path,
       error: errorCode === 0 ? undefined : errorFromCode(errorCode, '', { broker: brokerId }),
@@ -37,11 +50,17 @@ export class LogAdmin {
     }));
   }
 
-  async readReplica(read: ReplicaRead, deadlineMs: number): Promise<ReplicaBatches> {
+  async readReplica(read: ReplicaRead, limit: TimeLimit): Promise<ReplicaBatches> {
+    const usage = "readReplica takes a replica: readReplica({ topic: 't', partition: 0, brokerId: 1, offset: 0 })";
+    mustBe(isObject(read) && isText(read.topic) && isCount(read.partition) && isCount(read.brokerId), usage);
+    mustBe(isCount(Number(read.offset)) && isCount(read.maxBytes ?? 0), usage);
+    const deadlineMs = limit.deadlineMs();
     const { topic, partition, brokerId, offset, maxBytes = replicaBytesMax } = read;
     const request = { topic, partition, offset: Number(offset), maxBytes: Math.min(maxBytes, replicaBytesMax) };
     const method = brokerMethods.readReplica;
-    const response = await this.#cluster.call(({ brokers }) => brokers.get(brokerId), method, request, { deadlineMs });
+    const response = await this.#cluster.calls.send(toBroker(brokerId), method, request, {
+      deadlineMs,
+    });
     const { errorCode, errorMessage } = response;
     if (errorCode !== 0) throw errorFromCode(errorCode, errorMessage, { topic, partition, broker: brokerId });
     return {
@@ -57,11 +76,11 @@ export class LogAdmin {
   async #deleteFrom({ topic, partition, beforeOffset }: RecordsToDelete, deadlineMs: number): Promise<DeletedRecords> {
     const failed = (error: KafkaError): DeletedRecords => ({ topic, partition, error, lowWatermark: undefined });
     try {
-      await this.#cluster.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
+      await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
       const timeoutMs = Math.max(1, Math.floor(deadlineMs - this.#cluster.nowMs()));
       const partitions = [{ topic, partition, beforeOffset: Number(beforeOffset) }];
-      const answer = await this.#cluster.call(
-        ({ brokers }) => brokers.get(this.#cluster.partition(topic, partition)?.leaderId ?? -1),
+      const answer = await this.#cluster.calls.send(
+        ({ brokers }) => brokers.get(this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1),
         brokerMethods.deleteRecords,
         { partitions, timeoutMs },
         { deadlineMs, check: retriableErrorIn },

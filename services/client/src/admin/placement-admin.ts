@@ -1,17 +1,20 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
-import type { Cluster, Target } from '../cluster/cluster.ts';
-import { type KafkaError, NotControllerError } from '../errors.ts';
+import { toController } from '../cluster/broker-calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
+import { checkPartitions, mustBe } from '../usage.ts';
+import { checkReassignments } from './admin-usage.ts';
+import type { TimeLimit } from './call-runner.ts';
+import { controllerMoved } from './conversions.ts';
 import type {
   ElectionType,
   OngoingReassignment,
   PartitionOutcome,
   PartitionReassignmentTarget,
 } from './placement-results.ts';
-
-const notControllerCode = 41;
 
 /** Elections and reassignments. Requests go to the controller, which has the latest assignment. */
 export class PlacementAdmin {
@@ -24,8 +27,11 @@ export class PlacementAdmin {
   async elect(
     type: ElectionType,
     partitions: readonly TopicPartition[] | undefined,
-    timeoutMs: number,
+    limit: TimeLimit,
   ): Promise<PartitionOutcome[]> {
+    mustBe(type === 'preferred' || type === 'unclean', "electLeaders takes 'preferred' or 'unclean', then partitions");
+    if (partitions !== undefined) checkPartitions("electLeaders('preferred', partitions)", partitions);
+    const timeoutMs = limit.timeoutMs();
     const request = {
       unclean: type === 'unclean',
       partitions: toNames(partitions ?? []),
@@ -33,9 +39,9 @@ export class PlacementAdmin {
       timeoutMs,
     };
     const check = (answer: broker.ElectLeadersResponse): KafkaError | undefined =>
-      answer.errorCode === notControllerCode ? moved() : notController(answer.partitions);
+      controllerMoved([answer, ...answer.partitions]);
     let isOutcomeUnknown = false;
-    const answer = await this.#cluster.call(toController, brokerMethods.electLeaders, request, {
+    const answer = await this.#cluster.calls.send(toController, brokerMethods.electLeaders, request, {
       deadlineMs: this.#cluster.nowMs() + timeoutMs,
       check,
       onUnknownOutcome: () => {
@@ -48,16 +54,20 @@ export class PlacementAdmin {
 
   async reassign(
     targets: readonly PartitionReassignmentTarget[],
-    { timeoutMs, keepReplicationFactor }: { readonly timeoutMs: number; readonly keepReplicationFactor: boolean },
+    options: { readonly allowReplicationFactorChange?: boolean | undefined },
+    limit: TimeLimit,
   ): Promise<PartitionOutcome[]> {
+    checkReassignments(targets);
+    const timeoutMs = limit.timeoutMs();
+    const keepReplicationFactor = options.allowReplicationFactorChange === false;
     const partitions = targets.map(({ topic, partition, replicas }) => {
       return { topic, partition, target: [...(replicas ?? [])], cancel: replicas === undefined || replicas === null };
     });
     const request = { partitions, timeoutMs, keepReplicationFactor };
     let isOutcomeUnknown = false;
-    const answer = await this.#cluster.call(toController, brokerMethods.alterPartitionReassignments, request, {
+    const answer = await this.#cluster.calls.send(toController, brokerMethods.alterPartitionReassignments, request, {
       deadlineMs: this.#cluster.nowMs() + timeoutMs,
-      check: ({ partitions: results }) => notController(results),
+      check: ({ partitions: results }) => controllerMoved(results),
       onUnknownOutcome: () => {
         isOutcomeUnknown = true;
       },
@@ -66,9 +76,11 @@ export class PlacementAdmin {
     return answer.partitions.map((result) => toOutcome(result, done));
   }
 
-  async list(partitions: readonly TopicPartition[] | undefined, timeoutMs: number): Promise<OngoingReassignment[]> {
+  async list(partitions: readonly TopicPartition[] | undefined, limit: TimeLimit): Promise<OngoingReassignment[]> {
+    if (partitions !== undefined) checkPartitions('listPartitionReassignments', partitions);
+    const timeoutMs = limit.timeoutMs();
     if (partitions?.length === 0) return [];
-    const answer = await this.#cluster.call(
+    const answer = await this.#cluster.calls.send(
       toController,
       brokerMethods.listPartitionReassignments,
       { partitions: toNames(partitions ?? []) },
@@ -78,18 +90,8 @@ export class PlacementAdmin {
   }
 }
 
-const toController: Target = (image) => image.brokers.get(image.controllerId);
-
 function toNames(partitions: readonly TopicPartition[]): broker.PartitionName[] {
   return partitions.map(({ topic, partition }) => ({ topic, partition }));
-}
-
-function notController(results: readonly broker.PartitionResult[]): KafkaError | undefined {
-  return results.some((result) => result.errorCode === notControllerCode) ? moved() : undefined;
-}
-
-function moved(): KafkaError {
-  return new NotControllerError('the controller has moved');
 }
 
 /** `doneCode`: the error that a retry gets when an earlier attempt, whose answer was lost, succeeded. */

@@ -1,7 +1,9 @@
-import { brokerMethods, type quotas, type UnaryMethod } from '@naru/rpc';
+import { brokerMethods, type quotas } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import { isListOf, isObject, isText, mustBe } from '../usage.ts';
-import { toError } from './admin-answers.ts';
+import type { AdminCallOptions } from './admin-options.ts';
+import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
+import { toError } from './conversions.ts';
 import type {
   ClientQuota,
   ClientQuotaAlteration,
@@ -23,7 +25,7 @@ export class QuotaAdmin {
     this.#cluster = cluster;
   }
 
-  async describe(filter: ClientQuotaFilter, timeoutMs: number): Promise<ClientQuota[]> {
+  async describe(filter: ClientQuotaFilter, limit: TimeLimit): Promise<ClientQuota[]> {
     const isRight =
       isObject(filter) &&
       parts.every((part) => [undefined, null, true].includes(filter[part] as never) || isText(filter[part]));
@@ -35,7 +37,7 @@ export class QuotaAdmin {
       return [{ type: types[part], match, name: typeof name === 'string' ? name : '' }];
     });
     const request = { filters, strict: filter.strict ?? false };
-    const answer = await this.#call(brokerMethods.describeClientQuotas, request, timeoutMs);
+    const answer = await sendToAnyBroker(this.#cluster, brokerMethods.describeClientQuotas, request, limit);
     const error = toError(answer.errorCode, answer.errorMessage);
     if (error !== undefined) throw error;
     return answer.quotas.map(({ entity, limits }) => ({ entity: toEntity(entity), limits }));
@@ -43,26 +45,18 @@ export class QuotaAdmin {
 
   async alter(
     alterations: readonly ClientQuotaAlteration[],
-    { timeoutMs, validateOnly }: { readonly timeoutMs: number; readonly validateOnly: boolean },
+    options: AdminCallOptions,
+    limit: TimeLimit,
   ): Promise<ClientQuotaOutcome[]> {
     const isRight = (one: unknown): boolean => isObject(one) && isObject(one.entity) && isObject(one.set ?? {});
     const form = "[{ entity: { user: 'alice' }, set: { producer_byte_rate: 1_048_576 } }]";
     mustBe(isListOf(isRight, alterations), `alterClientQuotas takes a list of changes: ${form}`);
-    const request = { alterations: alterations.map(toWire), validateOnly };
-    const { results } = await this.#call(brokerMethods.alterClientQuotas, request, timeoutMs);
+    const request = { alterations: alterations.map(toWire), validateOnly: options.validateOnly ?? false };
+    const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.alterClientQuotas, request, limit);
     return alterations.map(({ entity }, i) => {
       const { errorCode = 0, errorMessage = '' } = results[i] ?? {};
       return { entity, error: toError(errorCode, errorMessage) };
     });
-  }
-
-  #call<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    timeoutMs: number,
-  ): Promise<Response> {
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
-    return this.#cluster.call(({ brokers }) => brokers.values().next().value, method, request, { deadlineMs });
   }
 }
 

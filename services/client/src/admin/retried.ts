@@ -16,7 +16,7 @@ export async function retried<Result>(
       const pauseMs = cluster.retryPauseMs(count);
       const isLate = cluster.nowMs() + pauseMs >= deadlineMs;
       if (!error.retriable || isLate || cluster.isClosed) throw error;
-      cluster.requestRefresh();
+      cluster.metadata.requestRefresh();
       await sleep(cluster.runtime.timers, pauseMs);
     }
   }

@@ -6,11 +6,13 @@ import {
   type transactions,
   type UnaryMethod,
 } from '@naru/rpc';
-import type { Cluster, Target } from '../cluster/cluster.ts';
+import type { Target } from '../cluster/broker-calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import { isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
+import { checkPartitions, isCount, isListOf, isObject, isPartition, isText, mustBe } from '../usage.ts';
+import type { TimeLimit } from './call-runner.ts';
 import { retried } from './retried.ts';
 import type {
   ActiveProducer,
@@ -39,16 +41,17 @@ export class TransactionAdmin {
     this.#cluster = cluster;
   }
 
-  async list(filter: TransactionFilter, deadlineMs: number): Promise<TransactionListing[]> {
+  async list(filter: TransactionFilter, limit: TimeLimit): Promise<TransactionListing[]> {
+    const deadlineMs = limit.deadlineMs();
     const { states = [], producerIds = [], durationMs = -1, pattern = '' } = filter;
     const isRight = isListOf(isText, states) && isListOf(isCount, producerIds) && isText(pattern);
     mustBe(isRight, "listTransactions takes filters: listTransactions({ states: ['Ongoing'], durationMs: 60_000 })");
     const request = { states: [...states], producerIds: [...producerIds], durationMs, pattern };
-    await this.#cluster.metadataBy({ topics: [], allTopics: false }, deadlineMs);
-    const listed = [...this.#cluster.image.brokers.keys()].map((coordinator) =>
+    await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, deadlineMs);
+    const listed = [...this.#cluster.metadata.image.brokers.keys()].map((coordinator) =>
       retried(this.#cluster, deadlineMs, async () => {
         const method = transactionMethods.listTransactions;
-        const answer = await this.#cluster.callOnce(coordinator, method, request, deadlineMs);
+        const answer = await this.#cluster.calls.sendOnce(coordinator, method, request, deadlineMs);
         throwErrorOf(answer, { broker: coordinator });
         return answer.transactions.map(({ state, ...one }) => {
           return { ...one, coordinator, state: state as TransactionState };
@@ -59,7 +62,9 @@ export class TransactionAdmin {
     return all.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
   }
 
-  async describe(transactionalIds: readonly string[], deadlineMs: number): Promise<TransactionDescription[]> {
+  async describe(transactionalIds: readonly string[], limit: TimeLimit): Promise<TransactionDescription[]> {
+    mustBe(isListOf(isText, transactionalIds), "describeTransactions takes ids: describeTransactions(['shop-1'])");
+    const deadlineMs = limit.deadlineMs();
     const method = transactionMethods.describeTransactions;
     const described = transactionalIds.map(async (transactionalId) => {
       const request = { transactionalIds: [transactionalId] };
@@ -78,16 +83,19 @@ export class TransactionAdmin {
   }
 
   /** Without a broker id, the leaders are asked. */
-  describeProducers(
+  async describeProducers(
     partitions: readonly TopicPartition[],
-    brokerId: number | undefined,
-    deadlineMs: number,
+    options: { readonly brokerId?: number | undefined },
+    limit: TimeLimit,
   ): Promise<PartitionProducers[]> {
+    checkPartitions('describeProducers', partitions);
+    const deadlineMs = limit.deadlineMs();
+    const { brokerId } = options;
     const described = partitions.map(async ({ topic, partition }) => {
       try {
         const target = await this.#replicaOf({ topic, partition }, brokerId, deadlineMs);
         const request = { partitions: [{ topic, partition }] };
-        const answer = await this.#cluster.call(target, brokerMethods.describeProducers, request, {
+        const answer = await this.#cluster.calls.send(target, brokerMethods.describeProducers, request, {
           deadlineMs,
           check: ({ partitions: [found] }) => {
             const error = toError(found?.errorCode ?? 0, '', { topic, partition });
@@ -106,10 +114,10 @@ export class TransactionAdmin {
     return Promise.all(described);
   }
 
-  async abort(
-    { topic, partition, producerId, producerEpoch, coordinatorEpoch = 0 }: TransactionToAbort,
-    deadlineMs: number,
-  ): Promise<void> {
+  async abort(transaction: TransactionToAbort, limit: TimeLimit): Promise<void> {
+    checkAbort(transaction);
+    const { topic, partition, producerId, producerEpoch, coordinatorEpoch = 0 } = transaction;
+    const deadlineMs = limit.deadlineMs();
     const target = await this.#replicaOf({ topic, partition }, undefined, deadlineMs);
     const producer = { id: producerId, epoch: producerEpoch };
     const marker = { topic, partition, producer, coordinatorEpoch, committed: false, raisesEpoch: false };
@@ -120,13 +128,19 @@ export class TransactionAdmin {
       return error?.retriable ? error : undefined;
     };
     const request = { markers: [marker] };
-    const answer = await this.#cluster.call(target, transactionMethods.writeMarkers, request, { deadlineMs, check });
+    const answer = await this.#cluster.calls.send(target, transactionMethods.writeMarkers, request, {
+      deadlineMs,
+      check,
+    });
     const error = errorOf(answer);
     if (error !== undefined) throw error;
   }
 
   /** A new epoch for the transactional id shuts out its producers and aborts their transaction. */
-  fence(transactionalId: string, deadlineMs: number): Promise<void> {
+  async fence(transactionalId: string, limit: TimeLimit): Promise<void> {
+    const usage = "forceTerminateTransaction takes a transactional id: forceTerminateTransaction('shop-1')";
+    mustBe(isText(transactionalId) && transactionalId !== '', usage);
+    const deadlineMs = limit.deadlineMs();
     const request = { transactionalId, transactionTimeoutMs: timeoutOfFencingMs, current: undefined };
     return this.#atCoordinator(transactionalId, brokerMethods.initProducerId, request, deadlineMs, (answer) => {
       throwErrorOf(answer);
@@ -138,8 +152,8 @@ export class TransactionAdmin {
     brokerId: number | undefined,
     deadlineMs: number,
   ): Promise<Target> {
-    await this.#cluster.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
-    return ({ brokers }) => brokers.get(brokerId ?? this.#cluster.partition(topic, partition)?.leaderId ?? -1);
+    await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
+    return ({ brokers }) => brokers.get(brokerId ?? this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1);
   }
 
   #atCoordinator<Request, Response, Result>(
@@ -151,16 +165,16 @@ export class TransactionAdmin {
   ): Promise<Result> {
     return retried(this.#cluster, deadlineMs, async () => {
       const question = { keyType: transactionKeyType, keys: [transactionalId] };
-      const { coordinators } = await this.#cluster.callAny(groupMethods.findCoordinator, question);
+      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
       const [coordinator] = coordinators;
       if (coordinator !== undefined) throwErrorOf(coordinator);
       const nodeId = coordinator?.nodeId ?? -1;
-      return resultOf(await this.#cluster.callOnce(nodeId, method, request, deadlineMs), nodeId);
+      return resultOf(await this.#cluster.calls.sendOnce(nodeId, method, request, deadlineMs), nodeId);
     });
   }
 }
 
-export function checkAbort(transaction: unknown): void {
+function checkAbort(transaction: unknown): void {
   const isRight =
     isPartition(transaction) &&
     isObject(transaction) &&

@@ -6,11 +6,12 @@ import {
   scramMechanisms,
   scramSaltBytes,
 } from '@naru/kafka-protocol';
-import { type broker, brokerMethods, type UnaryMethod } from '@naru/rpc';
+import { type broker, brokerMethods } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import { isListOf, isObject, isText, mustBe } from '../usage.ts';
-import { toError } from './admin-answers.ts';
+import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
+import { toError } from './conversions.ts';
 import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } from './user-results.ts';
 
 const form = "[{ user: 'alice', mechanism: 'SCRAM-SHA-256', password: '…' }]";
@@ -24,17 +25,22 @@ export class UserAdmin {
   }
 
   /** Passwords are hashed here: they do not leave this process. */
-  async alter(changes: readonly ScramCredentialAlteration[], timeoutMs: number): Promise<UserOutcome[]> {
+  async alter(changes: readonly ScramCredentialAlteration[], limit: TimeLimit): Promise<UserOutcome[]> {
     const isRight = isListOf(isObject, changes) && changes.every(isAlteration);
     mustBe(isRight, `alterUserScramCredentials takes a list of changes: ${form}`);
     const request = { alterations: changes.map((change) => this.#toWire(change)) };
-    const { users } = await this.#call(brokerMethods.alterUserScramCredentials, request, timeoutMs);
+    const { users } = await sendToAnyBroker(this.#cluster, brokerMethods.alterUserScramCredentials, request, limit);
     return users.map(({ user, errorCode, errorMessage }) => ({ user, error: toError(errorCode, errorMessage) }));
   }
 
-  async describe(users: readonly string[], timeoutMs: number): Promise<UserScramCredentials[]> {
+  async describe(users: readonly string[], limit: TimeLimit): Promise<UserScramCredentials[]> {
     mustBe(isListOf(isText, users), "describeUserScramCredentials takes a list of names: ['alice']");
-    const answer = await this.#call(brokerMethods.describeUserScramCredentials, { users: [...users] }, timeoutMs);
+    const answer = await sendToAnyBroker(
+      this.#cluster,
+      brokerMethods.describeUserScramCredentials,
+      { users: [...users] },
+      limit,
+    );
     if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage);
     return answer.users.map(({ user, errorCode, errorMessage, credentials }) => ({
       user,
@@ -59,15 +65,6 @@ export class UserAdmin {
     const isAllowed = iterations >= scramIterations.min && iterations <= scramIterations.max;
     const saltedPassword = isAllowed ? saltPassword(mechanism, password, { salt, iterations }) : none;
     return { user, mechanism: type, remove: false, iterations, salt, saltedPassword };
-  }
-
-  #call<Request, Response>(
-    method: UnaryMethod<Request, Response>,
-    request: Request,
-    timeoutMs: number,
-  ): Promise<Response> {
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
-    return this.#cluster.call(({ brokers }) => brokers.values().next().value, method, request, { deadlineMs });
   }
 }
 

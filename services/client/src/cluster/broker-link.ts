@@ -3,7 +3,7 @@ import { type Address, formatAddress, type Random, type Runtime, sleep, type Tim
 import { DisconnectError, IllegalStateError } from '../errors.ts';
 import { backoffMs } from './backoff.ts';
 import type { LogIn } from './login.ts';
-import type { Transport } from './transport.ts';
+import type { Connector } from './transport.ts';
 
 const firstAttemptMs = 3_000;
 
@@ -19,14 +19,14 @@ export interface LinkSettings {
  * The connection to one address. It is opened when it is needed. After a failure it is opened again, after a pause that
  * grows with each failure. Pending calls on a broken connection fail; the link stays usable.
  */
-export class BrokerLink {
+export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   readonly address: Address;
   readonly #runtime: Runtime;
-  readonly #transport: Transport;
+  readonly #connector: Connector<Channel>;
   readonly #settings: LinkSettings;
   readonly #random: Random;
-  #channel: RpcChannel | undefined;
-  #connecting: Promise<RpcChannel> | undefined;
+  #channel: Channel | undefined;
+  #connecting: Promise<Channel> | undefined;
   /** The broker has not answered in time recently. Other brokers are asked first until it answers. */
   isSuspect = false;
   #failuresCount = 0;
@@ -34,16 +34,16 @@ export class BrokerLink {
   #loginTimer: Timer | undefined;
   readonly #closing = new AbortController();
 
-  constructor(runtime: Runtime, transport: Transport, address: Address, settings: LinkSettings) {
+  constructor(runtime: Runtime, connector: Connector<Channel>, address: Address, settings: LinkSettings) {
     this.#runtime = runtime;
-    this.#transport = transport;
+    this.#connector = connector;
     this.address = address;
     this.#settings = settings;
     this.#random = runtime.random;
   }
 
   /** The open connection, if there is one. */
-  get channel(): RpcChannel | undefined {
+  get channel(): Channel | undefined {
     return this.#channel;
   }
 
@@ -53,7 +53,7 @@ export class BrokerLink {
   }
 
   /** Returns the open connection or a new one. Concurrent callers share one attempt. Waits for `pauseMs` first. */
-  connect(): Promise<RpcChannel> {
+  connect(): Promise<Channel> {
     // The connection may be closed already while its callback is still pending.
     if (this.#channel?.closed) this.#onClose(this.#channel);
     if (this.#channel !== undefined) return Promise.resolve(this.#channel);
@@ -64,11 +64,11 @@ export class BrokerLink {
     return this.#connecting;
   }
 
-  async #open(): Promise<RpcChannel> {
+  async #open(): Promise<Channel> {
     if (this.pauseMs > 0) await sleep(this.#runtime.timers, this.pauseMs, this.#closing.signal);
-    let channel: RpcChannel;
+    let channel: Channel;
     try {
-      channel = await this.#transport.connect(this.address, this.#attemptMs);
+      channel = await this.#connector.connect(this.address, this.#attemptMs);
       await this.#logIn(channel);
       channel.shareCalls();
     } catch (error) {
@@ -85,9 +85,9 @@ export class BrokerLink {
   }
 
   /** Logs in, and again on the same connection before the login expires. */
-  async #logIn(channel: RpcChannel): Promise<void> {
+  async #logIn(channel: Channel): Promise<void> {
     const { logIn, connectTimeoutMs } = this.#settings;
-    if (logIn === undefined || this.#transport.protocol === 'kafka') return;
+    if (logIn === undefined || this.#connector.protocol === 'kafka') return;
     let validMs: number;
     try {
       validMs = await logIn({
@@ -130,7 +130,7 @@ export class BrokerLink {
     void channel.close();
   }
 
-  #onClose(channel: RpcChannel): void {
+  #onClose(channel: Channel): void {
     if (this.#channel !== channel) return;
     this.#channel = undefined;
     this.#loginTimer?.cancel();

@@ -3,7 +3,7 @@ import { groupMethods, type groups, type RpcChannel, type UnaryMethod } from '@n
 import { type Address, formatAddress, type Timer } from '@naru/runtime';
 import { DisconnectError, type KafkaError, NotCoordinatorError, RetriableError } from '../errors.ts';
 import { errorFromCall, errorFromCode } from '../errors-from-wire.ts';
-import { BrokerLink } from './broker-link.ts';
+import type { BrokerLink } from './broker-link.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
@@ -118,14 +118,13 @@ export class CoordinatorLink {
   }
 
   async #lookUp(): Promise<BrokerLink> {
-    const answer = await this.#cluster.callAny(groupMethods.findCoordinator, this.#question());
+    const answer = await this.#cluster.connections.callAny(groupMethods.findCoordinator, this.#question());
     const found = coordinatorIn(answer);
     if (this.#isClosed) throw new DisconnectError('the client is closed');
     const address: Address = { host: found.host, port: found.port };
     if (this.#link === undefined || formatAddress(this.#link.address) !== formatAddress(address)) {
       void this.#link?.close();
-      const { linkSettings, runtime, transport } = this.#cluster;
-      this.#link = new BrokerLink(runtime, transport, address, linkSettings);
+      this.#link = this.#cluster.connections.dedicatedLink(address);
     }
     this.#nodeId = found.nodeId;
     this.#isKnown = true;

@@ -11,8 +11,19 @@ export type Protocol = 'naru' | 'kafka';
 /** The protocols that the parts of one client have recognized, by their `bootstrap.servers`. */
 export type KnownProtocols = Map<string, Protocol>;
 
+/** Opens channels in one protocol. */
+export interface Connector<Channel extends RpcChannel> {
+  readonly protocol: Protocol | undefined;
+  connect(address: Address, timeoutMs: number): Promise<Channel>;
+}
+
 /** Opens the channels of one producer, consumer or admin, in the protocol that its cluster speaks. */
-export class Transport {
+export class Transport implements Connector<RpcChannel> {
+  /** Uses Kafka's protocol with any cluster. Naru's brokers serve it on the same port as gRPC. */
+  readonly kafka: Connector<KafkaChannel> = {
+    protocol: 'kafka',
+    connect: (address, timeoutMs) => this.#connectKafka(address, timeoutMs),
+  };
   readonly #rpc: Rpc;
   readonly #settings: PoolSettings;
   readonly #state: ClientState;
@@ -49,7 +60,7 @@ export class Transport {
     this.#state.close();
   }
 
-  async #connectKafka(address: Address, timeoutMs: number): Promise<RpcChannel> {
+  async #connectKafka(address: Address, timeoutMs: number): Promise<KafkaChannel> {
     const pool = new ConnectionPool(address, this.#settings);
     await pool.connect(timeoutMs);
     return new KafkaChannel(pool, this.#state);

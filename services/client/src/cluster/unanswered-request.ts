@@ -1,15 +1,13 @@
 import { type Runtime, sleep } from '@naru/runtime';
 import { DisconnectError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
-import type { PartitionInfo } from './metadata.ts';
+import type { MetadataCache } from './metadata-cache.ts';
 
 /** The functions of a `Cluster` that are needed here. */
 interface LeaderLookup {
   readonly runtime: Pick<Runtime, 'timers'>;
   nowMs(): number;
-  partition(topic: string, partition: number): PartitionInfo | undefined;
-  /** Requests fresh metadata, from other brokers first. */
-  suspect(brokerId: number): void;
+  readonly metadata: Pick<MetadataCache, 'partition' | 'suspect'>;
 }
 
 /**
@@ -47,11 +45,11 @@ export class UnansweredRequest {
     if (cluster.nowMs() >= this.#nextCheckMs) {
       this.#nextCheckMs = cluster.nowMs() + checkIntervalMs;
       this.#isLate = true;
-      cluster.suspect(brokerId);
+      cluster.metadata.suspect(brokerId);
     }
     if (!this.#isLate) return false;
     return partitions.every(({ topic, partition }) => {
-      const leaderId = cluster.partition(topic, partition)?.leaderId ?? -1;
+      const leaderId = cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
       return leaderId >= 0 && leaderId !== brokerId;
     });
   }
@@ -63,7 +61,7 @@ export class UnansweredRequest {
  * the broker that should answer now, or undefined if it is unknown.
  */
 export async function unlessReplaced<Response>(
-  cluster: LeaderLookup,
+  cluster: Pick<LeaderLookup, 'runtime' | 'metadata'>,
   brokerId: number,
   responsible: () => number | undefined,
   attempt: (signal: AbortSignal) => Promise<Response>,
@@ -73,7 +71,7 @@ export async function unlessReplaced<Response>(
   const watch = async (): Promise<void> => {
     await sleep(cluster.runtime.timers, lateAfterMs, answered.signal);
     while ((responsible() ?? brokerId) === brokerId) {
-      cluster.suspect(brokerId);
+      cluster.metadata.suspect(brokerId);
       await sleep(cluster.runtime.timers, checkIntervalMs, answered.signal);
     }
     const message = `broker ${brokerId} did not answer, and broker ${responsible()} has taken its place`;

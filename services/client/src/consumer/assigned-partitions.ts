@@ -34,7 +34,7 @@ export class AssignedPartitions<K, V> {
   constructor(cluster: Cluster, parts: AssignedPartitionsParts<K, V>) {
     this.#cluster = cluster;
     this.#parts = parts;
-    cluster.onImage(() => {
+    cluster.metadata.onImage(() => {
       for (const state of this.#states.values()) followTopic(cluster, state, parts);
       parts.onChange();
     });
@@ -81,7 +81,7 @@ export class AssignedPartitions<K, V> {
         throw new IllegalStateError(`${partition} is not a partition`, { topic });
       const key = partitionKey(topic, partition);
       next.set(key, this.#states.get(key) ?? this.#added(topic, partition, awaitCommitted));
-      this.#cluster.track(topic);
+      this.#cluster.metadata.track(topic);
     }
     for (const [key, state] of this.#states) {
       if (next.has(key)) continue;
@@ -89,9 +89,9 @@ export class AssignedPartitions<K, V> {
       this.#parts.drop(state.topic, state.partition);
     }
     const topics = new Set([...next.values()].map((state) => state.topic));
-    for (const { topic } of this.#states.values()) if (!topics.has(topic)) this.#cluster.untrack(topic);
+    for (const { topic } of this.#states.values()) if (!topics.has(topic)) this.#cluster.metadata.untrack(topic);
     this.#states = next;
-    this.#cluster.requestRefresh();
+    this.#cluster.metadata.requestRefresh();
     this.#parts.onChange();
   }
 

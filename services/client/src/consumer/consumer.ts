@@ -1,13 +1,13 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PartitionInfo } from '../cluster/metadata.ts';
-import { type ConsumerConfig, parseResetPolicy } from '../config.ts';
-import { announceAssignment } from '../diagnostics/consumer-messages.ts';
-import { IllegalStateError, type KafkaError, TimeoutError } from '../errors.ts';
+import type { ConsumerConfig } from '../config.ts';
+import { IllegalStateError, type KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkOptions, checkPartitions, checkTopic } from '../usage.ts';
-import { AssignedPartitions, type UnprocessedRecord } from './assigned-partitions.ts';
-import { BufferedRecords } from './buffered-records.ts';
-import { checkPollTimeout, checkTopics } from './checked-arguments.ts';
+import { AssignedPartitions } from './assigned-partitions.ts';
+import { checkTopics } from './checked-arguments.ts';
+import { groupHostOf } from './consumer-host.ts';
+import { ConsumerLifecycle, closeTimeoutMs } from './consumer-lifecycle.ts';
 import type {
   BatchesOptions,
   CommitCallback,
@@ -19,33 +19,17 @@ import type {
   PartitionOffset,
   PollOptions,
 } from './consumer-options.ts';
+import { ConsumerPositions } from './consumer-positions.ts';
 import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts';
-import { type DecodingPollOptions, withinLimits } from './decode-limits.ts';
+import type { DecodingPollOptions } from './decode-limits.ts';
 import type { DeserializationCounters } from './deserialization.ts';
 import { Fetcher } from './fetcher.ts';
 import type { ApplicationMember } from './groups/application-member.ts';
 import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
 import { ConsumerGroup } from './groups/consumer-group.ts';
-import type { ConsumerHealth, GroupHost, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
-import { until } from './groups/processed-commits.ts';
-import { HandlerRuns } from './handler-runs.ts';
-import { LoopProgress } from './loop-progress.ts';
-import {
-  earliestTimestamp,
-  type FoundOffset,
-  latestTimestamp,
-  lookupOffsets,
-  offsetAtTime,
-  withOffset,
-} from './offset-lookup.ts';
-import { iterationPollMs, PollLoop } from './poll-loop.ts';
-import { RecordIterator } from './record-iterator.ts';
+import type { ConsumerHealth, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
+import { RecordDelivery } from './record-delivery.ts';
 import type { ExactlyOnceOptions, RecordHandler, RunOptions, TransactionalHandler } from './record-runner.ts';
-import { commitCheck } from './recreated-topics.ts';
-
-const closeTimeoutMs = 30_000;
-/** How long `close` waits for a loop to commit its current records. Afterwards their commit would be refused. */
-const loopFinishMs = 5_000;
 
 /**
  * Reads records, either of the partitions that its group assigns (`subscribe`) or of given partitions (`assign`).
@@ -61,65 +45,46 @@ const loopFinishMs = 5_000;
 export class Consumer<K = Buffer, V = Buffer> {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
-  /** For diagnostics channels. */
-  readonly #name: { readonly clientId: string; readonly groupId: string };
   readonly #parts: ConsumerParts<K, V>;
-  readonly #fetcher: Fetcher<K, V>;
   readonly #partitions: AssignedPartitions<K, V>;
-  readonly #polling: PollLoop<K, V>;
   readonly #group: ConsumerGroup | undefined;
-  #isClosed = false;
-  /** The consumer has left its group. Between `close` and this, the rebalance listener is called and may commit. */
-  #hasLeft = false;
-  #closed: Promise<void> | undefined;
-  #iterator: RecordIterator<K, V> | undefined;
-  readonly #loopProgress = new LoopProgress();
-  readonly #runs: HandlerRuns<K, V>;
+  readonly #lifecycle: ConsumerLifecycle;
+  readonly #delivery: RecordDelivery<K, V>;
+  readonly #positions: ConsumerPositions<K, V>;
 
   /** @internal Created by `Client.consumer`. */
   constructor(cluster: Cluster, config: ConsumerConfig, parts: ConsumerParts<K, V>) {
     this.#cluster = cluster;
     this.#config = config;
-    this.#name = { clientId: config['client.id'], groupId: config['group.id'] };
     this.#parts = parts;
-    this.#fetcher = new Fetcher(cluster, config, {
+    const group = (): ConsumerGroup | undefined => this.#group;
+    const fetcher = new Fetcher<K, V>(cluster, config, {
       deserializers: parts.deserializers,
       partitions: () => this.#partitions.values(),
-      onArrival: () => this.#polling.wake(),
+      onArrival: () => this.#delivery.polling.wake(),
     });
     this.#partitions = new AssignedPartitions(cluster, {
-      begin: (state, reason) => this.#fetcher.begin(state, reason),
-      firstUnprocessed: (topic, partition) => this.#firstUnprocessed(topic, partition),
+      begin: (state, reason) => fetcher.begin(state, reason),
+      firstUnprocessed: (topic, partition) => this.#delivery.firstUnprocessed(topic, partition),
       drop: (topic, partition) => {
-        this.#iterator?.drop(topic, partition);
-        this.#runs.forget(topic, partition);
+        this.#delivery.dropUndelivered(topic, partition);
+        this.#delivery.runs.forget(topic, partition);
       },
       loadCommitted: () => this.#group?.loadCommitted(),
-      onChange: () => this.#fetcher.wake(),
+      onChange: () => fetcher.wake(),
     });
-    // The next owner reads the records of partitions that are being revoked.
-    const isRevoking = (state: TopicPartition): boolean => this.#group?.isRevoking(state) ?? false;
-    const buffered = new BufferedRecords(() => [...this.#partitions.values()].filter((state) => !isRevoking(state)));
-    this.#polling = new PollLoop({
-      cluster,
-      name: this.#name,
-      partitions: this.#partitions,
-      buffered,
-      fetcher: this.#fetcher,
-      group: () => this.#group,
-      checkOpen: () => this.#checkOpen(),
+    this.#lifecycle = new ConsumerLifecycle(cluster, config, {
+      group,
+      stopDelivery: () => this.#delivery.stop(),
+      loopFinished: () => this.#delivery.progress.finished(),
+      stopFetching: () => fetcher.close(),
     });
-    this.#runs = new HandlerRuns({
-      cluster,
-      config,
-      partitions: this.#partitions,
-      polling: this.#polling,
-      group: () => this.#group,
-      progress: this.#loopProgress,
-      isClosed: () => this.#isClosed,
-      deadLetterTo: parts.deadLetterTo,
-    });
-    if (config['group.id'] !== '') this.#group = new ConsumerGroup(cluster, config, this.#host(), parts.assignors);
+    const shared = { cluster, config, lifecycle: this.#lifecycle, partitions: this.#partitions, fetcher, group };
+    this.#delivery = new RecordDelivery({ ...shared, deadLetterTo: parts.deadLetterTo });
+    this.#positions = new ConsumerPositions({ ...shared, delivery: this.#delivery });
+    if (config['group.id'] === '') return;
+    const host = groupHostOf(config, this.#partitions, this.#delivery);
+    this.#group = new ConsumerGroup(cluster, config, host, parts.assignors);
   }
 
   /**
@@ -128,7 +93,7 @@ export class Consumer<K = Buffer, V = Buffer> {
    * `IllegalStateError` while partitions are assigned with `assign`.
    */
   subscribe(topics: readonly string[] | RegExp, listener?: RebalanceListener): void {
-    this.#checkOpen();
+    this.#lifecycle.checkOpen();
     const group = this.#needGroup('subscribe');
     if (!group.isSubscribed && this.#partitions.size > 0) {
       throw new IllegalStateError('partitions are assigned with assign(); unsubscribe first');
@@ -155,7 +120,7 @@ export class Consumer<K = Buffer, V = Buffer> {
    * offsets of processed records are committed first.
    */
   async unsubscribe(): Promise<void> {
-    this.#checkOpen();
+    this.#lifecycle.checkOpen();
     if (this.#group?.isSubscribed) await this.#group.unsubscribe(closeTimeoutMs);
     this.#partitions.replace([], false);
     this.#partitions.forgetPaused();
@@ -167,7 +132,7 @@ export class Consumer<K = Buffer, V = Buffer> {
    * `auto.offset.reset` says, unless `seek` is called first.
    */
   assign(partitions: readonly TopicPartition[]): void {
-    this.#checkOpen();
+    this.#lifecycle.checkOpen();
     if (this.#group?.isSubscribed) throw new IllegalStateError('the group assigns the partitions; unsubscribe first');
     this.#partitions.replace(partitions, this.#group !== undefined);
   }
@@ -192,13 +157,7 @@ export class Consumer<K = Buffer, V = Buffer> {
    * ahead are discarded.
    */
   seek(partition: TopicPartition, offset: bigint | number): void {
-    this.#checkOpen();
-    const target = Number(offset);
-    if (!Number.isSafeInteger(target) || target < 0)
-      throw new IllegalStateError(`${offset} is not an offset`, partition);
-    this.#partitions.seek(partition, target);
-    this.#iterator?.drop(partition.topic, partition.partition);
-    this.#fetcher.wake();
+    this.#positions.seek(partition, offset);
   }
 
   /**
@@ -206,7 +165,7 @@ export class Consumer<K = Buffer, V = Buffer> {
    * offset is looked up when it is needed.
    */
   seekToBeginning(partitions: readonly TopicPartition[] = []): void {
-    this.#reset('seekToBeginning', partitions, 'earliest');
+    this.#positions.reset('seekToBeginning', partitions, 'earliest');
   }
 
   /**
@@ -214,30 +173,15 @@ export class Consumer<K = Buffer, V = Buffer> {
    * partitions, or with an empty list, of all assigned ones.
    */
   seekToEnd(partitions: readonly TopicPartition[] = []): void {
-    this.#reset('seekToEnd', partitions, 'latest');
+    this.#positions.reset('seekToEnd', partitions, 'latest');
   }
 
   /**
    * Returns the offset of the next record that `poll` or an iteration returns. Waits up to `default.api.timeout.ms`
    * while the position is being looked up.
    */
-  async position(partition: TopicPartition, options: PollOptions = {}): Promise<bigint> {
-    const deadlineMs = this.#apiDeadline();
-    for (;;) {
-      this.#checkInGroup();
-      const state = this.#partitions.get(partition);
-      if (state.hasPosition) {
-        return this.#firstUnprocessed(partition.topic, partition.partition)?.offset ?? BigInt(state.position);
-      }
-      if (state.isAwaitingCommitted) this.#group?.loadCommitted();
-      if (state.failure !== undefined) throw state.failure;
-      if (this.#cluster.nowMs() >= deadlineMs) {
-        const { reason } = this.#cluster.problems;
-        const cause = reason === undefined ? '' : `; ${reason}`;
-        throw new TimeoutError(`the position was not found within default.api.timeout.ms${cause}`, partition);
-      }
-      await this.#polling.arrival(Math.min(deadlineMs, this.#cluster.nowMs() + 50), options.signal);
-    }
+  position(partition: TopicPartition, options: PollOptions = {}): Promise<bigint> {
+    return this.#positions.position(partition, options);
   }
 
   /**
@@ -245,18 +189,12 @@ export class Consumer<K = Buffer, V = Buffer> {
    * already are kept. Partitions stay paused when a rebalance leaves them with this consumer.
    */
   pause(partitions: readonly TopicPartition[] = this.assignment()): void {
-    this.#checkOpen();
-    checkPartitions('pause', partitions);
-    for (const partition of partitions) this.#partitions.get(partition).isPaused = true;
+    this.#positions.pause(partitions);
   }
 
   /** Resumes these partitions; without an argument, all assigned ones. */
   resume(partitions: readonly TopicPartition[] = this.assignment()): void {
-    this.#checkOpen();
-    checkPartitions('resume', partitions);
-    for (const partition of partitions) this.#partitions.get(partition).isPaused = false;
-    this.#fetcher.wake();
-    this.#polling.wake();
+    this.#positions.resume(partitions);
   }
 
   /** Returns the paused partitions. */
@@ -272,13 +210,13 @@ export class Consumer<K = Buffer, V = Buffer> {
    * `TimeoutError`.
    */
   async commitSync(offsets?: readonly OffsetToCommit[], options: CommitOptions = {}): Promise<void> {
-    this.#checkInGroup();
+    this.#lifecycle.checkInGroup();
     const group = this.#needGroup('commitSync');
     if (offsets !== undefined) checkPartitions('commitSync', offsets, ', offset: 5n');
     checkOptions('commitSync', options);
     const timeoutMs = options.timeoutMs ?? this.#config['default.api.timeout.ms'];
     await group.commit(offsets ?? this.#partitions.positions(), this.#cluster.nowMs() + timeoutMs);
-    this.#loopProgress.finish();
+    this.#delivery.progress.finish();
   }
 
   /**
@@ -289,7 +227,7 @@ export class Consumer<K = Buffer, V = Buffer> {
   /** Commits these offsets without waiting for the result. */
   commitAsync(offsets: readonly OffsetToCommit[], callback?: CommitCallback): void;
   commitAsync(first?: readonly OffsetToCommit[] | CommitCallback, second?: CommitCallback): void {
-    this.#checkInGroup();
+    this.#lifecycle.checkInGroup();
     const callback = typeof first === 'function' ? first : second;
     const offsets = typeof first === 'function' || first === undefined ? this.#partitions.positions() : first;
     checkPartitions('commitAsync', offsets, ', offset: 5n');
@@ -305,7 +243,7 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   /** Returns the group's committed offsets of these partitions, in their order. */
   async committed(partitions: readonly TopicPartition[], options: CommitOptions = {}): Promise<CommittedOffset[]> {
-    this.#checkInGroup();
+    this.#lifecycle.checkInGroup();
     const group = this.#needGroup('committed');
     checkPartitions('committed', partitions);
     checkOptions('committed', options);
@@ -320,23 +258,8 @@ export class Consumer<K = Buffer, V = Buffer> {
    * `NoOffsetForPartitionError`, `RecordDeserializationError`, …), errors that end the group membership, `WakeupError`
    * or the signal's reason.
    */
-  async poll(timeoutMs: number, options: DecodingPollOptions = {}): Promise<ConsumerRecord<K, V>[]> {
-    checkPollTimeout(timeoutMs);
-    if (this.#iterator !== undefined) {
-      // An iteration was left before its last record. Its delivered records are processed; a rebalance may revoke the
-      // others.
-      if (this.#group?.needsPoll) await this.#polling.serveGroup(this.#group);
-      this.#markProcessed();
-      const undelivered = this.#iterator.takeUndelivered();
-      this.#iterator = undefined;
-      if (undelivered.length > 0) {
-        this.#group?.onActive();
-        return undelivered;
-      }
-    }
-    const request = { timeoutMs, max: this.#config['max.poll.records'], signal: options.signal };
-    if (options.decodeLimits === undefined) return this.#polling.poll(request);
-    return withinLimits(options.decodeLimits, (budget) => this.#polling.poll({ ...request, budget }));
+  poll(timeoutMs: number, options: DecodingPollOptions = {}): Promise<ConsumerRecord<K, V>[]> {
+    return this.#delivery.poll(timeoutMs, options);
   }
 
   /**
@@ -349,50 +272,13 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   /** Iterates over the records like the consumer itself, and accepts an `AbortSignal`. */
   records(options: PollOptions = {}): AsyncIterableIterator<ConsumerRecord<K, V>> {
-    this.#checkOpen();
-    const left = this.#iterator?.takeUndelivered() ?? [];
-    const max = this.#config['max.poll.records'];
-    const poll = (): Promise<ConsumerRecord<K, V>[]> =>
-      this.#polling.poll({ timeoutMs: iterationPollMs, max, signal: options.signal });
-    this.#iterator = new RecordIterator(
-      {
-        poll,
-        beforeRecord: () => this.#polling.beforeRecord(),
-        isClosed: () => this.#isClosed,
-        progress: this.#loopProgress,
-      },
-      left,
-    );
-    return this.#iterator;
+    return this.#delivery.records(options);
   }
 
   /** Iterates over batches of records, each of one partition, until the consumer is closed. */
   batches(options: BatchesOptions = {}): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
-    this.#checkOpen();
-    return this.#batches(options);
-  }
-
-  async *#batches(options: BatchesOptions): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
-    const max = options.maxRecords ?? this.#config['max.poll.records'];
-    const request = { timeoutMs: iterationPollMs, max, signal: options.signal, partitionsMax: 1 };
-    for (;;) {
-      const records = await this.#polling.poll(request).catch((error: unknown) => {
-        if (this.#isClosed) return undefined;
-        throw error;
-      });
-      if (records === undefined) return;
-      const last = records.at(-1);
-      if (last === undefined) continue;
-      const { topic, partition, offset, leaderEpoch } = last;
-      const highWatermark = this.#partitions.find(topic, partition)?.highWatermark ?? -1;
-      const commit = (): Promise<void> => this.commitSync([{ topic, partition, offset: offset + 1n, leaderEpoch }]);
-      this.#loopProgress.isWorking = true;
-      try {
-        yield { topic, partition, records, highWatermark: BigInt(highWatermark), commit };
-      } finally {
-        this.#loopProgress.finish();
-      }
-    }
+    this.#lifecycle.checkOpen();
+    return this.#delivery.batches(options, (offsets) => this.commitSync(offsets));
   }
 
   /**
@@ -413,12 +299,12 @@ export class Consumer<K = Buffer, V = Buffer> {
     options: RunOptions<K, V> | ExactlyOnceOptions<never, never>,
     handler: RecordHandler<K, V> | TransactionalHandler<K, V, never, never>,
   ): Promise<void> {
-    return this.#runs.run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
+    return this.#delivery.runs.run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
   }
 
   /** Interrupts the waiting `poll`, or the next one, with a `WakeupError`. May be called at any time. */
   wakeup(): void {
-    this.#polling.interrupt();
+    this.#delivery.polling.interrupt();
   }
 
   /** Numbers of records that could not be deserialized and did not end the poll. */
@@ -432,55 +318,47 @@ export class Consumer<K = Buffer, V = Buffer> {
     const assignedPartitions = this.#partitions.size;
     const notAMember = { memberId: '', generation: -1, coordinator: -1, sinceHeartbeatMs: undefined, error: undefined };
     const { reason } = this.#cluster.problems;
-    return { status: this.#isClosed ? 'closed' : 'idle', assignedPartitions, sincePollMs: 0, reason, ...notAMember };
+    return {
+      status: this.#lifecycle.isClosed ? 'closed' : 'idle',
+      assignedPartitions,
+      sincePollMs: 0,
+      reason,
+      ...notAMember,
+    };
   }
 
   /** Returns the first available offset of each partition, in the order of the request. */
-  async beginningOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
-    checkPartitions('beginningOffsets', partitions);
-    return (await this.#lookup(partitions.map((p) => ({ ...p, timestamp: earliestTimestamp })))).map(withOffset);
+  beginningOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
+    return this.#positions.beginningOffsets(partitions);
   }
 
   /** Returns the offset after the last readable record of each partition. */
-  async endOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
-    checkPartitions('endOffsets', partitions);
-    return (await this.#lookup(partitions.map((p) => ({ ...p, timestamp: latestTimestamp })))).map(withOffset);
+  endOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
+    return this.#positions.endOffsets(partitions);
   }
 
   /**
    * Returns for each partition the first record whose timestamp is at or after `timestamp`, in milliseconds since the
    * epoch.
    */
-  async offsetsForTimes(
-    queries: readonly (TopicPartition & { readonly timestamp: number })[],
-  ): Promise<OffsetAtTime[]> {
-    checkPartitions('offsetsForTimes', queries, ', timestamp: 1_700_000_000_000');
-    for (const { timestamp, topic, partition } of queries) {
-      if (!(Number.isSafeInteger(timestamp) && timestamp >= 0))
-        throw new IllegalStateError(`${timestamp} is not a time in milliseconds`, { topic, partition });
-    }
-    return (await this.#lookup(queries)).map(offsetAtTime);
+  offsetsForTimes(queries: readonly (TopicPartition & { readonly timestamp: number })[]): Promise<OffsetAtTime[]> {
+    return this.#positions.offsetsForTimes(queries);
   }
 
   /** Returns the lag of each assigned partition as of its last fetch, without a request. */
   lag(): PartitionLag[] {
-    const { isolationLevel } = this.#fetcher;
-    return [...this.#partitions.values()].map((state) => {
-      const { topic, partition } = state;
-      return { topic, partition, lag: state.lag(this.#firstUnprocessed(topic, partition)?.offset, isolationLevel) };
-    });
+    return this.#positions.lag();
   }
 
   /** Returns the lag of one assigned partition. Throws `IllegalStateError` if it is not assigned. */
-  currentLag({ topic, partition }: TopicPartition): bigint | undefined {
-    const state = this.#partitions.get({ topic, partition });
-    return state.lag(this.#firstUnprocessed(topic, partition)?.offset, this.#fetcher.isolationLevel);
+  currentLag(partition: TopicPartition): bigint | undefined {
+    return this.#positions.currentLag(partition);
   }
 
   /** Returns the topic's partitions with their leaders. Throws `UnknownTopicOrPartitionError` or `TimeoutError`. */
   async partitionsFor(topic: string): Promise<readonly PartitionInfo[]> {
     checkTopic('partitionsFor', topic);
-    return (await this.#cluster.topic(topic, this.#apiDeadline())).partitions;
+    return (await this.#cluster.metadata.topic(topic, this.#apiDeadline())).partitions;
   }
 
   /**
@@ -492,90 +370,12 @@ export class Consumer<K = Buffer, V = Buffer> {
    */
   async close(options: ConsumerCloseOptions = {}): Promise<void> {
     checkOptions('close', options);
-    this.#closed ??= this.#close(options.timeoutMs ?? closeTimeoutMs);
-    return this.#closed;
+    return this.#lifecycle.close(options.timeoutMs);
   }
 
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #close(timeoutMs: number): Promise<void> {
-    this.#isClosed = true;
-    this.#polling.wake();
-    const iterator = this.#iterator;
-    // When a loop is left, it is unknown whether its body finished the last record.
-    if (iterator !== undefined)
-      this.#partitions.markProcessed((topic, partition) => iterator.firstUnprocessed(topic, partition));
-    const deadlineMs = this.#cluster.nowMs() + timeoutMs;
-    if (this.#group?.isSubscribed && !this.#config['enable.auto.commit']) {
-      await until(
-        this.#cluster,
-        this.#loopProgress.finished(),
-        Math.min(deadlineMs, this.#cluster.nowMs() + loopFinishMs),
-      );
-    }
-    try {
-      await this.#group?.close(Math.max(0, deadlineMs - this.#cluster.nowMs()));
-    } finally {
-      this.#hasLeft = true;
-      this.#fetcher.close();
-      await this.#cluster.close();
-    }
-  }
-
-  #markProcessed(): void {
-    this.#partitions.markProcessed();
-  }
-
-  /** The first record that was taken from a partition's buffer and is not processed. */
-  #firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
-    return this.#iterator?.firstUndelivered(topic, partition) ?? this.#runs.firstUnprocessed(topic, partition);
-  }
-
-  /** The consumer as its group sees it. */
-  #host(): GroupHost {
-    const partitions = this.#partitions;
-    return {
-      assignment: () => partitions.list(),
-      holding: ({ topic, partition }) => partitions.find(topic, partition),
-      commitCheck: (offsets) => commitCheck(partitions, offsets),
-      replaceAssignment: (next, why) => {
-        if (why === 'revoked') partitions.rememberPaused();
-        partitions.replace(next, true);
-        if (why !== 'revoked') partitions.forgetPaused();
-        announceAssignment(this.#name, partitions.list(), why);
-      },
-      processed: (asked) => {
-        if (this.#runs.isActive) this.#markProcessed();
-        return partitions.processed(asked);
-      },
-      onCommitted: (offsets) => {
-        partitions.onCommitted(offsets);
-        this.#iterator?.onCommitted(offsets);
-      },
-      drain: (asked) => this.#runs.drain(asked),
-      awaitingCommitted: () => partitions.awaitingCommitted(),
-      applyCommitted: (offsets) => partitions.applyCommitted(offsets),
-      wake: () => this.#polling.wake(),
-    };
-  }
-
-  #reset(call: string, partitions: readonly TopicPartition[], policy: 'earliest' | 'latest'): void {
-    this.#checkOpen();
-    checkPartitions(call, partitions);
-    for (const partition of partitions.length === 0 ? this.assignment() : partitions) {
-      this.#partitions.get(partition).resetTo(parseResetPolicy(policy));
-      this.#iterator?.drop(partition.topic, partition.partition);
-    }
-    this.#fetcher.wake();
-  }
-
-  #lookup(queries: readonly (TopicPartition & { readonly timestamp: number })[]): Promise<FoundOffset[]> {
-    this.#checkOpen();
-    const options = { isolationLevel: this.#fetcher.isolationLevel, deadlineMs: this.#apiDeadline() };
-    return lookupOffsets(this.#cluster, queries, options);
   }
 
   #needGroup(call: string): ConsumerGroup {
@@ -585,13 +385,5 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   #apiDeadline(): number {
     return this.#cluster.nowMs() + this.#config['default.api.timeout.ms'];
-  }
-
-  #checkInGroup(): void {
-    if (this.#hasLeft) this.#checkOpen();
-  }
-
-  #checkOpen(): void {
-    if (this.#isClosed) throw new IllegalStateError('the consumer is closed');
   }
 }

@@ -66,7 +66,7 @@ export class Fetcher<K, V> {
         this.wake();
       },
     });
-    this.#stopListening = cluster.onRefresh(() => {
+    this.#stopListening = cluster.metadata.onRefresh(() => {
       for (const lane of this.#lanes.values()) this.#dropFormerLeader(lane);
       this.wake();
     });
@@ -120,7 +120,7 @@ export class Fetcher<K, V> {
   }
 
   #assignToLeader(state: PartitionState<K, V>, byLeader: Map<number, PartitionState<K, V>[]>): void {
-    const leaderId = this.#cluster.partition(state.topic, state.partition)?.leaderId ?? -1;
+    const leaderId = this.#cluster.metadata.partition(state.topic, state.partition)?.leaderId ?? -1;
     if (leaderId < 0) {
       this.#onNoLeader(state);
       return;
@@ -133,11 +133,11 @@ export class Fetcher<K, V> {
   /** Waits for a leader, unless the topic can never be read: its name is invalid, or access is denied. */
   #onNoLeader(state: PartitionState<K, V>): void {
     const { topic } = state;
-    const code = this.#cluster.image.topicErrors.get(topic);
+    const code = this.#cluster.metadata.image.topicErrors.get(topic);
     const error = code === undefined ? undefined : errorFromCode(code, '', { topic });
     if (error === undefined || error.retriable) {
-      this.#cluster.requestRefresh();
-      const describe = (): string | undefined => this.#cluster.unavailableReason(topic, state.partition);
+      this.#cluster.metadata.requestRefresh();
+      const describe = (): string | undefined => this.#cluster.metadata.unavailableReason(topic, state.partition);
       this.#cluster.problems.report(problemKey(state), describe);
     } else {
       state.failure = error;
@@ -165,14 +165,14 @@ export class Fetcher<K, V> {
    */
   #dropFormerLeader(lane: FetchLane<K, V>): void {
     for (const state of lane.partitions) {
-      const leaderId = this.#cluster.partition(state.topic, state.partition)?.leaderId ?? -1;
+      const leaderId = this.#cluster.metadata.partition(state.topic, state.partition)?.leaderId ?? -1;
       if (leaderId >= 0 && leaderId !== lane.brokerId) lane.forget(state);
     }
   }
 
   #addToSession(leaderId: number, states: readonly PartitionState<K, V>[]): void {
     const lane = this.#lane(leaderId);
-    if (lane === undefined) this.#cluster.requestRefresh();
+    if (lane === undefined) this.#cluster.metadata.requestRefresh();
     else if (!lane.isOpen) lane.ensureOpen();
     else for (const state of states) lane.add(state);
   }
@@ -199,7 +199,7 @@ export class Fetcher<K, V> {
 
   readonly #partitionFetch = (state: PartitionState<K, V>): broker.PartitionFetch => {
     const { topic, partition, fetchOffset, fetchEpoch } = state;
-    const info = this.#cluster.image.topics.get(topic);
+    const info = this.#cluster.metadata.image.topics.get(topic);
     return {
       topic,
       topicId: state.topicId,
@@ -212,7 +212,7 @@ export class Fetcher<K, V> {
   };
 
   #lane(brokerId: number): FetchLane<K, V> | undefined {
-    const link = this.#cluster.link(brokerId);
+    const link = this.#cluster.connections.link(brokerId);
     const known = this.#lanes.get(brokerId);
     if (link === undefined) return undefined;
     if (known?.link === link) return known;
@@ -280,7 +280,7 @@ export class Fetcher<K, V> {
       state.failure = error;
       return true;
     }
-    this.#retry(state, error, this.#cluster.applyLeaderHint(result));
+    this.#retry(state, error, this.#cluster.metadata.applyLeaderHint(result));
     return false;
   }
 
@@ -292,7 +292,7 @@ export class Fetcher<K, V> {
   #onDiverging(state: PartitionState<K, V>, end: broker.EpochEnd): boolean {
     const { topic, partition, position, positionEpoch } = state;
     // A broker that identifies topics only by name gives the same response for a topic that was created again.
-    this.#cluster.requestRefresh();
+    this.#cluster.metadata.requestRefresh();
     // Records that were fetched ahead are discarded and fetched again. The next answer shows whether the application
     // has read records that no longer exist.
     if (state.fetchOffset !== position) {
@@ -320,7 +320,7 @@ export class Fetcher<K, V> {
     if (!wasDeleted && !state.wasOutOfRange) {
       this.#retry(state, error, false);
       state.wasOutOfRange = true;
-      this.#cluster.requestRefresh();
+      this.#cluster.metadata.requestRefresh();
       return false;
     }
     const { topic, partition, fetchOffset } = state;
@@ -346,7 +346,7 @@ export class Fetcher<K, V> {
 
   #retry(state: PartitionState<K, V>, error: KafkaError, isLeaderKnown: boolean): void {
     state.failedAttempts++;
-    if (error instanceof InvalidMetadataError) this.#cluster.requestRefresh();
+    if (error instanceof InvalidMetadataError) this.#cluster.metadata.requestRefresh();
     const { topic, partition } = state;
     this.#cluster.logger.debug({ err: error, topic, partition }, 'retrying fetch');
     const describe = (): string => `${topic}-${partition} cannot be read: ${error.message}`;
@@ -359,7 +359,7 @@ export class Fetcher<K, V> {
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream broke');
     const describe = (): string => `records cannot be fetched: ${error.message}`;
     this.#cluster.problems.report(`fetch ${lane.brokerId}`, describe);
-    this.#cluster.requestRefresh();
+    this.#cluster.metadata.requestRefresh();
     this.#wakeups.wakeAt(this.#cluster.nowMs() + Math.max(1, lane.link.pauseMs));
   }
 }

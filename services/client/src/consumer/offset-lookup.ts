@@ -69,7 +69,7 @@ async function lookupUntilFound(
     if (failure !== undefined && (!failure.retriable || isLate)) throw failure;
     if (isLate) throw new TimeoutError('the offsets were not returned in time');
     if (failure !== undefined) cluster.problems.report('offsets', () => `cannot look up offsets: ${failure.message}`);
-    cluster.requestRefresh();
+    cluster.metadata.requestRefresh();
     await sleep(cluster.runtime.timers, pauseMs, options.signal);
   }
 }
@@ -84,8 +84,8 @@ async function lookupOnce(
   const byLeader = new Map<number, broker.PartitionTimestamp[]>();
   for (const query of queries) {
     const { topic, partition, timestamp } = query;
-    await cluster.topic(topic, options.deadlineMs, { partitionsMin: partition + 1, signal: options.signal });
-    const info = cluster.partition(topic, partition);
+    await cluster.metadata.topic(topic, options.deadlineMs, { partitionsMin: partition + 1, signal: options.signal });
+    const info = cluster.metadata.partition(topic, partition);
     if (info === undefined || info.leaderId < 0) {
       failure ??= new LeaderNotAvailableError(`${topic}-${partition} has no leader`, { topic, partition });
       continue;
@@ -111,7 +111,7 @@ async function askLeader(
   let failure: KafkaError | undefined;
   try {
     const request = { isolationLevel: options.isolationLevel, partitions };
-    const answer = await cluster.callOnce(leaderId, brokerMethods.listOffsets, request, options.deadlineMs);
+    const answer = await cluster.calls.sendOnce(leaderId, brokerMethods.listOffsets, request, options.deadlineMs);
     for (const result of answer.partitions) {
       const { topic, partition, errorCode, offset, timestamp, leaderEpoch } = result;
       if (errorCode === 0) found.set(keyOf(result), { topic, partition, offset, timestamp, leaderEpoch });

@@ -9,7 +9,7 @@ function setUp() {
   const state = new PartitionState('t', 0);
   const parts = { begin: () => state.seek(0), firstUnprocessed: () => undefined, drop() {}, loadCommitted() {} };
   const see = (topicId: string): void => {
-    const cluster = { image: { topics: new Map([['t', { topicId }]]) }, logger: { warn() {} } };
+    const cluster = { metadata: { image: { topics: new Map([['t', { topicId }]]) } }, logger: { warn() {} } };
     followTopic(cluster as unknown as Cluster, state, parts);
   };
   const readTo = (offset: number): void => {

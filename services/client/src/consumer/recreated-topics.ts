@@ -16,7 +16,7 @@ interface Parts<K, V> {
  */
 export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>, parts: Parts<K, V>): void {
   const { topic, partition, topicId: formerId, former } = state;
-  const topicId = cluster.image.topics.get(topic)?.topicId ?? '';
+  const topicId = cluster.metadata.image.topics.get(topic)?.topicId ?? '';
   if (topicId === '' || topicId === formerId) return;
   state.topicId = topicId;
   if (formerId === '') return;

@@ -1,3 +1,4 @@
+import type { Api, Decoded, Encodable, Fields } from '@naru/kafka-protocol';
 import { brokerMethods, type RpcChannel, type RpcStream, type StreamMethod, type UnaryMethod } from '@naru/rpc';
 import type { Address, Timer } from '@naru/runtime';
 import { UnsupportedVersionError } from '../errors.ts';
@@ -36,6 +37,15 @@ export class KafkaChannel implements RpcChannel {
     const send = (within: CallLimits): Promise<Response> =>
       pool.use(within, (connection) => translation.run(request, { connection, pool, state: this.#state }));
     return translation.needsAnswer?.(request) ? this.#withLateAbort(limits, send) : send(limits);
+  }
+
+  /** Sends one of Kafka's requests without any translation. */
+  send<Request extends Fields, Response extends Fields>(
+    api: Api<Request, Response>,
+    request: Encodable<Request>,
+    limits: CallLimits,
+  ): Promise<Decoded<Response>> {
+    return this.#pool.use(limits, (connection) => connection.call(api, request));
   }
 
   open<Request, Response>({ path }: StreamMethod<Request, Response>): RpcStream<Request, Response> {

@@ -62,11 +62,11 @@ export class ProducerIdSource {
 
   async #askOnce(): Promise<ProducerIdentity> {
     const deadlineMs = this.#cluster.nowMs() + attemptMs;
-    while (this.#cluster.image.brokers.size === 0) await this.#cluster.nextRefresh(deadlineMs);
-    const brokerIds = [...this.#cluster.image.brokers.keys()];
+    while (this.#cluster.metadata.image.brokers.size === 0) await this.#cluster.metadata.nextRefresh(deadlineMs);
+    const brokerIds = [...this.#cluster.metadata.image.brokers.keys()];
     const brokerId = brokerIds[this.#rotation++ % brokerIds.length] as number;
     const request = { transactionalId: '', transactionTimeoutMs: 0, current: undefined };
-    const answer = await this.#cluster.callOnce(brokerId, brokerMethods.initProducerId, request, deadlineMs);
+    const answer = await this.#cluster.calls.sendOnce(brokerId, brokerMethods.initProducerId, request, deadlineMs);
     if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage, { broker: brokerId });
     return { producerId: answer.producerId, epoch: answer.producerEpoch };
   }

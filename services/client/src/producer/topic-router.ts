@@ -103,7 +103,7 @@ export class TopicRouter {
       isAdaptive: config['partitioner.adaptive.partitioning.enable'],
     };
     this.#switchBytes = config['batch.size'];
-    this.#stopListening = cluster.onRefresh(() => this.#update());
+    this.#stopListening = cluster.metadata.onRefresh(() => this.#update());
   }
 
   /** Returns the topic's route; undefined while the topic, or its partition `partition` (unless -1), is unknown. */
@@ -117,7 +117,7 @@ export class TopicRouter {
   }
 
   #add(topic: string): TopicRoute | undefined {
-    const info = this.#cluster.image.topics.get(topic);
+    const info = this.#cluster.metadata.image.topics.get(topic);
     if (info === undefined || info.partitions.length === 0) return undefined;
     const sticky = new StickyChoice(this.#switchBytes, this.#cluster.runtime.random);
     const route = new TopicRoute(info, this.#accumulator, this.#settings, sticky);
@@ -127,7 +127,7 @@ export class TopicRouter {
 
   /** Removes the routes of deleted topics: the next send waits until the topic exists again. */
   #update(): void {
-    const { topics } = this.#cluster.image;
+    const { topics } = this.#cluster.metadata.image;
     for (const [name, route] of this.#routes) {
       const info = topics.get(name);
       if (info === undefined) this.#routes.delete(name);

@@ -160,7 +160,7 @@ export class OffsetCommits {
     for (const { topic, partition, errorCode } of answer.offsets) {
       if (errorCode === 0) continue;
       if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) {
-        this.#cluster.requestRefresh();
+        this.#cluster.metadata.requestRefresh();
         const message = `the offset of ${topic}-${partition} was not committed: it was read in a topic that was deleted`;
         throw new CommitFailedError(message, { topic, partition, code: errorCode });
       }

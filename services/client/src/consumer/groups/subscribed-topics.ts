@@ -41,7 +41,7 @@ export class SubscribedTopics {
   constructor(cluster: Cluster, options: SubscribedTopicsOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    this.#stopListening = cluster.onRefresh(() => this.#compare());
+    this.#stopListening = cluster.metadata.onRefresh(() => this.#compare());
   }
 
   get topics(): readonly string[] {
@@ -81,7 +81,7 @@ export class SubscribedTopics {
    * Retries forever.
    */
   async count(topics: readonly string[]): Promise<PartitionCounts> {
-    await this.#retryForever(() => this.#cluster.fetchMetadata({ topics: [...topics], allTopics: false }));
+    await this.#retryForever(() => this.#cluster.metadata.fetch({ topics: [...topics], allTopics: false }));
     const counts = new Map<string, number>();
     for (const topic of topics) {
       const count = this.#partitionsOf(topic);
@@ -94,7 +94,7 @@ export class SubscribedTopics {
   /** The assignment is complete: the leader keeps the metadata of all topics of the group fresh. */
   watch(isLeader: boolean): void {
     if (!isLeader) this.#watched = undefined;
-    for (const topic of this.#watched?.keys() ?? []) this.#cluster.track(topic);
+    for (const topic of this.#watched?.keys() ?? []) this.#cluster.metadata.track(topic);
     if (this.#watched !== undefined) this.#lookForMissing();
   }
 
@@ -115,8 +115,8 @@ export class SubscribedTopics {
     const { signal } = this.#options;
     try {
       while (this.#missing.length > 0) {
-        await this.#retryForever(() => this.#cluster.fetchMetadata({ topics: [...this.#missing], allTopics: false }));
-        const names = this.#missing.filter((topic) => this.#cluster.image.topicErrors.has(topic));
+        await this.#retryForever(() => this.#cluster.metadata.fetch({ topics: [...this.#missing], allTopics: false }));
+        const names = this.#missing.filter((topic) => this.#cluster.metadata.image.topicErrors.has(topic));
         if (names.length === 0) break;
         const are = names.length === 1 ? `topic ${names[0]} does not exist` : `topics ${names.join(', ')} do not exist`;
         this.#reportProblem(`${are}; the group waits for it`);
@@ -140,7 +140,7 @@ export class SubscribedTopics {
   }
 
   #partitionsOf(topic: string): number {
-    return this.#cluster.image.topics.get(topic)?.partitions.length ?? 0;
+    return this.#cluster.metadata.image.topics.get(topic)?.partitions.length ?? 0;
   }
 
   #compare(): void {
@@ -159,7 +159,7 @@ export class SubscribedTopics {
     const isMissing = [...(this.#watched?.values() ?? [])].includes(0);
     if (!isMissing || this.#options.signal.aborted) return;
     this.#timer?.cancel();
-    this.#timer = this.#cluster.runtime.timers.after(missingTopicMs, () => this.#cluster.requestRefresh());
+    this.#timer = this.#cluster.runtime.timers.after(missingTopicMs, () => this.#cluster.metadata.requestRefresh());
   }
 
   async #matchAgain(): Promise<void> {
@@ -178,7 +178,7 @@ export class SubscribedTopics {
   }
 
   async #matching(pattern: TopicFilter): Promise<string[]> {
-    const answer = await this.#retryForever(() => this.#cluster.fetchMetadata({ topics: [], allTopics: true }));
+    const answer = await this.#retryForever(() => this.#cluster.metadata.fetch({ topics: [], allTopics: true }));
     return answer.topics
       .filter(({ errorCode }) => errorCode === errorCodes.NONE)
       .filter(({ internal, name }) => !(internal && this.#options.excludeInternal) && pattern.test(name))

@@ -1,7 +1,8 @@
 // Converts between the types of the admin API and the messages on the wire.
+import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { earliestTimestamp, latestTimestamp, maxTimestamp } from '../consumer/offset-lookup.ts';
-import type { KafkaError, KafkaErrorClass } from '../errors.ts';
+import { type KafkaError, type KafkaErrorClass, NotControllerError } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type {
   AnyConfigResource,
@@ -59,6 +60,12 @@ export function toOutcome(result: broker.TopicResult): TopicOutcome {
 
 export function toError(code: number, message: string, topic?: string): KafkaError | undefined {
   return code === 0 ? undefined : errorFromCode(code, message, { topic });
+}
+
+/** Returns a retriable error if one of the results says that the broker is no longer the controller. */
+export function controllerMoved(results: readonly { readonly errorCode: number }[]): KafkaError | undefined {
+  const hasMoved = results.some(({ errorCode }) => errorCode === errorCodes.NOT_CONTROLLER);
+  return hasMoved ? new NotControllerError('the controller has moved') : undefined;
 }
 
 export function describeTopic(topic: broker.TopicMetadata): TopicDescription {

@@ -1,0 +1,21 @@
+/** Options of every admin call. */
+export interface AdminCallOptions {
+  /** Time limit of the whole call in milliseconds, retries included; default: `default.api.timeout.ms`. */
+  readonly timeoutMs?: number | undefined;
+  /** Validates the request without changing anything; default: false. */
+  readonly validateOnly?: boolean | undefined;
+  /** Aborting rejects the call with the signal's reason. The broker may still carry out the request. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of `createTopics`. */
+export interface CreateTopicsOptions extends AdminCallOptions {
+  /** Treats a topic that exists already as success, regardless of its number of partitions; default: false. */
+  readonly ifNotExists?: boolean | undefined;
+}
+
+/** Options of `deleteTopics`. */
+export interface DeleteTopicsOptions extends AdminCallOptions {
+  /** Treats a topic that does not exist as success; default: false. */
+  readonly ifExists?: boolean | undefined;
+}

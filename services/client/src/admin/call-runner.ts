@@ -1,0 +1,65 @@
+import type { UnaryMethod } from '@naru/rpc';
+import { abortable } from '../abortable.ts';
+import { toAnyBroker } from '../cluster/broker-calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { checkOptions } from '../usage.ts';
+import type { AdminCallOptions } from './admin-options.ts';
+import { type MayFail, type Outcomes, outcomesOf } from './outcomes.ts';
+import { UncheckedFailures } from './unchecked-failures.ts';
+
+/**
+ * The time limit of one admin call. Both functions throw a `TypeError` for invalid options, so a call validates its
+ * other arguments first.
+ */
+export interface TimeLimit {
+  timeoutMs(): number;
+  /** Returns the monotonic time at which a step that starts now times out. */
+  deadlineMs(): number;
+}
+
+type Call<Result> = (limit: TimeLimit) => Promise<Result>;
+
+/** Applies the options that all admin calls have. `name` is the name of the call in error and log messages. */
+export class CallRunner {
+  readonly #cluster: Cluster;
+  readonly #unchecked: UncheckedFailures;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#unchecked = new UncheckedFailures(cluster.runtime, cluster.logger);
+  }
+
+  /** Runs a call that has a single result. */
+  async run<Result>(name: string, options: AdminCallOptions, call: Call<Result>): Promise<Result> {
+    const timeoutMs = (): number => {
+      checkOptions(name, options);
+      return options.timeoutMs ?? this.#cluster.config['default.api.timeout.ms'];
+    };
+    const deadlineMs = (): number => this.#cluster.nowMs() + timeoutMs();
+    return abortable(call({ timeoutMs, deadlineMs }), options?.signal);
+  }
+
+  /** Runs a call that has one outcome for each topic, group or other resource. */
+  each<Outcome extends object>(name: string, options: AdminCallOptions, call: Call<Outcome[]>): Outcomes<Outcome> {
+    return outcomesOf(() => this.run(name, options, call));
+  }
+
+  /** Same as `each`, for a call that changes something. Errors that the application does not check are logged. */
+  change<Outcome extends MayFail>(name: string, options: AdminCallOptions, call: Call<Outcome[]>): Outcomes<Outcome> {
+    return outcomesOf(async () => this.#unchecked.watch(name, await this.run(name, options, call)));
+  }
+
+  close(): void {
+    this.#unchecked.close();
+  }
+}
+
+/** Sends a request that any broker can handle, with retries. */
+export function sendToAnyBroker<Request, Response>(
+  cluster: Cluster,
+  method: UnaryMethod<Request, Response>,
+  request: Request,
+  limit: TimeLimit,
+): Promise<Response> {
+  return cluster.calls.send(toAnyBroker, method, request, { deadlineMs: limit.deadlineMs() });
+}

@@ -1,0 +1,85 @@
+import { apis, errorCodes } from '@naru/kafka-protocol';
+import { type broker, brokerMethods } from '@naru/rpc';
+import { toAnyBroker, toController } from '../cluster/broker-calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { KafkaError } from '../errors.ts';
+import { errorFromCode } from '../errors-from-wire.ts';
+import { isCount, mustBe } from '../usage.ts';
+import type { ClusterDescription, QuorumInfo, QuorumReplicaState } from './admin-results.ts';
+import type { TimeLimit } from './call-runner.ts';
+import { toError } from './conversions.ts';
+
+/** Kafka's protocol identifies the metadata quorum by this topic. */
+const quorumTopic = '__cluster_metadata';
+
+/** Admin calls for the cluster as a whole. */
+export class ClusterAdmin {
+  readonly #cluster: Cluster;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  async describe(limit: TimeLimit): Promise<ClusterDescription> {
+    const answer = await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, limit.deadlineMs());
+    return {
+      clusterId: answer.clusterId,
+      controller: answer.controllerId < 0 ? undefined : answer.controllerId,
+      brokers: answer.brokers
+        .map(({ id, host, port, rack }) => ({ id, host, port, rack: rack === '' ? undefined : rack }))
+        .sort((a, b) => a.id - b.id),
+    };
+  }
+
+  async unregisterBroker(brokerId: number, limit: TimeLimit): Promise<void> {
+    mustBe(isCount(brokerId), 'unregisterBroker takes the id of a broker, which is a number: unregisterBroker(3)');
+    const request = { brokerId, timeoutMs: limit.timeoutMs() };
+    const check = ({ errorCode, errorMessage }: broker.UnregisterBrokerResponse): KafkaError | undefined => {
+      const error = toError(errorCode, errorMessage);
+      return error?.retriable ? error : undefined;
+    };
+    const answer = await this.#cluster.calls.send(toController, brokerMethods.unregisterBroker, request, {
+      deadlineMs: limit.deadlineMs(),
+      check,
+    });
+    const error = toError(answer.errorCode, answer.errorMessage);
+    if (error !== undefined) throw error;
+  }
+
+  async describeQuorum(limit: TimeLimit): Promise<QuorumInfo> {
+    const request = { topics: [{ topicName: quorumTopic, partitions: [{ partitionIndex: 0 }] }] };
+    const { topics, nodes } = await this.#cluster.calls.sendKafka(toAnyBroker, apis.describeQuorum, request, {
+      deadlineMs: limit.deadlineMs(),
+      check: (response) => {
+        const result = response.errorCode === errorCodes.NONE ? response.topics[0]?.partitions[0] : response;
+        return toError(result?.errorCode ?? errorCodes.NONE, result?.errorMessage ?? '');
+      },
+    });
+    const quorum = topics[0]?.partitions[0];
+    if (quorum === undefined) throw errorFromCode(errorCodes.UNKNOWN_SERVER_ERROR, 'the response contains no quorum');
+    return {
+      leaderId: quorum.leaderId,
+      leaderEpoch: quorum.leaderEpoch,
+      highWatermark: BigInt(quorum.highWatermark),
+      voters: quorum.currentVoters.map(toReplicaState),
+      observers: quorum.observers.map(toReplicaState),
+      nodes: nodes.map(({ nodeId, listeners }) => ({ nodeId, endpoints: listeners })),
+    };
+  }
+}
+
+/** Returns the ids of the live brokers in ascending order, from fresh metadata. */
+export async function liveBrokerIds(cluster: Cluster, limit: TimeLimit): Promise<number[]> {
+  const { brokers } = await cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, limit.deadlineMs());
+  return brokers.map(({ id }) => id).sort((a, b) => a - b);
+}
+
+function toReplicaState({
+  replicaId,
+  logEndOffset,
+}: {
+  readonly replicaId: number;
+  readonly logEndOffset: number;
+}): QuorumReplicaState {
+  return { replicaId, logEndOffset: logEndOffset < 0 ? undefined : BigInt(logEndOffset) };
+}

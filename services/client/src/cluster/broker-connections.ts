@@ -1,0 +1,202 @@
+import type { RpcChannel } from '@naru/rpc';
+import { RpcError, type UnaryMethod } from '@naru/rpc';
+import { type Address, formatAddress } from '@naru/runtime';
+import { AuthenticationError, NetworkError, SerializationError, UnsupportedVersionError } from '../errors.ts';
+import { errorFromCall } from '../errors-from-wire.ts';
+import type { KafkaChannel } from '../kafka/channel.ts';
+import { credentialsOf } from '../sasl-option.ts';
+import { parseBootstrapServers } from './addresses.ts';
+import { BrokerLink, type LinkSettings } from './broker-link.ts';
+import { type ClusterContext, closedError } from './cluster-context.ts';
+import { loginWith } from './login.ts';
+import { emptyImage, type MetadataImage } from './metadata.ts';
+import { tlsFailureOf } from './tls-failure.ts';
+import type { Connector, Protocol } from './transport.ts';
+import { type KnownProtocols, Transport } from './transport.ts';
+
+/** Time limit for one broker to answer a request that any broker can answer. Then the next one is asked. */
+const metadataAttemptMs = 2_000;
+
+/** Key of the problem that no broker answers. */
+const unreachable = 'brokers';
+
+/** A broker that stops, or one behind a proxy, closes new connections only for a short time. */
+const closingPatienceMs = 5_000;
+
+/** A request that has been open for less than this time is not a problem. */
+const usualAnswerMs = 500;
+
+/** A broker that does not answer delays a request for less than this time before another one answers. */
+const frozenMs = 4_000;
+
+/** The connections of one producer, consumer or admin to the brokers, by address. */
+export class BrokerConnections {
+  readonly #context: ClusterContext;
+  readonly #image: () => MetadataImage;
+  readonly #transport: Transport;
+  readonly #settings: LinkSettings;
+  readonly #bootstrap: readonly Address[];
+  readonly #links = new Map<string, BrokerLink>();
+  /** Links that use Kafka's protocol even if the cluster is a Naru cluster. */
+  readonly #kafkaLinks = new Map<string, BrokerLink<KafkaChannel>>();
+  #rotation = 0;
+  /** The result for each address when all were last tried without success. */
+  #unreachableReason: string | undefined;
+  /** Since when brokers have only closed connections at their start. */
+  #closedSinceMs: number | undefined;
+
+  /** `image` returns the current metadata. Throws `ConfigError` for invalid bootstrap servers. */
+  constructor(context: ClusterContext, protocols: KnownProtocols, image: () => MetadataImage) {
+    const { runtime, config, logger } = context;
+    this.#context = context;
+    this.#image = image;
+    this.#bootstrap = parseBootstrapServers(config['bootstrap.servers']);
+    const credentials = credentialsOf(config);
+    this.#settings = {
+      connectTimeoutMs: config['socket.connection.setup.timeout.ms'],
+      backoffMs: config['reconnect.backoff.ms'],
+      backoffMaxMs: config['reconnect.backoff.max.ms'],
+      logIn: credentials && loginWith(credentials, runtime, logger),
+    };
+    this.#transport = new Transport(runtime, config, this.#settings.logIn, protocols);
+  }
+
+  /** The protocol of the cluster; undefined until a broker has responded. */
+  get protocol(): Protocol | undefined {
+    return this.#transport.protocol;
+  }
+
+  /** Returns the connection to a broker's current address; undefined if the metadata does not contain the broker. */
+  link(brokerId: number): BrokerLink | undefined {
+    const info = this.#image().brokers.get(brokerId);
+    return info === undefined || this.#context.isClosed ? undefined : this.linkTo(info);
+  }
+
+  /** Returns the shared link to an address. */
+  linkTo(address: Address): BrokerLink {
+    return this.#linkIn(this.#links, this.#transport, address);
+  }
+
+  /** Returns the shared link to an address for requests that exist only in Kafka's protocol. */
+  kafkaLinkTo(address: Address): BrokerLink<KafkaChannel> {
+    return this.#linkIn(this.#kafkaLinks, this.#transport.kafka, address);
+  }
+
+  /** Creates a link that is not shared. The caller must close it. */
+  dedicatedLink(address: Address): BrokerLink {
+    return new BrokerLink(this.#context.runtime, this.#transport, address, this.#settings);
+  }
+
+  /** Sends a call to one broker after the other until one answers. Fails with a `NetworkError` that names them all. */
+  async callAny<Request, Response>(method: UnaryMethod<Request, Response>, request: Request): Promise<Response> {
+    const failures: string[] = [];
+    let refusals = 0;
+    for (const link of this.#candidates()) {
+      const asked = `${formatAddress(link.address)} (no answer yet)`;
+      const askedMs = this.#context.nowMs();
+      // If brokers have answered before, one may be frozen: the next one is asked before this is worth a log message.
+      const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
+      const describe = (): string | undefined => {
+        if (this.#unreachableReason !== undefined) return this.#unreachableReason;
+        const isUsual = failures.length === 0 && this.#context.nowMs() - askedMs < usualAnswerMs;
+        return isUsual ? undefined : unreachableMessage([...failures, asked]);
+      };
+      this.#context.problems.report(unreachable, describe, { logAfterMs });
+      try {
+        const channel = await link.connect();
+        const answer = await channel.call(method, request, { timeoutMs: metadataAttemptMs });
+        link.confirm();
+        this.#unreachableReason = undefined;
+        this.#context.problems.clear(unreachable);
+        return answer;
+      } catch (error) {
+        if (this.#context.isClosed) throw closedError();
+        const known = errorFromCall(error);
+        if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
+        if (error instanceof RpcError && error.code === 'deadline-exceeded') link.isSuspect = true;
+        if (known instanceof AuthenticationError || this.#isRefusal(error)) refusals++;
+        failures.push(describeFailure(link.address, known instanceof AuthenticationError ? known : error));
+      }
+    }
+    this.#unreachableReason = unreachableMessage(failures);
+    if (refusals === failures.length) throw new AuthenticationError(this.#unreachableReason);
+    throw new NetworkError(this.#unreachableReason, { outcome: 'definite' });
+  }
+
+  /** Closes the links to addresses that the metadata no longer contains, for example after a broker has moved. */
+  closeUnused(): void {
+    const used = new Set([...this.#bootstrap, ...this.#image().brokers.values()].map(formatAddress));
+    for (const links of [this.#links, this.#kafkaLinks]) {
+      for (const [key, link] of links) {
+        if (used.has(key)) continue;
+        links.delete(key);
+        void link.close();
+      }
+    }
+  }
+
+  /** Stops the timers of the transport and starts to close every link. Returns one promise for each link. */
+  close(): Promise<void>[] {
+    this.#transport.close();
+    return [...this.#links.values(), ...this.#kafkaLinks.values()].map((link) => link.close());
+  }
+
+  #linkIn<Channel extends RpcChannel>(
+    links: Map<string, BrokerLink<Channel>>,
+    connector: Connector<Channel>,
+    address: Address,
+  ): BrokerLink<Channel> {
+    const key = formatAddress(address);
+    let link = links.get(key);
+    if (link === undefined) {
+      link = new BrokerLink(this.#context.runtime, connector, address, this.#settings);
+      links.set(key, link);
+    }
+    return link;
+  }
+
+  /**
+   * The brokers to ask for metadata: open connections first, then the known brokers and the bootstrap servers in their
+   * order, and those that failed recently last. The first broker rotates, because a broker that is disconnected from
+   * the coordinator keeps answering with the last state it knows.
+   */
+  #candidates(): readonly BrokerLink[] {
+    const known = [...this.#image().brokers.values()].map((info) => this.linkTo(info));
+    const start = known.length === 0 ? 0 : this.#rotation++ % known.length;
+    const rotated = [...known.slice(start), ...known.slice(0, start)];
+    const all = [...new Set([...rotated, ...this.#bootstrap.map((address) => this.linkTo(address))])];
+    const rank = (link: BrokerLink): number => {
+      if (link.isSuspect) return 3;
+      if (link.channel !== undefined) return 0;
+      return link.pauseMs === 0 ? 1 : 2;
+    };
+    return all.sort((a, b) => rank(a) - rank(b));
+  }
+
+  /**
+   * Whether a broker refuses this client. A connection that is closed at its start is taken for a refusal after some
+   * seconds, and only if no broker has ever answered.
+   */
+  #isRefusal(error: unknown): boolean {
+    const isFinal = tlsFailureOf(error)?.isFinal;
+    if (isFinal !== 'perhaps' || this.#image() !== emptyImage) {
+      this.#closedSinceMs = undefined;
+      return isFinal === 'yes';
+    }
+    this.#closedSinceMs ??= this.#context.nowMs();
+    return this.#context.nowMs() - this.#closedSinceMs >= closingPatienceMs;
+  }
+}
+
+/** Describes why an address cannot be used. */
+function describeFailure(address: Address, error: unknown): string {
+  const name = formatAddress(address);
+  if (error instanceof RpcError && error.code === 'unimplemented')
+    return `${name} (it speaks gRPC but is not a broker)`;
+  const reason = tlsFailureOf(error)?.text ?? (error instanceof Error ? error.message : String(error));
+  return `${name} (${reason.replace(`cannot connect to ${name}: `, '').replace(`${name}: `, '')})`;
+}
+
+function unreachableMessage(addresses: readonly string[]): string {
+  return `no broker could be reached: ${addresses.join(', ')}`;
+}

@@ -1,0 +1,22 @@
+import type { Runtime } from '@naru/runtime';
+import type { CommonConfig } from '../config.ts';
+import { IllegalStateError, type KafkaError } from '../errors.ts';
+import type { ClientLogger } from '../logger.ts';
+import type { OngoingProblems } from './ongoing-problems.ts';
+
+/** The state that the metadata cache, the connections and the calls of one `Cluster` share. */
+export interface ClusterContext {
+  readonly runtime: Runtime;
+  readonly config: CommonConfig;
+  readonly logger: ClientLogger;
+  readonly problems: OngoingProblems;
+  /** Aborts when the cluster is closed. */
+  readonly closing: AbortSignal;
+  readonly isClosed: boolean;
+  nowMs(): number;
+  retryPauseMs(attempt: number): number;
+}
+
+export function closedError(): KafkaError {
+  return new IllegalStateError('the client is closed');
+}

@@ -1,0 +1,271 @@
+import { type broker, brokerMethods } from '@naru/rpc';
+import { sleep, type Timer } from '@naru/runtime';
+import { AuthenticationError, type KafkaError, TimeoutError, UnknownTopicOrPartitionError } from '../errors.ts';
+import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
+import type { BrokerConnections } from './broker-connections.ts';
+import { type ClusterContext, closedError } from './cluster-context.ts';
+import {
+  applyLeaderHint,
+  applyMetadata,
+  emptyImage,
+  type MetadataImage,
+  type PartitionInfo,
+  type TopicInfo,
+} from './metadata.ts';
+import { Waiters, type WaitOptions } from './waiters.ts';
+
+/**
+ * While metadata brings nothing new, as when a partition has no leader, this many refreshes use the shortest pause;
+ * only after that the pauses grow. An election takes about a second, and writes should resume right after it.
+ */
+const quickRefreshesMax = 30;
+
+export interface TopicOptions {
+  /** Waits until the topic has at least this many partitions; default: 1. */
+  readonly partitionsMin?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * The metadata of one producer, consumer or admin. Metadata is fetched on demand, one request at a time, and is fetched
+ * again when it is too old or turns out to be stale.
+ */
+export class MetadataCache {
+  readonly #context: ClusterContext;
+  readonly #connections: BrokerConnections;
+  readonly #tracked = new Set<string>();
+  readonly #waiters: Waiters;
+  readonly #listeners = new Set<() => void>();
+  readonly #imageListeners: (() => void)[] = [];
+  #image: MetadataImage = emptyImage;
+  #refreshWanted = false;
+  #isRefreshing = false;
+  #nextRefreshMs = 0;
+  #unchangedRefreshes = 0;
+  #lastError: KafkaError | undefined;
+  #ageTimer: Timer | undefined;
+
+  constructor(context: ClusterContext, connections: BrokerConnections) {
+    this.#context = context;
+    this.#connections = connections;
+    this.#waiters = new Waiters(context.runtime);
+  }
+
+  get image(): MetadataImage {
+    return this.#image;
+  }
+
+  partition(topic: string, partition: number): PartitionInfo | undefined {
+    return this.#image.topics.get(topic)?.partitions[partition];
+  }
+
+  /**
+   * Why the partition cannot be written or read, according to the metadata. Undefined when the topic is unknown or the
+   * partition has a leader.
+   */
+  unavailableReason(topic: string, partition: number): string | undefined {
+    const info = this.#image.topics.get(topic);
+    if (info === undefined && !this.#image.topicErrors.has(topic)) return undefined;
+    if (info?.partitions[partition] === undefined) return this.#missingTopic(topic, partition + 1).message;
+    return info.partitions[partition].leaderId < 0 ? `${topic}-${partition} has no leader` : undefined;
+  }
+
+  /** Includes the topic in all later metadata requests. */
+  track(topic: string): void {
+    this.#tracked.add(topic);
+  }
+
+  untrack(topic: string): void {
+    this.#tracked.delete(topic);
+  }
+
+  /** `listener` is called after every refresh, successful or not. Returns a function that removes it. */
+  onRefresh(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Calls the listener with every metadata response, before anybody else can use the new image. */
+  onImage(listener: () => void): void {
+    this.#imageListeners.push(listener);
+  }
+
+  /** Fetches metadata soon, because it was proved wrong or incomplete. Calls until then share one request. */
+  requestRefresh(): void {
+    this.#refreshWanted = true;
+    if (this.#isRefreshing || this.#context.isClosed) return;
+    this.#isRefreshing = true;
+    void this.#refreshWhileWanted();
+  }
+
+  /**
+   * A broker has not answered a request in time. The new state is requested from other brokers first, because this one
+   * may not answer that request either.
+   */
+  suspect(brokerId: number): void {
+    const info = this.#image.brokers.get(brokerId);
+    if (info !== undefined) this.#connections.linkTo(info).isSuspect = true;
+    this.requestRefresh();
+  }
+
+  /** Applies the leader that a broker named when it refused a request (KIP-951). Returns true if that was new. */
+  applyLeaderHint(hint: { topic: string; partition: number; leaderId: number; leaderEpoch: number }): boolean {
+    const next = applyLeaderHint(this.#image, hint);
+    const isNew = next !== this.#image;
+    this.#image = next;
+    return isNew;
+  }
+
+  /**
+   * Returns the topic's metadata, waiting for it until `deadlineMs` of the monotonic clock. Fails with
+   * `UnknownTopicOrPartitionError`, `InvalidTopicError`, an authorization error, or a `NetworkError` that names every
+   * address that was tried.
+   */
+  topic(name: string, deadlineMs: number, options: TopicOptions = {}): Promise<TopicInfo> {
+    this.track(name);
+    const partitionsMin = Math.max(1, options.partitionsMin ?? 1);
+    const known = this.#image.topics.get(name);
+    if (known !== undefined && known.partitions.length >= partitionsMin) return Promise.resolve(known);
+    const timeoutError = (): KafkaError => this.topicError(name, partitionsMin);
+    const problem = `topic ${name}`;
+    const describe = (): string | undefined => {
+      // Before the first answer the topic's state is unknown, and the missing answer is reported as a problem of its
+      // own.
+      const isAnswered = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
+      return isAnswered ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
+    };
+    const check = (): TopicInfo | undefined => {
+      const found = this.#checkTopic(name, partitionsMin);
+      if (found === undefined) this.#context.problems.report(problem, describe);
+      return found;
+    };
+    const found = this.#waitUntil(check, { deadlineMs, timeoutError, signal: options.signal });
+    return found.finally(() => this.#context.problems.clear(problem));
+  }
+
+  /** Explains why `topic` has not resolved yet. */
+  topicError(name: string, partitionsMin = 1): KafkaError {
+    return this.#lastError ?? this.#missingTopic(name, partitionsMin);
+  }
+
+  /** Resolves after the next refresh, successful or not. Fails at the deadline or when the client is closed. */
+  nextRefresh(deadlineMs: number, signal?: AbortSignal): Promise<void> {
+    let isFirst = true;
+    const check = (): true | undefined => {
+      if (!isFirst) return true;
+      isFirst = false;
+      return undefined;
+    };
+    const timeoutError = (): KafkaError => this.#lastError ?? new TimeoutError('no metadata was received in time');
+    return this.#waitUntil(check, { deadlineMs, timeoutError, signal }).then(() => undefined);
+  }
+
+  /** Fetches metadata from any broker and updates the image. */
+  async fetch(request: broker.MetadataRequest): Promise<broker.MetadataResponse> {
+    const answer = await this.#connections.callAny(brokerMethods.metadata, request);
+    this.#apply(answer);
+    return answer;
+  }
+
+  /** Same as `fetch`, retried until the deadline. */
+  async fetchWithRetries(request: broker.MetadataRequest, deadlineMs: number): Promise<broker.MetadataResponse> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.fetch(request);
+      } catch (cause) {
+        const error = errorFromRpc(cause);
+        const pauseMs = this.#context.retryPauseMs(attempt);
+        if (this.#context.isClosed || !error.retriable || this.#context.nowMs() + pauseMs >= deadlineMs) throw error;
+        await sleep(this.#context.runtime.timers, pauseMs, this.#context.closing);
+      }
+    }
+  }
+
+  /** Fails the callers that are waiting for metadata. */
+  close(): void {
+    this.#ageTimer?.cancel();
+    this.#waiters.failAll(closedError);
+  }
+
+  async #refreshWhileWanted(): Promise<void> {
+    while (this.#refreshWanted && !this.#context.isClosed) {
+      try {
+        const pauseMs = this.#nextRefreshMs - this.#context.nowMs();
+        if (pauseMs > 0) await sleep(this.#context.runtime.timers, pauseMs, this.#context.closing);
+        this.#refreshWanted = false;
+        await this.fetch({ topics: [...this.#tracked], allTopics: false });
+        this.#lastError = undefined;
+      } catch (error) {
+        if (this.#context.isClosed) return;
+        this.#unchangedRefreshes++;
+        this.#lastError = errorFromRpc(error);
+        this.#context.logger.debug({ err: error }, 'could not refresh metadata');
+      }
+      this.#nextRefreshMs = this.#context.nowMs() + this.#refreshSpacingMs();
+      this.#waiters.settle();
+      for (const listener of [...this.#listeners]) listener();
+      if (this.#waiters.size > 0) this.#refreshWanted = true;
+    }
+    // Set in the same turn in which no further refresh was wanted: a caller that just got its answer may request the
+    // next refresh before any promise could report the end of this loop.
+    this.#isRefreshing = false;
+  }
+
+  #refreshSpacingMs(): number {
+    return this.#context.retryPauseMs(Math.max(1, this.#unchangedRefreshes - quickRefreshesMax));
+  }
+
+  #apply(answer: broker.MetadataResponse): void {
+    const before = this.#image;
+    const next = applyMetadata(before, answer);
+    const isSame = [...next.topics.values()].every((topic) => {
+      const old = before.topics.get(topic.name);
+      return (
+        old?.topicId === topic.topicId &&
+        old.partitions.length === topic.partitions.length &&
+        topic.partitions.every((p, i) => p.leaderEpoch === old.partitions[i]?.leaderEpoch)
+      );
+    });
+    this.#unchangedRefreshes = isSame ? this.#unchangedRefreshes + 1 : 0;
+    this.#image = next;
+    for (const listener of this.#imageListeners) listener();
+    this.#connections.closeUnused();
+    this.#ageTimer?.cancel();
+    if (this.#context.isClosed) return;
+    const maxAgeMs = this.#context.config['metadata.max.age.ms'];
+    this.#ageTimer = this.#context.runtime.timers.after(maxAgeMs, () => this.requestRefresh());
+  }
+
+  #checkTopic(name: string, partitionsMin: number): TopicInfo | undefined {
+    const topic = this.#image.topics.get(name);
+    if (topic !== undefined && topic.partitions.length >= partitionsMin) return topic;
+    const code = this.#image.topicErrors.get(name);
+    if (code === undefined) return undefined;
+    const error = errorFromCode(code, '', { topic: name });
+    if (!error.retriable) throw error;
+    return undefined;
+  }
+
+  #missingTopic(name: string, partitionsMin: number): KafkaError {
+    const count = this.#image.topics.get(name)?.partitions.length;
+    if (count !== undefined) {
+      const message = `topic ${name} has ${count} partitions, there is no partition ${partitionsMin - 1}`;
+      return new UnknownTopicOrPartitionError(message, { topic: name, partition: partitionsMin - 1 });
+    }
+    return new UnknownTopicOrPartitionError(`topic ${name} does not exist`, { topic: name });
+  }
+
+  #waitUntil<T>(check: () => T | undefined, options: WaitOptions): Promise<T> {
+    if (this.#context.isClosed) return Promise.reject(closedError());
+    let isFirst = true;
+    const found = this.#waiters.waitUntil(() => {
+      const result = check();
+      // No retry mends a certificate or a password. What an earlier call was told does not count.
+      if (result === undefined && !isFirst && this.#lastError instanceof AuthenticationError) throw this.#lastError;
+      isFirst = false;
+      return result;
+    }, options);
+    if (this.#waiters.size > 0) this.requestRefresh();
+    return found;
+  }
+}

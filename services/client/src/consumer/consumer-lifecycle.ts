@@ -1,0 +1,74 @@
+import type { Cluster } from '../cluster/cluster.ts';
+import type { ConsumerConfig } from '../config.ts';
+import { IllegalStateError } from '../errors.ts';
+import type { ConsumerGroup } from './groups/consumer-group.ts';
+import { until } from './groups/processed-commits.ts';
+
+export const closeTimeoutMs = 30_000;
+/** How long `close` waits for a loop to commit its current records. Afterwards their commit would be refused. */
+const loopFinishMs = 5_000;
+
+/** The steps of closing that other parts of the consumer perform. */
+export interface ClosingSteps {
+  readonly group: () => ConsumerGroup | undefined;
+  /** Ends the waiting poll and all loops. */
+  readonly stopDelivery: () => void;
+  /** Resolves when the running loop has committed its current records or has requested more. */
+  readonly loopFinished: () => Promise<void>;
+  readonly stopFetching: () => void;
+}
+
+/** Tracks whether a consumer is open, and closes its parts in order. */
+export class ConsumerLifecycle {
+  readonly #cluster: Cluster;
+  readonly #config: ConsumerConfig;
+  readonly #steps: ClosingSteps;
+  #isClosed = false;
+  /** The consumer has left its group. Between `close` and this, the rebalance listener is called and may commit. */
+  #hasLeft = false;
+  #closed: Promise<void> | undefined;
+
+  constructor(cluster: Cluster, config: ConsumerConfig, steps: ClosingSteps) {
+    this.#cluster = cluster;
+    this.#config = config;
+    this.#steps = steps;
+  }
+
+  /** True from the call of `close` onwards. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  checkOpen(): void {
+    if (this.#isClosed) throw new IllegalStateError('the consumer is closed');
+  }
+
+  /** Same as `checkOpen`, but permits calls from the rebalance listener while the consumer is closing. */
+  checkInGroup(): void {
+    if (this.#hasLeft) this.checkOpen();
+  }
+
+  /** Later calls return the result of the first call. */
+  close(timeoutMs = closeTimeoutMs): Promise<void> {
+    this.#closed ??= this.#close(timeoutMs);
+    return this.#closed;
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const cluster = this.#cluster;
+    const group = this.#steps.group();
+    this.#isClosed = true;
+    this.#steps.stopDelivery();
+    const deadlineMs = cluster.nowMs() + timeoutMs;
+    if (group?.isSubscribed && !this.#config['enable.auto.commit']) {
+      await until(cluster, this.#steps.loopFinished(), Math.min(deadlineMs, cluster.nowMs() + loopFinishMs));
+    }
+    try {
+      await group?.close(Math.max(0, deadlineMs - cluster.nowMs()));
+    } finally {
+      this.#hasLeft = true;
+      this.#steps.stopFetching();
+      await cluster.close();
+    }
+  }
+}

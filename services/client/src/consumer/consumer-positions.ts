@@ -1,0 +1,145 @@
+import type { Cluster } from '../cluster/cluster.ts';
+import { type ConsumerConfig, parseResetPolicy } from '../config.ts';
+import { IllegalStateError, TimeoutError } from '../errors.ts';
+import type { TopicPartition } from '../topic-partition.ts';
+import { checkPartitions } from '../usage.ts';
+import type { AssignedPartitions } from './assigned-partitions.ts';
+import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
+import type { OffsetAtTime, PartitionLag, PartitionOffset, PollOptions } from './consumer-options.ts';
+import type { Fetcher } from './fetcher.ts';
+import type { ConsumerGroup } from './groups/consumer-group.ts';
+import {
+  earliestTimestamp,
+  type FoundOffset,
+  latestTimestamp,
+  lookupOffsets,
+  offsetAtTime,
+  withOffset,
+} from './offset-lookup.ts';
+import type { DeliveryParts, RecordDelivery } from './record-delivery.ts';
+
+export interface PositionsParts<K, V> extends Omit<DeliveryParts<K, V>, 'deadLetterTo'> {
+  readonly delivery: RecordDelivery<K, V>;
+}
+
+/** Reads and moves the positions of a consumer, pauses its partitions, and looks up offsets. See `Consumer`. */
+export class ConsumerPositions<K, V> {
+  readonly #cluster: Cluster;
+  readonly #config: ConsumerConfig;
+  readonly #lifecycle: ConsumerLifecycle;
+  readonly #partitions: AssignedPartitions<K, V>;
+  readonly #fetcher: Fetcher<K, V>;
+  readonly #delivery: RecordDelivery<K, V>;
+  readonly #group: () => ConsumerGroup | undefined;
+
+  constructor(parts: PositionsParts<K, V>) {
+    this.#cluster = parts.cluster;
+    this.#config = parts.config;
+    this.#lifecycle = parts.lifecycle;
+    this.#partitions = parts.partitions;
+    this.#fetcher = parts.fetcher;
+    this.#delivery = parts.delivery;
+    this.#group = parts.group;
+  }
+
+  seek(partition: TopicPartition, offset: bigint | number): void {
+    this.#lifecycle.checkOpen();
+    const target = Number(offset);
+    if (!Number.isSafeInteger(target) || target < 0)
+      throw new IllegalStateError(`${offset} is not an offset`, partition);
+    this.#partitions.seek(partition, target);
+    this.#delivery.dropUndelivered(partition.topic, partition.partition);
+    this.#fetcher.wake();
+  }
+
+  reset(call: string, partitions: readonly TopicPartition[], policy: 'earliest' | 'latest'): void {
+    this.#lifecycle.checkOpen();
+    checkPartitions(call, partitions);
+    for (const partition of partitions.length === 0 ? this.#partitions.list() : partitions) {
+      this.#partitions.get(partition).resetTo(parseResetPolicy(policy));
+      this.#delivery.dropUndelivered(partition.topic, partition.partition);
+    }
+    this.#fetcher.wake();
+  }
+
+  async position(partition: TopicPartition, options: PollOptions): Promise<bigint> {
+    const deadlineMs = this.#apiDeadline();
+    for (;;) {
+      this.#lifecycle.checkInGroup();
+      const state = this.#partitions.get(partition);
+      if (state.hasPosition) {
+        return this.#delivery.firstUnprocessed(partition.topic, partition.partition)?.offset ?? BigInt(state.position);
+      }
+      if (state.isAwaitingCommitted) this.#group()?.loadCommitted();
+      if (state.failure !== undefined) throw state.failure;
+      if (this.#cluster.nowMs() >= deadlineMs) {
+        const { reason } = this.#cluster.problems;
+        const cause = reason === undefined ? '' : `; ${reason}`;
+        throw new TimeoutError(`the position was not found within default.api.timeout.ms${cause}`, partition);
+      }
+      await this.#delivery.polling.arrival(Math.min(deadlineMs, this.#cluster.nowMs() + 50), options.signal);
+    }
+  }
+
+  pause(partitions: readonly TopicPartition[]): void {
+    this.#lifecycle.checkOpen();
+    checkPartitions('pause', partitions);
+    for (const partition of partitions) this.#partitions.get(partition).isPaused = true;
+  }
+
+  resume(partitions: readonly TopicPartition[]): void {
+    this.#lifecycle.checkOpen();
+    checkPartitions('resume', partitions);
+    for (const partition of partitions) this.#partitions.get(partition).isPaused = false;
+    this.#fetcher.wake();
+    this.#delivery.polling.wake();
+  }
+
+  async beginningOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
+    checkPartitions('beginningOffsets', partitions);
+    return (await this.#lookup(partitions.map((p) => ({ ...p, timestamp: earliestTimestamp })))).map(withOffset);
+  }
+
+  async endOffsets(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
+    checkPartitions('endOffsets', partitions);
+    return (await this.#lookup(partitions.map((p) => ({ ...p, timestamp: latestTimestamp })))).map(withOffset);
+  }
+
+  async offsetsForTimes(
+    queries: readonly (TopicPartition & { readonly timestamp: number })[],
+  ): Promise<OffsetAtTime[]> {
+    checkPartitions('offsetsForTimes', queries, ', timestamp: 1_700_000_000_000');
+    for (const { timestamp, topic, partition } of queries) {
+      if (!(Number.isSafeInteger(timestamp) && timestamp >= 0))
+        throw new IllegalStateError(`${timestamp} is not a time in milliseconds`, { topic, partition });
+    }
+    return (await this.#lookup(queries)).map(offsetAtTime);
+  }
+
+  lag(): PartitionLag[] {
+    const { isolationLevel } = this.#fetcher;
+    return [...this.#partitions.values()].map((state) => {
+      const { topic, partition } = state;
+      return {
+        topic,
+        partition,
+        lag: state.lag(this.#delivery.firstUnprocessed(topic, partition)?.offset, isolationLevel),
+      };
+    });
+  }
+
+  currentLag({ topic, partition }: TopicPartition): bigint | undefined {
+    const state = this.#partitions.get({ topic, partition });
+    return state.lag(this.#delivery.firstUnprocessed(topic, partition)?.offset, this.#fetcher.isolationLevel);
+  }
+
+  #lookup(queries: readonly (TopicPartition & { readonly timestamp: number })[]): Promise<FoundOffset[]> {
+    this.#lifecycle.checkOpen();
+    const options = { isolationLevel: this.#fetcher.isolationLevel, deadlineMs: this.#apiDeadline() };
+    return lookupOffsets(this.#cluster, queries, options);
+  }
+
+  #apiDeadline(): number {
+    return this.#cluster.nowMs() + this.#config['default.api.timeout.ms'];
+  }
+}

@@ -1,0 +1,120 @@
+import { batchHeaderBytes, type HeaderEntry, recordBytesMax } from '@naru/record';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { ProducerConfig } from '../config.ts';
+import { channels } from '../diagnostics/channels.ts';
+import { IllegalStateError, RecordTooLargeError, SerializationError } from '../errors.ts';
+import type { Serializer } from '../serialization/serde.ts';
+import type { ProducerRecord } from './producer-record.ts';
+import { RecordEncoder } from './record-encoder.ts';
+import type { SendCallback } from './send-callback.ts';
+import { asSendError, type SendQueues } from './send-queues.ts';
+import type { Sender } from './sender.ts';
+import type { OpenTransaction, Transactions } from './transactions/transactions.ts';
+import type { WaitingSend } from './waiting-sends.ts';
+
+export interface AdmissionParts<K, V> {
+  readonly cluster: Cluster;
+  readonly config: ProducerConfig;
+  readonly keySerializer: Serializer<K> | undefined;
+  readonly valueSerializer: Serializer<V> | undefined;
+  readonly queues: SendQueues;
+  readonly sender: Sender;
+  readonly transactions: Transactions | undefined;
+}
+
+/** Serializes and validates the records of the application, assigns them to the open transaction, and queues them. */
+export class RecordAdmission<K, V> {
+  /** Once this is set, every record is rejected. */
+  isClosing = false;
+  readonly #cluster: Cluster;
+  readonly #config: ProducerConfig;
+  readonly #encoder: RecordEncoder<K, V>;
+  readonly #queues: SendQueues;
+  readonly #sender: Sender;
+  /** Undefined without a `transactional.id`. */
+  readonly #transactions: Transactions | undefined;
+  readonly #recordBytesLimit: number;
+  #hasWarnedOfMissingValue = false;
+
+  constructor(parts: AdmissionParts<K, V>) {
+    const { config } = parts;
+    this.#cluster = parts.cluster;
+    this.#config = config;
+    this.#queues = parts.queues;
+    this.#sender = parts.sender;
+    this.#transactions = parts.transactions;
+    this.#encoder = new RecordEncoder(parts.keySerializer, parts.valueSerializer, (topic) => this.#onNoValue(topic));
+    this.#recordBytesLimit = Math.min(config['max.request.size'], config['buffer.memory']) - batchHeaderBytes;
+  }
+
+  /** Sends the record. Returns false if the next one should wait for `ready`. */
+  offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): boolean {
+    return this.admit(record, callback, transaction) === undefined && this.#transactions?.pauses.current === undefined;
+  }
+
+  /**
+   * Returns the waiting send if the record could not be added to a batch yet. Errors are passed to the callback and
+   * never thrown.
+   */
+  admit(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): WaitingSend | undefined {
+    let settle = callback;
+    try {
+      if (this.#transactions !== undefined) settle = this.#transactions.admit(transaction, callback);
+      return this.#admitOrThrow(record, settle);
+    } catch (error) {
+      const failure = asSendError(error, record?.topic);
+      queueMicrotask(() => settle(failure, undefined));
+      return undefined;
+    }
+  }
+
+  #admitOrThrow(record: ProducerRecord<K, V>, callback: SendCallback): WaitingSend | undefined {
+    const { key, value, headers: ownHeaders } = this.#encoder.encode(record);
+    const { topic } = record;
+    const headers = channels.send.hasSubscribers ? this.#announce(topic, key, value, ownHeaders) : ownHeaders;
+    const bytesMax = recordBytesMax(key, value, headers);
+    this.#check(record, bytesMax);
+    this.#transactions?.pauses.count(bytesMax);
+    const timestampMs = record.timestamp ?? this.#cluster.runtime.clock.wallMs();
+    const partition = record.partition ?? -1;
+    return this.#queues.add({ topic, partition, key, value, headers, timestampMs, bytesMax, callback });
+  }
+
+  /** Returns the headers, including those that subscribers have added. */
+  #announce(
+    topic: string,
+    key: Uint8Array | null,
+    value: Uint8Array | null,
+    ownHeaders: readonly HeaderEntry[],
+  ): HeaderEntry[] {
+    const headers = [...ownHeaders];
+    channels.send.publish({ clientId: this.#config['client.id'], topic, key, value, headers });
+    return headers;
+  }
+
+  #check(record: ProducerRecord<K, V>, recordBytes: number): void {
+    const { topic, partition, timestamp } = record;
+    if (this.isClosing) throw new IllegalStateError('the producer is closed', { topic });
+    if (this.#sender.fatalError !== undefined) throw this.#sender.fatalError;
+    if (typeof topic !== 'string' || topic === '') throw new SerializationError('a record needs a topic');
+    if (partition !== undefined && !(Number.isInteger(partition) && partition >= 0)) {
+      throw new SerializationError(`${partition} is not a partition`, { topic });
+    }
+    if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0)) {
+      throw new SerializationError(`${timestamp} is not a timestamp in milliseconds`, { topic });
+    }
+    if (recordBytes > this.#recordBytesLimit) {
+      const limit = `max.request.size ${this.#config['max.request.size']} and buffer.memory ${this.#config['buffer.memory']} allow`;
+      throw new RecordTooLargeError(`a record of up to ${recordBytes} bytes is larger than ${limit}`, { topic });
+    }
+  }
+
+  /** Only the first record is logged: an application that does this usually does it often. */
+  #onNoValue(topic: string): void {
+    if (this.#hasWarnedOfMissingValue) return;
+    this.#hasWarnedOfMissingValue = true;
+    const message =
+      "a record without a value was written as null, which deletes its key in a compacted topic; set 'value: null' if this is intended";
+    this.#cluster.logger.warn({ topic }, message);
+  }
+}
