@@ -1,6 +1,6 @@
 import { type Address, type Runtime, sleep } from '@naru/runtime';
 import { stream, unary } from '../binding.ts';
-import { createRpc } from '../create-rpc.ts';
+import { createRpcWith, type Transport } from '../create-rpc.ts';
 import { brokerMethods } from '../definitions.ts';
 import type { broker } from '../messages.ts';
 import type {
@@ -24,6 +24,8 @@ export interface TransportWorld {
   /** Lets time pass until the task has completed. */
   run<Result>(task: () => Promise<Result>): Promise<Result>;
   close(): Promise<void>;
+  /** The default is the built-in transport on both sides. */
+  readonly transports?: { readonly server: Transport; readonly client: Transport };
   /** Calls share a stream. */
   readonly sharesCalls?: boolean;
 }
@@ -107,8 +109,9 @@ export class Pair {
 
   constructor(world: TransportWorld) {
     this.world = world;
-    this.serverRpc = createRpc(world.server, { onError: (error) => this.errors.push(error) });
-    this.clientRpc = createRpc(world.client);
+    const { server, client } = world.transports ?? { server: 'built-in', client: 'built-in' };
+    this.serverRpc = createRpcWith(server, world.server, { onError: (error) => this.errors.push(error) });
+    this.clientRpc = createRpcWith(client, world.client);
   }
 
   get server(): RpcServer {

@@ -1,8 +1,9 @@
 import { type ClientHttp2Stream, constants, type IncomingHttpHeaders, type IncomingHttpStatusHeader } from 'node:http2';
+import { lostConnection, type StreamConnection } from '../socket/socket-channel.ts';
+import { statusOf, statusOfHttp, statusOfReset } from '../socket/status-headers.ts';
 import { RpcError } from '../status.ts';
 import type { StreamCodecs } from '../stream/message-stream.ts';
-import { statusOf, statusOfHttp, statusOfReset } from './status-headers.ts';
-import { resetQuietly, type WireConnection, WireStream } from './wire-stream.ts';
+import { resetQuietly, WireStream } from './wire-stream.ts';
 
 /**
  * The client side of a stream. The status arrives in the trailers, or in the headers if the response has no messages.
@@ -12,7 +13,7 @@ export class ClientWireStream<Out, In> extends WireStream<Out, In> {
   #httpFailure: RpcError | undefined;
   #ended: { readonly complete: boolean } | undefined;
 
-  constructor(http: ClientHttp2Stream, codecs: StreamCodecs<Out, In>, connection: WireConnection) {
+  constructor(http: ClientHttp2Stream, codecs: StreamCodecs<Out, In>, connection: StreamConnection) {
     super(http, codecs, connection, 'internal', (error) => {
       throw error;
     });
@@ -71,7 +72,7 @@ export class ClientWireStream<Out, In> extends WireStream<Out, In> {
 
   protected onHttpClose(): void {
     if (this.#ended !== undefined && this.#statusHeaders !== undefined) return;
-    if (this.connection.isGone()) this.receivedFailure(this.lostConnection());
+    if (this.connection.isGone()) this.receivedFailure(lostConnection());
     else if (this.http.rstCode !== constants.NGHTTP2_NO_ERROR)
       this.receivedFailure(statusOfReset(this.http.rstCode ?? 0));
     else this.receivedFailure(new RpcError('unknown', 'the stream ended without a status'));

@@ -1,9 +1,10 @@
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { Timer, Timers } from '@naru/runtime';
+import { lostConnection, type StreamConnection } from '../socket/socket-channel.ts';
+import { statusHeaders } from '../socket/status-headers.ts';
 import { RpcError } from '../status.ts';
 import type { StreamCodecs } from '../stream/message-stream.ts';
-import { statusHeaders } from './status-headers.ts';
-import { resetQuietly, type WireConnection, WireStream } from './wire-stream.ts';
+import { resetQuietly, WireStream } from './wire-stream.ts';
 
 export const grpcContentType = 'application/grpc+proto';
 
@@ -23,7 +24,7 @@ export class ServerWireStream extends WireStream<unknown, unknown> {
   constructor(
     http: ServerHttp2Stream,
     codecs: StreamCodecs<unknown, unknown>,
-    connection: WireConnection,
+    connection: StreamConnection,
     onHandlerError: (error: unknown) => void,
   ) {
     super(http, codecs, connection, 'unimplemented', onHandlerError);
@@ -63,7 +64,7 @@ export class ServerWireStream extends WireStream<unknown, unknown> {
 
   protected onHttpClose(): void {
     this.#linger?.cancel();
-    if (this.connection.isGone()) this.receivedFailure(this.lostConnection());
+    if (this.connection.isGone()) this.receivedFailure(lostConnection());
     else if (this.ended && this.#trailersSent) this.finished();
     else this.receivedFailure(new RpcError('cancelled', 'the caller cancelled'));
   }

@@ -4,122 +4,27 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { Socket } from 'node:net';
 import { type Binding, stream } from '../binding.ts';
 import { ServedCalls } from '../calls/serve-calls.ts';
 import { shareMethod } from '../calls/share-method.ts';
 import type { CallRequest, CallResponse } from '../generated/naru/rpc/v1/calls.ts';
-import type { Admit, RpcLimits, RpcStream, StreamContext } from '../rpc.ts';
+import type { RpcStream } from '../rpc.ts';
+import { sessionOptions } from '../socket/session-options.ts';
+import { type ServerConnection, SocketHost } from '../socket/socket-host.ts';
+import { clientIdHeader, clientIdOf, timeoutOf } from '../socket/status-headers.ts';
 import { RpcError } from '../status.ts';
-import { IdleTimeout } from '../stream/idle-timeout.ts';
-import { pendingBytesOf } from '../stream/message-stream.ts';
-import { failByHandler, type ServeOptions, serveStream } from '../stream/serve.ts';
-import { Keepalive } from './keepalive.ts';
+import { failByHandler, serveStream } from '../stream/serve.ts';
 import { respondStatus, ServerWireStream } from './server-stream.ts';
-import { openWindow, sessionOptions } from './session-options.ts';
-import { clientIdHeader, clientIdOf, timeoutOf } from './status-headers.ts';
-import type { WireConnection } from './wire-stream.ts';
 
-/** Every host serves shared calls. */
+/** The built-in transport always serves shared calls. */
 const sharing = stream(shareMethod, () => {}) as Binding;
 
-/** Time for clients to receive the last responses of a closing server. */
-const closeLingerMs = 1_000;
-
-interface Client extends StreamContext {
-  readonly admit?: Admit | undefined;
-}
-
-interface ServerConnection extends WireConnection {
-  client: Client;
-  readonly socket: Socket;
-  readonly streams: Set<ServerWireStream>;
-  /** Streams that calls share. They count as idle without a call. */
-  readonly shared: Map<ServerWireStream, ServedCalls>;
-  readonly idleTimeout: IdleTimeout;
-}
-
-/** The server side of all connections, regardless of which listener accepted them. */
-export class WireHost {
-  readonly #bindings: ReadonlyMap<string, Binding>;
-  readonly #limits: RpcLimits;
-  readonly #options: ServeOptions;
-  readonly #sessions = new Map<ServerHttp2Session, ServerConnection>();
-  #closing = false;
-
-  constructor(bindings: ReadonlyMap<string, Binding>, limits: RpcLimits, options: ServeOptions) {
-    this.#bindings = bindings;
-    this.#limits = limits;
-    this.#options = options;
-  }
-
-  /** Serves a connection. `head` are the bytes already read from it. */
-  accept(socket: Socket, client: Partial<Client> & Pick<Client, 'remote'>, head: readonly Uint8Array[] = []): void {
-    // Errors of the socket end in the session's 'close' event; without a listener they would end the process.
-    socket.on('error', () => {});
-    if (socket.destroyed) return;
-    if (this.#closing || this.#sessions.size >= this.#limits.connectionsMax) {
-      socket.destroy();
-      return;
-    }
-    socket.setNoDelay(true);
-    for (const chunk of head.toReversed()) if (chunk.length > 0) socket.unshift(chunk);
-    const session = performServerHandshake(socket, sessionOptions(this.#limits));
-    // The session takes over the handle unchanged, and a socket that was accepted paused is not reading yet. `resume()`
-    // would be wrong: it would discard the bytes in `head` before the session takes them.
-    socket.read(0);
-    session.on('error', () => {});
-    const connection = this.#connectionOf(session, socket, {
-      session: undefined,
-      peer: undefined,
-      clientId: '',
-      ...client,
-    });
-    this.#sessions.set(session, connection);
-    const keepalive = new Keepalive(session, socket, this.#options.timers, this.#limits.keepaliveMs, () => {
-      if (connection.idleTimeout.tick(busyStreams(connection))) void this.#closeSession(session, connection);
-    });
-    session.once('close', () => {
-      keepalive.stop();
-      this.#sessions.delete(session);
-    });
+/** Serves connections directly on `node:http2`. */
+export class WireHost extends SocketHost {
+  protected openSession(connection: ServerConnection): ServerHttp2Session {
+    const session = performServerHandshake(connection.socket, sessionOptions(this.limits));
     session.on('stream', (http, headers) => this.#onStream(http, headers, connection));
-    openWindow(session);
-  }
-
-  #connectionOf(session: ServerHttp2Session, socket: Socket, client: Omit<Client, 'connection'>): ServerConnection {
-    const streams = new Set<ServerWireStream>();
-    const connection = { pendingBytes: () => pendingBytesOf(streams), destroy: () => void socket.destroy() };
-    return {
-      limits: this.#limits,
-      timers: this.#options.timers,
-      isGone: () => session.destroyed || socket.destroyed,
-      client: { ...client, connection },
-      socket,
-      streams,
-      shared: new Map(),
-      idleTimeout: new IdleTimeout(this.#limits),
-    };
-  }
-
-  /** Ends open streams with `unavailable`; resolves when every connection is closed. */
-  async close(): Promise<void> {
-    this.#closing = true;
-    const closed = [...this.#sessions].map(([session, connection]) => this.#closeSession(session, connection));
-    await Promise.all(closed);
-  }
-
-  #closeSession(session: ServerHttp2Session, connection: ServerConnection): Promise<void> {
-    const { timers } = this.#options;
-    return new Promise((resolve) => {
-      const timer = timers.after(closeLingerMs, () => connection.socket.destroy());
-      session.once('close', () => {
-        timer.cancel();
-        resolve();
-      });
-      for (const stream of [...connection.streams]) stream.fail(new RpcError('unavailable', 'the server is closing'));
-      session.close();
-    });
+    return session;
   }
 
   #onStream(http: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: ServerConnection): void {
@@ -129,7 +34,7 @@ export class WireHost {
       return;
     }
     const path = headers[':path'] ?? '';
-    const binding = path === shareMethod.path ? sharing : this.#bindings.get(path);
+    const binding = path === shareMethod.path ? sharing : this.bindings.get(path);
     if (binding === undefined)
       respondStatus(http, new RpcError('unimplemented', `no such method: ${path}`), connection.timers);
     else this.#serve(binding, http, headers, connection);
@@ -137,9 +42,9 @@ export class WireHost {
 
   #serve(binding: Binding, http: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: ServerConnection): void {
     let timeoutMs: number | undefined;
-    let messageBytesMax = connection.limits.messageBytesMax;
+    let messageBytesMax: number;
     try {
-      messageBytesMax = Math.min(messageBytesMax, connection.client.admit?.(binding.path) ?? messageBytesMax);
+      messageBytesMax = this.admit(binding, connection);
       timeoutMs = timeoutOf(headers['grpc-timeout']);
     } catch (error) {
       respondStatus(http, error as RpcError, connection.timers);
@@ -151,7 +56,7 @@ export class WireHost {
         ? connection
         : { ...connection, limits: { ...connection.limits, messageBytesMax } };
     const stream = new ServerWireStream(http, codecs, limited, (error) => {
-      failByHandler(stream, binding.path, error, this.#options);
+      failByHandler(stream, binding.path, error, this.options);
     });
     connection.streams.add(stream);
     connection.idleTimeout.opened();
@@ -164,21 +69,16 @@ export class WireHost {
     const clientId = clientIdOf(headers[clientIdHeader]);
     if (clientId !== connection.client.clientId) connection.client = { ...connection.client, clientId };
     if (binding === sharing) this.#serveCalls(stream, connection);
-    else serveStream(binding, stream, { client: connection.client, timeoutMs }, this.#options);
+    else serveStream(binding, stream, { client: connection.client, timeoutMs }, this.options);
   }
 
   #serveCalls(stream: ServerWireStream, connection: ServerConnection): void {
     const { client, limits, idleTimeout } = connection;
-    const host = { bindings: this.#bindings, client, limits, options: this.#options };
+    const host = { bindings: this.bindings, client, limits, options: this.options };
     const calls = new ServedCalls(stream as RpcStream<unknown, unknown> as RpcStream<CallResponse, CallRequest>, {
       ...host,
       onCall: () => idleTimeout.opened(),
     });
     connection.shared.set(stream, calls);
   }
-}
-
-function busyStreams({ streams, shared }: ServerConnection): number {
-  const idle = [...shared.values()].filter(({ openCount }) => openCount === 0).length;
-  return streams.size - idle;
 }

@@ -1,6 +1,5 @@
 import { constants, type Http2Stream } from 'node:http2';
-import type { Timers } from '@naru/runtime';
-import type { RpcLimits } from '../rpc.ts';
+import type { StreamConnection } from '../socket/socket-channel.ts';
 import { RpcError, type StatusCode } from '../status.ts';
 import { MessageStream, type StreamCodecs } from '../stream/message-stream.ts';
 import { MessageFramer, MessageUnframer } from './message-framing.ts';
@@ -8,21 +7,13 @@ import { MessageFramer, MessageUnframer } from './message-framing.ts';
 /** With this many bytes queued they are written at once, so that sending overlaps with encoding. */
 const batchBytesMax = 262_144;
 
-/** The part of a connection that its streams use. */
-export interface WireConnection {
-  readonly limits: RpcLimits;
-  readonly timers: Timers;
-  /** Distinguishes a lost connection from the end of a single stream. */
-  isGone(): boolean;
-}
-
 /**
  * A gRPC stream on an HTTP/2 stream. Messages that are sent in one turn of the event loop, or during the previous
  * write, are written together.
  */
 export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
   protected readonly http: Http2Stream;
-  protected readonly connection: WireConnection;
+  protected readonly connection: StreamConnection;
   readonly #framer = new MessageFramer();
   readonly #unframer: MessageUnframer;
   #writingBytes = 0;
@@ -32,7 +23,7 @@ export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
   constructor(
     http: Http2Stream,
     codecs: StreamCodecs<Out, In>,
-    connection: WireConnection,
+    connection: StreamConnection,
     whenCompressed: StatusCode,
     onHandlerError: (error: unknown) => void,
   ) {
@@ -139,10 +130,6 @@ export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
       if (!(error instanceof RpcError)) throw error;
       this.fail(error);
     }
-  }
-
-  protected lostConnection(): RpcError {
-    return new RpcError('unavailable', 'the connection closed');
   }
 
   protected truncated(): RpcError {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { type Address, type Connection, NetworkError, type Runtime } from '@naru/runtime';
-import { bindingsByPath } from '../binding.ts';
+import { type Binding, bindingsByPath } from '../binding.ts';
 import {
   type ConnectOptions,
   connectTimeoutMsDefault,
@@ -15,28 +15,40 @@ import {
   type ServiceBinding,
 } from '../rpc.ts';
 import { RpcError } from '../status.ts';
+import type { ServeOptions } from '../stream/serve.ts';
+import { type Dialed, Handshake } from './handshake.ts';
+import type { SocketChannel } from './socket-channel.ts';
+import type { SocketHost } from './socket-host.ts';
 import { clientIdText } from './status-headers.ts';
-import { connectWire } from './wire-channel.ts';
-import { WireHost } from './wire-host.ts';
 
-/** gRPC over HTTP/2 on sockets, with or without TLS. */
-export class WireRpc implements Rpc {
+/** An implementation of gRPC over sockets that are already connected and, with TLS, verified. */
+export interface SocketTransport {
+  host(bindings: ReadonlyMap<string, Binding>, limits: RpcLimits, options: ServeOptions): SocketHost;
+  /** Resolves when the server has responded with HTTP/2. Rejects with `handshake.failure()`. */
+  connect(dialed: Dialed, handshake: Handshake): Promise<SocketChannel>;
+}
+
+/**
+ * gRPC on a real network. The runtime opens and accepts every socket, so TLS, certificate checks and the descriptor
+ * budget are the same for every transport.
+ */
+export class SocketRpc implements Rpc {
   readonly #runtime: Runtime;
+  readonly #transport: SocketTransport;
   readonly #onError: (error: unknown, path: string) => void;
   readonly #clientId: string | undefined;
 
-  constructor(runtime: Runtime, options: RpcOptions) {
+  constructor(runtime: Runtime, transport: SocketTransport, options: RpcOptions) {
     this.#runtime = runtime;
+    this.#transport = transport;
     this.#onError = options.onError ?? (() => {});
     this.#clientId = options.clientId === undefined ? undefined : clientIdText(options.clientId);
   }
 
   async serve(address: Address, services: readonly ServiceBinding[], options: ListenOptions = {}): Promise<RpcServer> {
     const { tls, allowsPlaintext, onHandshake, ...limits } = options;
-    const host = this.#host(services, limits);
-    const accept = (connection: Connection): void => {
-      host.accept(detachSocket(connection), { remote: connection.remote, peer: connection.peer });
-    };
+    const host = this.host(services, limits);
+    const accept = (connection: Connection): void => host.accept(connection, []);
     const listener = await this.#runtime.network.listen(address, accept, { tls, allowsPlaintext, onHandshake });
     return {
       address: listener.address,
@@ -48,7 +60,8 @@ export class WireRpc implements Rpc {
   }
 
   host(services: readonly ServiceBinding[], limits?: Partial<RpcLimits>): RpcHost {
-    const host = this.#host(services, limits);
+    const options = { timers: this.#runtime.timers, onError: this.#onError };
+    const host = this.#transport.host(bindingsByPath(services), { ...defaultRpcLimits, ...limits }, options);
     return {
       accept: (connection, head, { onClose, session, admit } = {}) => {
         const socket = detachSocket(connection);
@@ -71,15 +84,14 @@ export class WireRpc implements Rpc {
       if (!(error instanceof NetworkError)) throw error;
       throw new RpcError('unavailable', error.message, { cause: error });
     }
-    const timeout = { timeoutMs, leftMs: deadlineMs - clock.monotonicMs() };
-    const channel = await connectWire(detachSocket(connection), address, limits, timeout, this.#runtime);
-    channel.clientId = this.#clientId;
-    return channel;
-  }
-
-  #host(services: readonly ServiceBinding[], limits?: Partial<RpcLimits>): WireHost {
-    const options = { timers: this.#runtime.timers, onError: this.#onError };
-    return new WireHost(bindingsByPath(services), { ...defaultRpcLimits, ...limits }, options);
+    const socket = detachSocket(connection);
+    const dialed = { socket, address, limits, time: this.#runtime, clientId: this.#clientId };
+    const handshake = new Handshake(dialed, timeoutMs, deadlineMs - clock.monotonicMs());
+    try {
+      return await this.#transport.connect(dialed, handshake);
+    } finally {
+      handshake.end();
+    }
   }
 }
 

@@ -5,7 +5,7 @@ import type { RpcLimits } from '../rpc.ts';
  * Bytes that a peer may send on a stream before they are read: room for several large messages, yet little memory for a
  * paused stream.
  */
-const streamWindowBytes = 4 * 1_048_576;
+export const streamWindowBytes = 4 * 1_048_576;
 /** Bytes that a peer may have in flight on the whole connection. */
 const sessionWindowBytes = 64 * 1_048_576;
 const frameBytesMax = 1_048_576;

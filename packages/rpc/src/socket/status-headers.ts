@@ -1,8 +1,12 @@
 import { constants, type IncomingHttpHeaders, type IncomingHttpStatusHeader } from 'node:http2';
 import { codeOfStatus, RpcError, type StatusCode, statusNumber } from '../status.ts';
 
-/** Longer messages are truncated, so that they stay below the header limits of the peer. */
 const messageCharactersMax = 1_024;
+
+/** Truncates a long message, so that it stays below the peer's header limits. */
+export function statusMessage(text: string): string {
+  return text.slice(0, messageCharactersMax).toWellFormed();
+}
 
 export function statusHeaders(error: RpcError | undefined): { 'grpc-status': string; 'grpc-message'?: string } {
   if (error === undefined) return { 'grpc-status': '0' };
@@ -50,7 +54,7 @@ export function statusOfReset(resetCode: number): RpcError {
 /** `grpc-message` contains UTF-8 in which `%` and bytes outside printable ASCII are percent-encoded. */
 export function percentEncode(text: string): string {
   let encoded = '';
-  for (const byte of Buffer.from(text.slice(0, messageCharactersMax), 'utf8')) {
+  for (const byte of Buffer.from(statusMessage(text), 'utf8')) {
     const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25;
     encoded += plain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
   }
