@@ -1,5 +1,5 @@
 import { type Logger, silentLogger } from '@naru/observability';
-import { createRpc, type Rpc, coordinator as wire } from '@naru/rpc';
+import { createRpcWith, type Rpc, coordinator as wire } from '@naru/rpc';
 import { type Address, formatAddress, type Runtime, sleep } from '@naru/runtime';
 import { coordinatorStatus } from './administration.ts';
 import { ClientWatch } from './client-watch.ts';
@@ -78,7 +78,7 @@ class ClientSession implements CoordinatorSession {
 
   constructor(runtime: Runtime, options: SessionOptions, logger: Logger) {
     this.#runtime = runtime;
-    this.#rpc = createRpc(runtime);
+    this.#rpc = createRpcWith(options.transport ?? 'built-in', runtime);
     this.#logger = logger;
     this.#options = options;
     this.#timeoutMs = options.timeoutMs ?? defaultSessionTimeoutMs;

@@ -1,3 +1,4 @@
+import type { Transport } from '@naru/rpc';
 import type { CoordinatorReach } from './reach.ts';
 
 /** Identifies a committed change: the Raft index of its log entry. 0: no change yet. */
@@ -110,6 +111,8 @@ export interface SessionOptions {
   readonly signal?: AbortSignal;
   /** Receives the result of every attempt to reach a coordinator. */
   readonly reach?: CoordinatorReach;
+  /** The gRPC implementation. The default is the built-in transport, which short-lived tools load faster. */
+  readonly transport?: Transport;
 }
 
 export type CoordinatorErrorCode =

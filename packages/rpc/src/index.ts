@@ -3,6 +3,7 @@ export { codecOf, type GeneratedMessage } from './codec/codec.ts';
 export { encodeInSteps } from './codec/stepwise.ts';
 export { createRpc, createRpcWith, type Transport } from './create-rpc.ts';
 export * from './definitions.ts';
+export { withReflection } from './grpc-js/reflection.ts';
 export * from './messages.ts';
 export * from './method.ts';
 export * from './rpc.ts';

@@ -50,6 +50,12 @@ export const coordinatorConfigDefinition = defineConfig({
     default: false,
     doc: "Start outside the quorum and wait to be added; 'members' lists the other coordinators.",
   },
+  'coordinator.transport': {
+    type: 'string',
+    oneOf: ['grpc-js', 'built-in'],
+    default: 'grpc-js',
+    doc: 'The gRPC implementation of both ports and of the connections to other coordinators. Nodes with different values can connect to each other.',
+  },
   'security.protocol': {
     type: 'string',
     oneOf: ['PLAINTEXT', 'SSL'],

@@ -8,7 +8,7 @@ import {
   silentLogger,
 } from '@naru/observability';
 import { version } from '@naru/observability/version';
-import { createRpc, type RpcServer, type coordinator as wire } from '@naru/rpc';
+import { createRpcWith, type RpcServer, type coordinator as wire, withReflection } from '@naru/rpc';
 import { type Address, type DiskLock, formatAddress, type Runtime } from '@naru/runtime';
 import { CoordinatorHealth } from './coordinator-conditions.ts';
 import { type CoordinatorConfig, initialMembers } from './coordinator-config.ts';
@@ -219,7 +219,7 @@ function openQuorum(
       electionTimeoutMs: config['election.timeout.ms'],
       heartbeatMs: config['heartbeat.interval.ms'],
       snapshots: { thresholdEntries: config['snapshot.threshold.entries'] },
-      rpc: createRpc(security.runtime),
+      rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,
       refusePeer: security.refusePeer,
       peerServices: [relayService(() => followed.services)],
@@ -255,7 +255,7 @@ function sessionServices(
   follow(log.status());
   const { clock, random } = runtime;
   const recovery = new RecoveryElection(runtime, log, machine, config['recovery.wait.max.ms']);
-  const relays = new SessionRelays(createRpc(security.runtime), log, logger);
+  const relays = new SessionRelays(createRpcWith(config['coordinator.transport'], security.runtime), log, logger);
   return {
     log,
     machine,
@@ -272,5 +272,6 @@ function sessionServices(
 function serveClients(runtime: Runtime, { config, security }: Secured, services: ClientServices): Promise<RpcServer> {
   const address = { host: config['listen.host'], port: config['client.port'] };
   const options = { ...security.listening, messageBytesMax: requestBytesMax };
-  return createRpc(runtime).serve(address, coordinatorService(services, version), options);
+  const bindings = withReflection(coordinatorService(services, version));
+  return createRpcWith(config['coordinator.transport'], runtime).serve(address, bindings, options);
 }

@@ -63,7 +63,8 @@ class GrpcJsChannel extends SocketChannel {
     this.#streams.add(stream);
     call.once('status', () => {
       this.#streams.delete(stream);
-      this.streamClosed();
+      // grpc-js reports a cancellation before it resets the stream, which counts against the server's limit until then.
+      this.timers.nextTurn(() => this.streamClosed());
     });
     return stream;
   }

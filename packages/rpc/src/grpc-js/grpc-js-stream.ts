@@ -1,4 +1,4 @@
-import type { Duplex } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { lostConnection } from '../socket/socket-channel.ts';
 import { statusMessage } from '../socket/status-headers.ts';
 import { codeOfStatus, RpcError, statusNumber } from '../status.ts';
@@ -15,14 +15,14 @@ export interface GrpcJsStreamOptions extends MessageStreamOptions {
 
 /** A stream on a grpc-js call. A unary call is a stream with one message in each direction, as it is on the wire. */
 export abstract class GrpcJsStream<Out, In> extends MessageStream<Out, In> {
-  readonly #call: Duplex;
+  readonly #call: Readable & Writable;
   /** Messages wait here rather than in the call, so that a failure can discard them. */
   #queue: Buffer[] = [];
   #next = 0;
   #pendingBytes = 0;
   #isWriting = false;
 
-  constructor(call: Duplex, codecs: StreamCodecs<Out, In>, options: MessageStreamOptions) {
+  constructor(call: Readable & Writable, codecs: StreamCodecs<Out, In>, options: MessageStreamOptions) {
     super(codecs, options);
     this.#call = call;
     call.on('data', (bytes: Buffer) => this.receivedMessage(bytes));
