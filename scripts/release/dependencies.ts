@@ -46,7 +46,7 @@ function prune(modules: string, processor: Processor): void {
 const developmentFolder = /^(tests?|docs|examples|benchmarks?|deps|\..*)$/;
 
 /** What Node loads, and licences. */
-const neededFile = /^[^.].*\.([cm]?js|json|node)$|^(licen[cs]e|notice|copying)/i;
+const neededFile = /^[^.].*\.([cm]?js|json|node|proto)$|^(licen[cs]e|notice|copying)/i;
 
 function npm(args: readonly string[], cwd: string): void {
   try {
