@@ -7,7 +7,7 @@ import {
   statusHeaders,
   statusOf,
   timeoutOf,
-} from '../../../packages/rpc/src/wire/status-headers.ts';
+} from '../../../packages/rpc/src/socket/status-headers.ts';
 import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 const textLengthMax = 1_024;
