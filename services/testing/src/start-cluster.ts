@@ -96,6 +96,7 @@ class Cluster implements TestCluster {
       'data.dir': join(this.#directory, 'coordinator-1'),
       'client.port': 0,
       'peer.port': 0,
+      'coordinator.transport': 'built-in',
       // Connections never break by accident here: a broker that loses its connection is down or isolated.
       'session.disconnect.grace.ms': 100,
     });
@@ -149,6 +150,7 @@ class Cluster implements TestCluster {
       // The first member of a group starts reading at once.
       'group.initial.rebalance.delay.ms': 0,
       'group.streams.initial.rebalance.delay.ms': 0,
+      'coordinator.transport': 'built-in',
       ...this.#options.settings,
       'broker.id': id,
       'log.dirs': join(this.#directory, `broker-${id}`),

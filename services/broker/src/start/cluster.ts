@@ -13,7 +13,8 @@ import type { BrokerContext } from './broker-context.ts';
 export function coordinatorSessions({ config, health }: BrokerContext): SessionOptions {
   const reach = new CoordinatorReach();
   health.watchCoordinators(reach);
-  return { servers: config['coordinator.connect'], timeoutMs: config['session.timeout.ms'], reach };
+  const transport = config['coordinator.transport'];
+  return { servers: config['coordinator.connect'], timeoutMs: config['session.timeout.ms'], reach, transport };
 }
 
 /** The id that is stored in the data directory. If the directory is new or damaged, it comes from the coordinators. */

@@ -1,6 +1,6 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { LogThreshold } from '@naru/observability';
-import type { Rpc, RpcHost } from '@naru/rpc';
+import { type Rpc, type RpcHost, withReflection } from '@naru/rpc';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { listenerSettingOf } from '../config/listener-settings.ts';
@@ -237,7 +237,7 @@ function grpcHosts(
   return (isForBrokers) => {
     const forBrokers = [fetchServer.binding(), ...unaryServices(fromBrokers, between)];
     const services = [...clientServices(table, shared), ...(isForBrokers ? forBrokers : [])];
-    return rpc.host(services, {
+    return rpc.host(withReflection(services), {
       messageBytesMax: config['socket.request.max.bytes'],
       idleMsMax: config['connections.max.idle.ms'],
       // `ListenerSet` limits the connections.

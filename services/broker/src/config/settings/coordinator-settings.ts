@@ -7,6 +7,12 @@ export const coordinatorSettings = {
     default: ['127.0.0.1:2181'],
     doc: "host:port of each coordinator's client port, separated by commas.",
   },
+  'coordinator.transport': {
+    type: 'string',
+    oneOf: ['grpc-js', 'built-in'],
+    default: 'grpc-js',
+    doc: 'The gRPC implementation of the session with the coordinators. It need not match the value of the coordinators.',
+  },
   'session.timeout.ms': {
     type: 'int',
     default: 6_000,
