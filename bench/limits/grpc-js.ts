@@ -1,66 +1,54 @@
 /**
- * Measures grpc-js with raw buffers and no codec, for comparison with `rpc.ts`. It shows why the data path implements
- * gRPC's wire format itself. Run: node bench/limits/grpc-js.ts
+ * Compares the CPU time of the two gRPC transports, with the client and the server in this process. It shows why records
+ * use the built-in transport. Run: node bench/limits/grpc-js.ts
  */
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import * as grpc from '@grpc/grpc-js';
+import { brokerMethods, createRpcWith, stream, type Transport } from '@naru/rpc';
+import { createNodeRuntime } from '@naru/runtime/node';
 
-const messageBytes = 131_072;
-const seconds = 3;
-const limits = { 'grpc.max_receive_message_length': -1, 'grpc.max_send_message_length': -1 };
+const workloads = [
+  { name: '128 KiB messages, 16 in flight', bytes: 131_072, inFlight: 16, count: 4_000 },
+  { name: '64 B messages, 64 in flight', bytes: 64, inFlight: 64, count: 40_000 },
+  { name: '64 B messages, one at a time', bytes: 64, inFlight: 1, count: 5_000 },
+];
 
-const sink: grpc.MethodDefinition<Buffer, Buffer> = {
-  path: '/naru.bench.Sink/Take',
-  requestStream: true,
-  responseStream: true,
-  requestSerialize: (bytes) => bytes,
-  requestDeserialize: (bytes) => bytes,
-  responseSerialize: (bytes) => bytes,
-  responseDeserialize: (bytes) => bytes,
-};
-
-async function serve(): Promise<void> {
-  const server = new grpc.Server(limits);
-  server.addService(
-    { take: sink },
-    {
-      take: (call: grpc.ServerDuplexStream<Buffer, Buffer>) => {
-        call.on('data', () => {});
-        call.on('end', () => call.end());
-      },
-    },
-  );
-  server.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (_, port) => process.send?.(port));
-}
-
-async function measure(port: number): Promise<number> {
-  const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure(), limits);
-  const stream = client.makeBidiStreamRequest(sink.path, sink.requestSerialize, sink.responseDeserialize);
-  const message = Buffer.alloc(messageBytes, 7);
-  const startedAtMs = performance.now();
-  const deadline = startedAtMs + seconds * 1_000;
-  let sent = 0;
-  const pump = (): void => {
-    let hasRoom = true;
-    while (hasRoom && performance.now() < deadline) {
-      hasRoom = stream.write(message);
-      sent += messageBytes;
-    }
-    if (performance.now() >= deadline) stream.end();
-    else stream.once('drain', pump);
+/** Returns the microseconds of CPU time per request and response. */
+async function measure(transport: Transport, { bytes, inFlight, count }: (typeof workloads)[number]): Promise<number> {
+  const rpc = createRpcWith(transport, createNodeRuntime());
+  const server = await rpc.serve({ host: '127.0.0.1', port: 0 }, [
+    stream(brokerMethods.produce, (produce) =>
+      produce.handle({
+        onMessage: ({ correlationId }) => produce.send({ correlationId, partitions: [], requestBytesMax: undefined }),
+        onClose: () => {},
+      }),
+    ),
+  ]);
+  const channel = await rpc.connect(server.address);
+  const produce = channel.open(brokerMethods.produce);
+  const partitions = [{ topic: 'bench', topicId: '', partition: 0, records: Buffer.alloc(bytes, 7) }];
+  const send = (correlationId: number): void => {
+    if (correlationId <= count) produce.send({ correlationId, acks: 1, timeoutMs: 0, transactionalId: '', partitions });
   };
-  pump();
-  stream.resume();
-  await once(stream, 'end');
-  client.close();
-  return (sent / (performance.now() - startedAtMs)) * 1_000;
+  const before = process.cpuUsage();
+  await new Promise<void>((resolve, reject) => {
+    produce.handle({
+      onMessage: ({ correlationId }) => (correlationId === count ? resolve() : send(correlationId + inFlight)),
+      onClose: reject,
+    });
+    for (let id = 1; id <= inFlight; id += 1) send(id);
+  });
+  const { user, system } = process.cpuUsage(before);
+  await channel.close();
+  await server.close();
+  return (user + system) / count;
 }
 
-if (process.argv.includes('--serve')) await serve();
-else {
-  const child = fork(import.meta.filename, ['--serve']);
-  const [port] = (await once(child, 'message')) as [number];
-  console.log(`grpc-js stream, 128 KiB messages, one way: ${((await measure(port)) / 1e9).toFixed(2)} GB/s`);
-  child.kill();
+const rows: Record<string, Record<string, string>> = {};
+for (const workload of workloads) {
+  for (const transport of ['built-in', 'grpc-js'] as const) {
+    // The first run warms up the compiler.
+    await measure(transport, workload);
+    const microseconds = await measure(transport, workload);
+    rows[workload.name] = { ...rows[workload.name], [transport]: `${microseconds.toFixed(0)} µs` };
+  }
 }
+console.table(rows);
