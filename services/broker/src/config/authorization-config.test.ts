@@ -24,7 +24,7 @@ test('settings of access control without a class are named as without effect', (
   ]);
 });
 
-test.each(['admin', 'Group:ops', 'User:', 'User:a,b;c'])('the super users %j are refused', (text) => {
+test.each(['admin', 'Group:ops', 'User:', 'User:a,b;c'])('the super users %j are rejected', (text) => {
   const parse = () => parseBrokerConfig({ 'broker.id': 1, 'authorizer.class.name': standard, 'super.users': text });
   expect(parse).toThrow(/'super.users' has .* which is not User:name, such as User:admin/);
 });

@@ -13,24 +13,24 @@ export const { settings: authorizationSettings } = defineConfig({
     default: '',
     refuse: (name) => {
       if (name === '' || authorizerClasses.includes(name)) return undefined;
-      return `Java classes cannot be loaded; write ${authorizerClasses[0]} to decide by ACLs`;
+      return `Java classes cannot be loaded; use ${authorizerClasses[0]} to enable ACLs`;
     },
-    doc: `\`${authorizerClasses[0]}\`: ACLs decide what clients may do. Empty: everything is allowed.`,
+    doc: `\`${authorizerClasses[0]}\` enables authorization with ACLs. If empty, all operations are allowed.`,
   },
   'super.users': {
     type: 'string',
     default: '',
-    doc: 'Principals that may do everything, separated by semicolons, such as `User:admin;User:CN=ops,O=example`.',
+    doc: 'Principals that may perform all operations, separated by semicolons, such as `User:admin;User:CN=ops,O=example`.',
   },
   'allow.everyone.if.no.acl.found': {
     type: 'boolean',
     default: false,
-    doc: 'Whether everything is allowed with a resource that has no ACL.',
+    doc: 'Whether all operations are allowed on a resource that has no ACL.',
   },
   'audit.log.file': {
     type: 'string',
     isStatic: true,
-    doc: 'File for refused clients and administrative changes. Default: `audit.log` in node.dir, if there is TLS, SASL or access control.',
+    doc: 'File that records rejected clients and administrative changes. Defaults to `audit.log` in node.dir if TLS, SASL or authorization is enabled.',
   },
 });
 

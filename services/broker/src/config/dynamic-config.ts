@@ -72,7 +72,7 @@ const ownSettings: Settings = Object.fromEntries(
         name,
         {
           ...setting,
-          refuse: () => 'the controller uses it, and any broker may become controller; set it for topics',
+          refuse: () => 'the controller uses it, and any broker may become the controller; set it per topic',
         } as Setting,
       ];
     }
@@ -103,7 +103,7 @@ export const dynamicConfigDefinition = defineConfig(
     [followerRate]: {
       type: 'long',
       min: 0,
-      doc: 'Limit of the replication to the replicas in follower.replication.throttled.replicas of their topics, bytes per second.',
+      doc: 'Maximum replication rate for the replicas that their topics list in follower.replication.throttled.replicas, in bytes per second.',
     },
   },
   (key) => dynamicListenerLimit(key) ?? dynamicListenerTls(key) ?? unsupportedBrokerSetting(key),

@@ -13,16 +13,16 @@ import type { ListenerTlsValues } from './tls-config.ts';
 export const interBrokerSecuritySettings = {
   'inter.broker.listener.name': {
     type: 'string',
-    doc: 'Listener that brokers use to reach each other; default: the one with the name in security.inter.broker.protocol.',
+    doc: 'Name of the listener that brokers use to connect to each other. Defaults to the listener named after security.inter.broker.protocol.',
   },
   'security.inter.broker.protocol': {
     type: 'string',
     oneOf: securityProtocols,
-    doc: 'Protocol of the listener that brokers use to reach each other, if inter.broker.listener.name is not set; default: PLAINTEXT.',
+    doc: 'Security protocol for connections between brokers if inter.broker.listener.name is not set. Defaults to PLAINTEXT.',
   },
   'inter.broker.former.listener.name': {
     type: 'string',
-    doc: 'Another listener at which this broker still serves other brokers, while the cluster changes to inter.broker.listener.name.',
+    doc: 'A second listener on which this broker still accepts other brokers while the cluster migrates to inter.broker.listener.name.',
   },
   ...brokerPrincipalsSetting,
   'coordinator.security.protocol': {
@@ -30,7 +30,7 @@ export const interBrokerSecuritySettings = {
     oneOf: ['PLAINTEXT', 'SSL'],
     anyCase: true,
     default: 'PLAINTEXT',
-    doc: 'SSL: connections to the coordinators use TLS, with the certificate and the authorities of the ssl.* settings without a prefix.',
+    doc: 'Security protocol for connections to the coordinators. SSL uses the certificate and the CAs from the ssl.* settings without a listener prefix.',
   },
 } as const satisfies Settings;
 
@@ -53,13 +53,16 @@ export function brokerPrincipalsOf(
   const tls = listenerTls.get(interBroker);
   if (tls === undefined) return principals;
   if (principals === undefined) {
-    const fix = `set ${key} to whom the certificates of your brokers name, such as User:CN=broker-{id},O=Example`;
+    const fix = `set ${key} to the principals in the certificates of your brokers, such as User:CN=broker-{id},O=Example`;
     throw new ConfigError(key, `brokers use listener ${interBroker} with SSL, but '${key}' is missing: ${fix}`);
   }
   if (tls['ssl.client.auth'] === 'none') {
     const own = `listener.name.${interBroker.toLowerCase()}.ssl.client.auth`;
     const fix = `set ${own}=required, or requested if clients without a certificate use this listener, too`;
-    throw new ConfigError('ssl.client.auth', `brokers must show their certificates on listener ${interBroker}: ${fix}`);
+    throw new ConfigError(
+      'ssl.client.auth',
+      `brokers must present their certificates on listener ${interBroker}: ${fix}`,
+    );
   }
   return principals;
 }

@@ -70,11 +70,11 @@ describe('listeners (KIP-103)', () => {
     [{ 'advertised.listeners': 'PLAINTEXT://[::]:9092' }, 'cannot use the nonroutable meta-address ::'],
     [
       { ...two, 'advertised.listeners': 'SECURE://a:1,INTERNAL://a:2' },
-      'must be the listeners that are defined in listeners, or some of them: found SECURE,INTERNAL, defined are EXTERNAL,INTERNAL',
+      'must be a subset of the listeners that are defined in listeners: found SECURE,INTERNAL, but listeners defines EXTERNAL,INTERNAL',
     ],
     [
       { ...two, 'advertised.listeners': 'EXTERNAL://a:1' },
-      'inter.broker.listener.name must be a listener name defined in advertised.listeners: it is INTERNAL, defined are EXTERNAL',
+      'inter.broker.listener.name must be a listener name defined in advertised.listeners: it is INTERNAL, but the defined names are EXTERNAL',
     ],
     [
       { ...own, listeners: 'EXTERNAL://a:1', 'inter.broker.listener.name': 'INTERNAL' },
@@ -86,18 +86,18 @@ describe('listeners (KIP-103)', () => {
       'set listener.name.ssl.ssl.client.auth=required',
     ],
     [{ 'broker.principals': 'User:CN=b' }, "'broker.principals' protects nothing, because no listener uses SSL"],
-    [{ 'inter.broker.former.listener.name': 'PLAINTEXT' }, 'must be another listener than PLAINTEXT'],
+    [{ 'inter.broker.former.listener.name': 'PLAINTEXT' }, 'must differ from PLAINTEXT'],
     [{ 'inter.broker.former.listener.name': 'OLD' }, 'must be a listener name defined in listeners: it is OLD'],
     [
       { ...own, listeners: 'SECURE://a:1', 'inter.broker.listener.name': 'SECURE' },
-      'brokers do not log in at each other',
+      'brokers do not use SASL with each other',
     ],
     [{ 'listener.security.protocol.map': 'A:TLS' }, 'has the unknown security protocol TLS; there are PLAINTEXT, SSL'],
     [{ 'listener.security.protocol.map': 'A' }, "has 'A', which is not NAME:PROTOCOL"],
     [{ 'listener.security.protocol.map': 'A:SSL,a:SSL' }, 'names listener A twice'],
     [{ ...two, 'security.inter.broker.protocol': 'PLAINTEXT' }, 'only one of inter.broker.listener.name and'],
     [{ 'max.connections.per.ip.overrides': '127.0.0.1' }, "has '127.0.0.1', which is not address:count"],
-  ])('%j is refused', (settings, message) => {
+  ])('%j is rejected', (settings, message) => {
     expect(() => parse(settings)).toThrow(message);
   });
 

@@ -47,7 +47,7 @@ export function parseListeners(settings: ListenerSettings): Listeners {
   const advertised = given === undefined ? bound : endpointsOf('advertised.listeners', given, protocols);
   requireAdvertisable(bound, advertised);
   const interBroker = interBrokerOf(settings, advertised);
-  refuseLogins(interBroker, bound);
+  rejectSasl(interBroker, bound);
   return { bound, advertised, interBroker, formerInterBroker: formerInterBrokerOf(settings, interBroker, bound) };
 }
 
@@ -68,7 +68,10 @@ function protocolsByName(items: readonly string[]): ReadonlyMap<string, Security
     if (name === '' || value === undefined || rest.length > 0)
       fail(key, `'${key}' has '${item}', which is not NAME:PROTOCOL`);
     if (protocol === undefined) {
-      fail(key, `'${key}' has the unknown security protocol ${value}; there are ${securityProtocols.join(', ')}`);
+      fail(
+        key,
+        `'${key}' has the unknown security protocol ${value}; valid protocols are ${securityProtocols.join(', ')}`,
+      );
     }
     if (protocols.has(name)) fail(key, `'${key}' names listener ${name} twice`);
     protocols.set(name, protocol);
@@ -124,7 +127,7 @@ function requireAdvertisable(bound: readonly Endpoint[], advertised: readonly En
     if (!bound.some((endpoint) => endpoint.listener === listener)) {
       fail(
         key,
-        `${key} must be the listeners that are defined in listeners, or some of them: found ${namesOf(advertised)}, defined are ${namesOf(bound)}`,
+        `${key} must be a subset of the listeners that are defined in listeners: found ${namesOf(advertised)}, but listeners defines ${namesOf(bound)}`,
       );
     }
     if (address.host === '0.0.0.0' || address.host === '::') {
@@ -137,12 +140,12 @@ function requireAdvertisable(bound: readonly Endpoint[], advertised: readonly En
 }
 
 /** Brokers authenticate with certificates, not with SASL. */
-function refuseLogins(interBroker: string, bound: readonly Endpoint[]): void {
+function rejectSasl(interBroker: string, bound: readonly Endpoint[]): void {
   const protocol = bound.find(({ listener }) => listener === interBroker)?.protocol;
   if (protocol === 'PLAINTEXT' || protocol === 'SSL') return;
   fail(
     'inter.broker.listener.name',
-    `brokers do not log in at each other, but listener ${interBroker} uses ${protocol}: ${brokersNeedTls}`,
+    `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}: ${brokersNeedTls}`,
   );
 }
 
@@ -154,11 +157,14 @@ function formerInterBrokerOf(
   const key = 'inter.broker.former.listener.name';
   const name = settings[key]?.toUpperCase();
   if (!name) return undefined;
-  if (name === interBroker) fail(key, `${key} must be another listener than ${interBroker}, which brokers use now`);
+  if (name === interBroker) fail(key, `${key} must differ from ${interBroker}, the current inter-broker listener`);
   if (!bound.some(({ listener }) => listener === name)) {
-    fail(key, `${key} must be a listener name defined in listeners: it is ${name}, defined are ${namesOf(bound)}`);
+    fail(
+      key,
+      `${key} must be a listener name defined in listeners: it is ${name}, but the defined names are ${namesOf(bound)}`,
+    );
   }
-  refuseLogins(name, bound);
+  rejectSasl(name, bound);
   return name;
 }
 
@@ -172,7 +178,7 @@ function interBrokerOf(settings: ListenerSettings, advertised: readonly Endpoint
   if (!advertised.some(({ listener }) => listener === name)) {
     fail(
       key,
-      `${key} must be a listener name defined in advertised.listeners: it is ${name}, defined are ${namesOf(advertised)}`,
+      `${key} must be a listener name defined in advertised.listeners: it is ${name}, but the defined names are ${namesOf(advertised)}`,
     );
   }
   return name;

@@ -35,10 +35,10 @@ test('the limits of a listener, from the file and while the broker runs: those o
   expect(limits()).toEqual([100, 20]);
 });
 
-test('a wrong limit is refused by its whole name, and one of an unknown listener has no effect', () => {
+test('an invalid limit is rejected under its full name, and a limit of an unknown listener has no effect', () => {
   expect(() => parseBrokerConfig({ ...settings, [connections]: 'many' })).toThrow(`'${connections}'`);
   expect(() => dynamicConfigDefinition.parseValue(rate as never, '0')).toThrow(`'${rate}'`);
   expect(parseBrokerConfig({ ...settings, 'listener.name.x.max.connections': '1' }).remarks).toEqual([
-    'without effect: listener.name.x.max.connections (there are only listeners CLIENTS, BROKERS)',
+    'without effect: listener.name.x.max.connections (the only listeners are CLIENTS, BROKERS)',
   ]);
 });

@@ -7,12 +7,12 @@ const definition = defineConfig({
   'max.connections': {
     type: 'int',
     min: 1,
-    doc: 'Limit of open connections on this listener.',
+    doc: 'Maximum number of open connections on this listener.',
   },
   'max.connection.creation.rate': {
     type: 'int',
     min: 1,
-    doc: 'New connections that this listener accepts per second; further ones wait.',
+    doc: 'Maximum number of new connections that this listener accepts per second. Further connections are delayed.',
   },
 });
 
@@ -62,8 +62,7 @@ export function listenerLimitsOf(
     else if (limit !== undefined) limits.set(key.toLowerCase(), limit);
   }
   const there = listeners.map((one) => one.listener).join(', ');
-  const remarks =
-    unused.length === 0 ? [] : [`without effect: ${unused.join(', ')} (there are only listeners ${there})`];
+  const remarks = unused.length === 0 ? [] : [`without effect: ${unused.join(', ')} (the only listeners are ${there})`];
   return { limits, remarks };
 }
 

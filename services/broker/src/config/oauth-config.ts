@@ -12,47 +12,47 @@ import { parseJaas } from '@naru/kafka-protocol';
 export const oauthSettings = {
   'sasl.oauthbearer.jwks.endpoint.url': {
     type: 'string',
-    doc: 'Where the public keys of the issuer of tokens are: an https URL, or a file as file:///path. Needed for OAUTHBEARER.',
+    doc: "Location of the token issuer's public keys (JWKS), as an https URL or as file:///path. Required for OAUTHBEARER.",
   },
   'sasl.oauthbearer.expected.issuer': {
     type: 'string',
-    doc: 'The issuer (claim iss) of the tokens that are accepted. Needed for OAUTHBEARER.',
+    doc: 'The issuer (iss claim) that accepted tokens must have. Required for OAUTHBEARER.',
   },
   'sasl.oauthbearer.expected.audience': {
     type: 'list',
     default: [],
-    doc: 'Tokens must be for one of these audiences (claim aud). Needed for OAUTHBEARER.',
+    doc: 'A token must name one of these audiences (aud claim). Required for OAUTHBEARER.',
   },
-  'sasl.oauthbearer.sub.claim.name': { type: 'string', default: 'sub', doc: 'The claim that names the user.' },
+  'sasl.oauthbearer.sub.claim.name': { type: 'string', default: 'sub', doc: 'The claim that contains the user name.' },
   'sasl.oauthbearer.scope.claim.name': {
     type: 'string',
     default: 'scope',
-    doc: 'The claim with the scopes. Without effect: ACLs decide what a user may do.',
+    doc: 'The claim that contains the scopes. It has no effect, because only ACLs determine the permissions of a user.',
   },
   'sasl.oauthbearer.clock.skew.seconds': {
     type: 'int',
     default: 30,
     min: 0,
     max: 3_600,
-    doc: 'How far the clocks of the issuer and of this broker may differ, seconds.',
+    doc: 'Maximum difference between the clocks of the issuer and this broker, in seconds.',
   },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': {
     type: 'long',
     default: 3_600_000,
     min: 100,
-    doc: "Interval at which the issuer's keys are fetched again, milliseconds.",
+    doc: "Interval at which the issuer's keys are fetched again, in milliseconds.",
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': {
     type: 'long',
     default: 100,
     min: 1,
-    doc: "Pause after the first failed attempt to fetch the issuer's keys; doubles each time. Milliseconds.",
+    doc: "Initial backoff after a failed attempt to fetch the issuer's keys, in milliseconds. It doubles after each failure.",
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': {
     type: 'long',
     default: 10_000,
     min: 1,
-    doc: "Longest pause after a failed attempt to fetch the issuer's keys, milliseconds.",
+    doc: "Maximum backoff after a failed attempt to fetch the issuer's keys, in milliseconds.",
   },
 } as const satisfies Settings;
 
@@ -101,7 +101,7 @@ export function oauthOf({ listener, general, own, written, jaas }: OauthInput): 
   const given = Object.keys(own).map((key) => [key, checked.values[key as keyof OauthValues]]);
   const values: OauthValues = { ...general, ...Object.fromEntries(given) };
   const need = (key: string, fix: string): ConfigError =>
-    new ConfigError(nameOf(key), `listener ${listener} has logins with OAUTHBEARER, which need '${key}': ${fix}`);
+    new ConfigError(nameOf(key), `listener ${listener} uses OAUTHBEARER, which requires '${key}': ${fix}`);
   const issuer = values['sasl.oauthbearer.expected.issuer'] ?? '';
   if (issuer === '') problems.add([need('sasl.oauthbearer.expected.issuer', "the claim 'iss' of the issuer's tokens")]);
   const audiences = values['sasl.oauthbearer.expected.audience'].filter((one) => one !== '');
@@ -132,7 +132,7 @@ function keysUrlOf(key: string, text: string): URL {
   if (url?.protocol === 'https:' || (url?.protocol === 'file:' && url.host === '')) return url;
   const reason =
     url?.protocol === 'http:'
-      ? 'keys that arrive without TLS could be those of an attacker; use https, or save the keys to a file'
+      ? 'keys that are fetched without TLS could be forged; use https, or save the keys to a file'
       : 'write https://… or file:///path';
   throw new ConfigError(key, `'${key}' is '${text}', which cannot be used: ${reason}`);
 }

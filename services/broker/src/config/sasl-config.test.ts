@@ -46,7 +46,7 @@ describe('OAUTHBEARER', () => {
     });
   });
 
-  test('a broker does not start without what makes a token worth something, and names all that is missing', () => {
+  test('a broker does not start without the settings that token validation requires, and names all that are missing', () => {
     for (const key of Object.keys(issuer)) {
       expect(() => parse({ ...issuer, [key]: '' }), key).toThrow(`which need '${key}'`);
     }
@@ -61,8 +61,8 @@ describe('OAUTHBEARER', () => {
     [{ [`${own}server.callback.handler.class`]: 'com.example.Handler' }, 'Java classes cannot be loaded'],
     [{ [`${own}jaas.config`]: `${kafka}OAuthBearerLoginModule required unsecuredValidatorX="1";` }, 'never accepted'],
     [{ [`${own}jaas.config`]: 'org.x.PlainLoginModule required;' }, 'OAuthBearerLoginModule required'],
-    [{ 'sasl.oauthbearer.jwt.validator.class': 'com.example.Lenient' }, 'tokens are always checked'],
-  ])('%j is refused', (input, message) => {
+    [{ 'sasl.oauthbearer.jwt.validator.class': 'com.example.Lenient' }, 'tokens are always validated'],
+  ])('%j is rejected', (input, message) => {
     expect(() => parse({ ...issuer, ...input })).toThrow(ConfigError);
     expect(() => parse({ ...issuer, ...input })).toThrow(message);
   });
@@ -73,19 +73,19 @@ describe('OAUTHBEARER', () => {
   });
 });
 
-describe('certificates of clients that log in', () => {
+describe('certificates of clients that use SASL', () => {
   const plain = { 'sasl.enabled.mechanisms': 'PLAIN', 'ssl.truststore.location': '/ca.pem' };
 
   test('are demanded by the general setting, too, and a remark says how to change that', () => {
     const general = { ...plain, 'ssl.client.auth': 'required' };
-    const fix = 'set listener.name.clients.ssl.client.auth=none if a login is enough';
+    const fix = 'set listener.name.clients.ssl.client.auth=none if SASL authentication is sufficient';
     expect(parse(general).listenerTls.get('CLIENTS')).toMatchObject({ 'ssl.client.auth': 'required' });
     expect(parse(general).remarks).toContainEqual(expect.stringContaining(fix));
     const explicit = parse({ ...general, 'listener.name.clients.ssl.client.auth': 'required' });
     expect(explicit.remarks).not.toContainEqual(expect.stringContaining(fix));
   });
 
-  test('need no general mapping rule, because the login names the user', () => {
+  test('need no general mapping rule, because SASL determines the user', () => {
     const rules = 'RULE:^CN=broker-.*$/x/';
     const rulesIn = (input: Input) =>
       parse({ ...plain, ...input }).listenerTls.get('CLIENTS')?.['ssl.principal.mapping.rules'];
@@ -94,7 +94,7 @@ describe('certificates of clients that log in', () => {
   });
 });
 
-test('brokers that are to log in at each other do not start, and the error has the settings for TLS between them', () => {
+test('a broker with SASL on the inter-broker listener does not start, and the error lists the settings for TLS instead', () => {
   const fix = 'set inter.broker.listener.name=BROKERS, broker.principals';
   expect(() => parse({ ...issuer, 'sasl.mechanism.inter.broker.protocol': 'PLAIN' })).toThrow(fix);
   expect(() => parse({ ...issuer, 'inter.broker.listener.name': 'CLIENTS' })).toThrow(fix);

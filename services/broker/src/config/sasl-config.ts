@@ -11,25 +11,25 @@ export const { settings: saslSettings } = defineConfig({
   'sasl.enabled.mechanisms': {
     type: 'list',
     default: [],
-    doc: `How clients log in on SASL listeners: ${saslMechanisms.join(', ')}.`,
+    doc: `The mechanisms that are enabled on SASL listeners. Supported mechanisms: ${saslMechanisms.join(', ')}.`,
   },
   'sasl.server.max.receive.size': {
     type: 'int',
     default: 65_536,
     min: 1_024,
-    doc: 'Limit of what a client may send before it has logged in, bytes.',
+    doc: 'Maximum amount of data that a client may send before it has authenticated, in bytes.',
   },
   'connections.max.reauth.ms': {
     type: 'long',
     default: 0,
     min: 0,
-    doc: 'A client has to log in again after this time, milliseconds; 0: never.',
+    doc: 'Time after which a client must re-authenticate, in milliseconds. 0 disables re-authentication.',
   },
   'connection.failed.authentication.delay.ms': {
     type: 'int',
     default: 100,
     min: 0,
-    doc: 'How long the answer to a failed login is held back, milliseconds.',
+    doc: 'Delay before the broker responds to a failed authentication, in milliseconds.',
   },
   ...oauthSettings,
 });
@@ -112,7 +112,7 @@ export function saslOfListeners(
 ): ReadonlyMap<string, ListenerSasl> {
   for (const { key, listener } of settings) {
     if (endpoints.some((endpoint) => endpoint.listener === listener)) continue;
-    problems.attempt(() => fail(key, `'${key}' is about a listener ${listener}, which 'listeners' does not have`));
+    problems.attempt(() => fail(key, `'${key}' refers to listener ${listener}, which is not defined in 'listeners'`));
   }
   const logins = new Map<string, ListenerSasl>();
   for (const { listener, protocol } of endpoints) {
@@ -163,7 +163,7 @@ function openPasswords(endpoints: readonly Endpoint[], logins: ReadonlyMap<strin
   return open.flatMap(({ listener }) => {
     const mechanisms = logins.get(listener)?.mechanisms.filter((name) => readable[name] !== undefined) ?? [];
     return mechanisms.map((name) => {
-      return `listener ${listener}: ${name} sends ${readable[name]} that the network can read; SCRAM does not`;
+      return `listener ${listener}: ${name} sends ${readable[name]} unencrypted over the network; SCRAM does not`;
     });
   });
 }
@@ -171,17 +171,20 @@ function openPasswords(endpoints: readonly Endpoint[], logins: ReadonlyMap<strin
 function mechanismsOf(listener: string, names: readonly string[]): readonly SaslMechanism[] {
   const key = 'sasl.enabled.mechanisms';
   const known = saslMechanisms.join(', ');
-  if (names.length === 0) fail(key, `listener ${listener} needs '${key}' with the ways to log in: ${known}`);
+  if (names.length === 0)
+    fail(key, `listener ${listener} requires '${key}' with one or more of these mechanisms: ${known}`);
   return names.map((name) => {
     const mechanism = saslMechanisms.find((one) => one === name);
-    return mechanism ?? fail(key, `'${key}' has ${name}, which is not supported; there are ${known}`);
+    return mechanism ?? fail(key, `'${key}' has ${name}, which is not supported; supported mechanisms are ${known}`);
   });
 }
 
 function validMsOf(settings: readonly ListenerSaslSetting[]): number | undefined {
   const limits = settings
     .filter(({ name }) => name === 'connections.max.reauth.ms')
-    .map(({ key, value }) => (/^\d{1,15}$/.test(value) ? Number(value) : fail(key, `'${key}' must be milliseconds`)));
+    .map(({ key, value }) =>
+      /^\d{1,15}$/.test(value) ? Number(value) : fail(key, `'${key}' must be a number of milliseconds`),
+    );
   const positive = limits.filter((limit) => limit > 0);
   return limits.length === 0 ? undefined : Math.min(...positive, ...(positive.length === 0 ? [0] : []));
 }
@@ -190,7 +193,10 @@ function validMsOf(settings: readonly ListenerSaslSetting[]): number | undefined
 function checkEntries(settings: readonly ListenerSaslSetting[]): void {
   for (const { key, name, mechanism, value } of settings) {
     if (name.endsWith('.class') && !(mechanism === 'OAUTHBEARER' && oauthHandler.test(value))) {
-      fail(key, `'${key}' cannot be used: Java classes cannot be loaded; logins are always checked, so remove it`);
+      fail(
+        key,
+        `'${key}' cannot be used: Java classes cannot be loaded; credentials are always verified, so remove it`,
+      );
     }
     if (name !== 'sasl.jaas.config') continue;
     const module = loginModules[mechanism as SaslMechanism];

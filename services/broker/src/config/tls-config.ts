@@ -18,22 +18,22 @@ export const listenerTlsSettings = {
     type: 'string',
     oneOf: ['none', 'requested', 'required'],
     default: 'none',
-    doc: 'Whether clients show a certificate. With requested, a client without one is User:ANONYMOUS.',
+    doc: 'Whether clients must present a certificate. With requested, a client without a certificate is User:ANONYMOUS.',
   },
   'ssl.principal.mapping.rules': {
     type: 'string',
     default: 'DEFAULT',
-    doc: "Rules that make user names of the subjects of clients' certificates: RULE:pattern/replacement/[LU] or DEFAULT, separated by commas. The first that matches applies; without a match the client is refused.",
+    doc: 'Rules that map the subject of a client certificate to a user name: RULE:pattern/replacement/[LU] or DEFAULT, separated by commas. The first matching rule applies. A client that matches no rule is rejected.',
   },
   'ssl.allow.dn.changes': {
     type: 'boolean',
     default: false,
-    doc: 'Whether a renewed certificate may have another subject than the one before.',
+    doc: 'Whether a renewed certificate may have a different subject from the previous certificate.',
   },
   'ssl.allow.san.changes': {
     type: 'boolean',
     default: false,
-    doc: 'Whether a renewed certificate may lack names that the one before had.',
+    doc: 'Whether a renewed certificate may omit subject alternative names of the previous certificate.',
   },
 } as const satisfies Settings;
 
@@ -128,8 +128,8 @@ export function clientAuthRemarks(
   return listeners
     .filter(({ listener, protocol }) => protocol === 'SASL_SSL' && ofListeners.get(listener)?.[key] === undefined)
     .map(({ listener }) => {
-      const fix = `set listener.name.${listener.toLowerCase()}.${key}=none if a login is enough`;
-      return `${key}=required turns away clients of listener ${listener} that only log in: ${fix}`;
+      const fix = `set listener.name.${listener.toLowerCase()}.${key}=none if SASL authentication is sufficient`;
+      return `${key}=required rejects clients of listener ${listener} that authenticate only with SASL: ${fix}`;
     });
 }
 
@@ -160,7 +160,7 @@ export function dynamicListenerTls(key: string): Setting | undefined {
   if (staticKeys.includes(ownKey)) return { ...setting, isStatic: true } as Setting;
   if (!setting.isSecret || ownKey === 'ssl.truststore.certificates') return setting;
   const reason =
-    'the coordinators would store it in plain text; renew the file of the keystore instead, which is noticed';
+    'the coordinators would store it in plain text; replace the keystore file instead, which is reloaded automatically';
   return { ...setting, refuse: () => reason } as Setting;
 }
 

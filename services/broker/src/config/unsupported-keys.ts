@@ -34,7 +34,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   { keys: 'zookeeper.*', reason: 'there is no ZooKeeper; coordinator.connect and session.timeout.ms are used instead' },
   {
     keys: 'replication.quota.*',
-    reason: 'the throttle of the replication is exact, without samples',
+    reason: 'replication throttling is exact and uses no samples',
   },
   {
     keys: `
@@ -49,7 +49,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     keys: `
       transaction.partition.verification.enable add.partitions.to.txn.* transaction.state.log.load.buffer.size
       transaction.remove.expired.transaction.cleanup.interval.ms`,
-    reason: 'the partitions of a transaction are always verified, and nothing about it needs tuning',
+    reason: 'the partitions of a transaction are always verified, and verification needs no tuning',
   },
   {
     keys: 'share.* group.share.* errors.deadletterqueue.*',
@@ -61,7 +61,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
       group.streams.assignors group.streams.min.assignment.interval.ms group.streams.max.assignment.interval.ms
       group.streams.num.warmup.replicas group.streams.max.warmup.replicas group.streams.task.offset.interval.ms
       group.streams.min.task.offset.interval.ms group.streams.rack.aware.assignment.tags group.streams.topology.*`,
-    reason: 'streams groups have one sticky assignor, which runs at once and has no warm-up tasks, tags or plugins',
+    reason: 'streams groups have one sticky assignor, which runs immediately and has no warm-up tasks, tags or plugins',
   },
   {
     keys: 'group.coordinator.new.enable group.coordinator.rebalance.protocols',
@@ -132,13 +132,13 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   {
     keys: `
       sasl.* delegation.token.* password.encoder.*`,
-    reason: 'there are no such logins',
+    reason: 'these authentication methods are not supported',
   },
   {
     keys: `
       ssl.protocol ssl.provider ssl.keymanager.algorithm ssl.trustmanager.algorithm
       ssl.secure.random.implementation`,
-    reason: 'a choice among the implementations of Java',
+    reason: 'it selects a Java implementation',
   },
   {
     keys: 'leader.replication.throttled.rate',
@@ -150,11 +150,11 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   },
   {
     keys: 'listener.name.*',
-    reason: 'single listeners have only limits for connections, and settings for TLS and logins',
+    reason: 'only connection limits, TLS settings and SASL settings can be set per listener',
   },
   {
     keys: 'config.providers',
-    reason: 'only references in the properties file of a broker are replaced, when it starts',
+    reason: 'references are replaced only in the properties file of a broker, at startup',
   },
   {
     keys: 'confluent.* cruise.control.* strimzi.* automq.* autobalancer.* elasticstream.* s3.*',
@@ -163,7 +163,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   },
   { keys: 'eligible.leader.replicas.enable', reason: 'eligible leader replicas (KIP-966) are always enabled' },
   { keys: 'unclean.leader.election.interval.ms', reason: 'the controller elects a leader as soon as possible' },
-  { keys: 'unstable.* alter.config.policy.kraft.compatibility.enable', reason: 'there are no such features' },
+  { keys: 'unstable.* alter.config.policy.kraft.compatibility.enable', reason: 'these features do not exist' },
 ];
 
 export const refusedKeys: readonly (UnsupportedKeys & {
@@ -172,22 +172,22 @@ export const refusedKeys: readonly (UnsupportedKeys & {
 })[] = [
   {
     keys: 'transaction.two.phase.commit.enable',
-    reason: 'a transaction cannot take part in the commit of another system',
+    reason: 'a transaction cannot participate in the two-phase commit of another system',
     harmless: /^false$/i,
   },
   {
     keys: 'sasl.jaas.config',
-    reason: 'write it for a listener and a mechanism, as listener.name.<name>.plain.sasl.jaas.config',
+    reason: 'set it for a listener and a mechanism, as listener.name.<name>.plain.sasl.jaas.config',
   },
   {
     keys: 'sasl.*.callback.handler.class',
-    reason: 'Java classes cannot be loaded; the logins that there are need none',
+    reason: 'Java classes cannot be loaded; the supported mechanisms need none',
     harmless:
       /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/,
   },
   {
     keys: 'sasl.oauthbearer.jwt.validator.class',
-    reason: 'Java classes cannot be loaded; tokens are always checked',
+    reason: 'Java classes cannot be loaded; tokens are always validated',
     harmless: /^org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator$/,
   },
   {
@@ -199,16 +199,16 @@ export const refusedKeys: readonly (UnsupportedKeys & {
     keys: `
       sasl.login.class delegation.token.master.key delegation.token.secret.key password.encoder.secret
       listener.name.*.sasl.* security.providers`,
-    reason: 'there are no such logins; see sasl.enabled.mechanisms for those that there are',
+    reason: 'these authentication methods are not supported; see sasl.enabled.mechanisms for the supported mechanisms',
   },
   {
     keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol',
-    reason: `brokers know each other by certificates and do not log in: ${brokersNeedTls}`,
+    reason: `brokers authenticate to each other with certificates, not with SASL: ${brokersNeedTls}`,
     harmless: /^GSSAPI$/,
   },
   {
     keys: 'principal.builder.class',
-    reason: 'Java classes cannot be loaded; ssl.principal.mapping.rules makes user names of certificates',
+    reason: 'Java classes cannot be loaded; ssl.principal.mapping.rules maps certificates to user names',
     harmless: /\.DefaultKafkaPrincipalBuilder$/,
   },
   {

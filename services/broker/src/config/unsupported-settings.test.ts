@@ -78,7 +78,7 @@ test.each([
   ['authorizer.class.name', 'com.example.RangerAuthorizer', 'Java classes cannot be loaded'],
   ['remote.log.storage.system.enable', 'true', 'tiered storage is not supported'],
   ['advertised.host.name', 'b1', "use 'listeners' and 'advertised.listeners'"],
-])('%s=%s requests an unsupported feature, and is refused with the reason', (key, value, reason) => {
+])('%s=%s requests an unsupported feature, and is rejected with the reason', (key, value, reason) => {
   const parse = () => parseBrokerConfig({ 'broker.id': 1, [key]: value });
   expect(parse).toThrow(ConfigError);
   expect(parse).toThrow(`configuration '${key}' cannot be used: `);
@@ -126,7 +126,7 @@ test('one error names all problems', () => {
   expect(problems.map(({ key }) => key).sort()).toEqual([...Object.keys(input), 'broker.id'].sort());
 });
 
-test('a misspelled key is refused with the nearest name', () => {
+test('a misspelled key is rejected with the nearest name', () => {
   expect(() => parseBrokerConfig({ 'broker.id': 1, 'log.retention.hour': 1 })).toThrow(
     "did you mean 'log.retention.hours'?",
   );
@@ -138,7 +138,7 @@ const ofKafka = readFileSync(new URL('testing/kafka-settings.txt', import.meta.u
   .filter((line) => line !== '' && !line.startsWith('#'))
   .map((line) => ({ key: line.split(' ')[0] as string, isDynamic: line.endsWith(' dynamic') }));
 
-test('every broker setting of Kafka 3.9 to 4.4 is supported, or is ignored or refused with a reason', () => {
+test('every broker setting of Kafka 3.9 to 4.4 is supported, or is ignored or rejected with a reason', () => {
   const unknown = ofKafka.filter(({ key }) => {
     const { settings, remarks } = supportedSettings({ [key]: 'something' }, ownKeys);
     const isPlugin = remarks.some((remark) => remark.includes(pluginReason));
@@ -148,7 +148,7 @@ test('every broker setting of Kafka 3.9 to 4.4 is supported, or is ignored or re
   expect(unknown).toEqual([]);
 });
 
-test('a setting that is dynamic in Kafka 4.4 can be changed here, or is unused or refused with a reason; all others are static', () => {
+test('a setting that is dynamic in Kafka 4.4 can be changed here, or is unused or rejected with a reason; all others are static', () => {
   const settingOf = (key: string) => dynamicConfigDefinition.settingOf(key);
   const other = ofKafka.filter(({ key, isDynamic }) => isDynamic === (settingOf(key)?.isStatic ?? false));
   // Listeners are bound, and their SASL settings are read, only at startup.
@@ -161,7 +161,7 @@ test('no supported setting is taken for an unsupported one', () => {
   expect(supportedSettings(own, ownKeys)).toEqual({ settings: own, remarks: [], refused: [] });
 });
 
-test('settings of plug-ins and other vendors are ignored, misspelled ones are refused', () => {
+test('settings of plug-ins and other vendors are ignored, misspelled ones are rejected', () => {
   const added = {
     'confluent.license.topic.replication.factor': 1,
     'opa.authorizer.url': 'http://opa',
@@ -177,7 +177,7 @@ test('settings of plug-ins and other vendors are ignored, misspelled ones are re
   }
 });
 
-test('settings that tune TLS and SASL are ignored, those that enable them are refused', () => {
+test('settings that tune TLS and SASL are ignored, those that enable them are rejected', () => {
   const tuned = { 'ssl.protocol': 'TLSv1.3', 'sasl.kerberos.service.name': 'kafka', 'super.users': 'User:a' };
   expect(parseBrokerConfig({ 'broker.id': 1, ...tuned }).remarks).toHaveLength(3);
   const requested = { 'ssl.keystore.location': 'x', 'listener.name.internal.sasl.login.class': 'y' };
@@ -187,7 +187,7 @@ test('settings that tune TLS and SASL are ignored, those that enable them are re
   );
 });
 
-test('a value that refers to a provider is refused where it would have an effect', () => {
+test('a value that refers to a provider is rejected where it would have an effect', () => {
   const reference = ['$', '{env:NAME}'].join('');
   const provided = { 'broker.id': 1, 'config.providers': 'env', 'num.io.threads': reference };
   expect(parseBrokerConfig(provided).remarks).toHaveLength(2);

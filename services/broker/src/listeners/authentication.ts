@@ -39,14 +39,15 @@ export function requireAuthentication(
       connection.destroy();
     });
   const leftMs = Math.max(0, acceptedMs + authenticationMsMax - clock.monotonicMs());
-  let timer = closeAfter(leftMs, `did not log in within ${authenticationMsMax} ms`);
+  let timer = closeAfter(leftMs, `did not authenticate within ${authenticationMsMax} ms`);
   session.login = new Login({
     rules,
     clock,
     timers,
     onAuthenticated: (principal, validMs) => {
       timer.cancel();
-      if (closesExpired && validMs > 0) timer = closeAfter(validMs, 'did not log in again before its login expired');
+      if (closesExpired && validMs > 0)
+        timer = closeAfter(validMs, 'did not re-authenticate before its session expired');
       session.authenticated(principal);
     },
     onRefused: (reason) => {
@@ -67,6 +68,6 @@ export function admitAuthenticated(session: ClientSession): Admit | undefined {
     if (!login.isDue) return Number.POSITIVE_INFINITY;
     checkGrpcSession(session);
     const mechanisms = [...login.rules.mechanisms.keys()].join(', ');
-    throw new RpcError('unauthenticated', `listener ${listener} needs a login with ${mechanisms}`);
+    throw new RpcError('unauthenticated', `listener ${listener} requires authentication with ${mechanisms}`);
   };
 }

@@ -53,11 +53,15 @@ async function start(limits: Partial<ConnectionLimits> = {}, tls: ReadonlyMap<st
       tls,
     });
   const listeners = listenersAt(clientsPort, brokersPort);
-  const metadata = kafkaApi(apis.metadata, { versions: [0, 9], needs: nothing }, ({ caller: { listener }, answer }) => {
-    const brokers = [{ nodeId: 1, host: listener, port: 1, rack: null }];
-    answer({ kind: 'response', response: { brokers, topics: [] } });
-    return undefined;
-  });
+  const metadata = kafkaApi(
+    apis.metadata,
+    { versions: [0, 9], needs: nothing },
+    ({ caller: { listener }, respond }) => {
+      const brokers = [{ nodeId: 1, host: listener, port: 1, rack: null }];
+      respond({ kind: 'response', response: { brokers, topics: [] } });
+      return undefined;
+    },
+  );
   const kafka = new KafkaListener({
     registry: new Map([[apis.metadata.key, metadata]]),
     budget: new RequestBudget(1_000_000),
@@ -166,7 +170,7 @@ async function rush({ sim, client }: Awaited<ReturnType<typeof start>>, seconds:
 }
 
 test.each(['all', 'CLIENTS'])(
-  'max.connection.creation.rate (%s): new clients wait in line, and brokers do not wait for them',
+  'max.connection.creation.rate (%s): new clients are queued, and brokers do not wait for them',
   async (limited) => {
     const world = await start({ perAddressMax: 100 });
     world.serve({ [limited]: 10 });
@@ -181,7 +185,7 @@ test.each(['all', 'CLIENTS'])(
   },
 );
 
-test('when the line of new connections is too long, further ones are closed soon', async () => {
+test('when the queue of new connections is too long, further connections are closed soon', async () => {
   const world = await start({ perAddressMax: 100 });
   world.serve({ all: 1 });
   const { closed } = await rush(world, 2);
@@ -214,7 +218,7 @@ test('with TLS, new connections wait before their handshakes', async () => {
   expect(listeners.quota.count).toBe(3);
 });
 
-test('with TLS, a refused certificate and one without a user are logged, and none of them stays counted', async () => {
+test('with TLS, a rejected certificate and one without a user are logged, and none of them stays counted', async () => {
   const certificate = (subject: string, authority: string): string =>
     simulatedCertificate({ subject, authority, names: ['b1'] });
   const settings = {
@@ -305,7 +309,7 @@ test.each([
   expect(log[0]?.reason).toContain(reason);
 });
 
-test('a TLS client on a port without TLS gets an answer that is no TLS, and is disconnected', async () => {
+test('a TLS client on a port without TLS receives a plain-text response, and is disconnected', async () => {
   const { sim, serve, client, log, listeners } = await start();
   serve();
   const { connection } = await client('c1')();

@@ -10,8 +10,8 @@ interface Change {
   readonly [field: string]: unknown;
 }
 
-type ChangesOf<Call> = Call extends (request: infer Request, ...more: never[]) => infer Answer
-  ? (request: Request, response: Awaited<Answer>) => readonly Change[]
+type ChangesOf<Call> = Call extends (request: infer Request, ...more: never[]) => infer Result
+  ? (request: Request, response: Awaited<Result>) => readonly Change[]
   : never;
 
 /** These calls are read-only or part of the normal operation of clients. */

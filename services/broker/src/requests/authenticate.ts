@@ -19,20 +19,21 @@ export async function authenticate(
   if (login === undefined) {
     return failed(
       'ILLEGAL_SASL_STATE',
-      `listener ${listener} has no logins: connect without a user, or to another port`,
+      `listener ${listener} does not use SASL: connect without a user, or to another port`,
     );
   }
   if (mechanism !== '' && !login.begin(mechanism)) {
     const mechanisms = [...login.rules.mechanisms.keys()];
-    const message = `listener ${listener} has no logins with ${mechanism}, but with ${mechanisms.join(', ')}`;
+    const message = `listener ${listener} does not support ${mechanism}; the enabled mechanisms are ${mechanisms.join(', ')}`;
     return { ...failed('UNSUPPORTED_SASL_MECHANISM', message), mechanisms };
   }
-  if (!login.isUnderWay) return failed('ILLEGAL_SASL_STATE', 'the first request of a login has to name the mechanism');
-  const answer = await login.respond(token);
-  if (answer.kind === 'refused') return failed('SASL_AUTHENTICATION_FAILED', refusedLogin);
-  const authenticated = answer.kind === 'authenticated';
-  const sessionLifetimeMs = answer.kind === 'authenticated' ? answer.validMs : 0;
-  return { ...failed('NONE', ''), token: answer.token, authenticated, sessionLifetimeMs };
+  if (!login.isUnderWay)
+    return failed('ILLEGAL_SASL_STATE', 'the first authentication request must name the mechanism');
+  const step = await login.respond(token);
+  if (step.kind === 'refused') return failed('SASL_AUTHENTICATION_FAILED', refusedLogin);
+  const authenticated = step.kind === 'authenticated';
+  const sessionLifetimeMs = step.kind === 'authenticated' ? step.validMs : 0;
+  return { ...failed('NONE', ''), token: step.token, authenticated, sessionLifetimeMs };
 }
 
 function failed(error: KafkaErrorName, errorMessage: string): broker.AuthenticateResponse {

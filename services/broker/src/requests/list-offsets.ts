@@ -26,7 +26,7 @@ export const listOffsetsRule: Rule<broker.ListOffsetsRequest, broker.ListOffsets
   {
     of: ['partitions', 'partitions'],
     resources: ({ topic }) => ({ topic }),
-    refused: (requested, refusal) => ({ ...answerOf(requested, 0), ...errorFields(refusal) }),
+    refused: (requested, refusal) => ({ ...resultOf(requested, 0), ...errorFields(refusal) }),
   },
 );
 
@@ -68,11 +68,11 @@ export class ListOffsetsHandler {
   ): Promise<broker.PartitionOffset> {
     await this.#replicas.leadership.settled(requested.topic, requested.partition);
     const found = this.#replicas.find(requested.topic, '', requested.partition);
-    if (found.kind !== 'partition') return answerOf(requested, codeOf[found.kind]);
+    if (found.kind !== 'partition') return resultOf(requested, codeOf[found.kind]);
     const check = found.partition.checkLeader(requested.currentLeaderEpoch);
-    if (check !== 'leader') return answerOf(requested, codeOf[check]);
+    if (check !== 'leader') return resultOf(requested, codeOf[check]);
     if (requested.timestamp !== earliest && !(await this.#leaders.confirm(found.partition))) {
-      return answerOf(requested, codeOf['not-leader']);
+      return resultOf(requested, codeOf['not-leader']);
     }
     try {
       // A client must find a record below the latest offset as soon as the record was acknowledged, even if a single
@@ -83,11 +83,11 @@ export class ListOffsetsHandler {
         return await lookUp(requested, partition, isolation);
       if (!searches.admits(partition)) return tooManySearches(requested);
       return await searches.add(async () =>
-        partition.isLeader ? lookUp(requested, partition, isolation) : answerOf(requested, codeOf['not-leader']),
+        partition.isLeader ? lookUp(requested, partition, isolation) : resultOf(requested, codeOf['not-leader']),
       );
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      return { ...answerOf(requested, codeOf['storage-failed']), errorMessage: error.message };
+      return { ...resultOf(requested, codeOf['storage-failed']), errorMessage: error.message };
     }
   }
 }
@@ -118,7 +118,7 @@ class Searches {
 
 function tooManySearches(requested: broker.PartitionTimestamp): broker.PartitionOffset {
   const errorMessage = `A request can search a partition for at most ${searchesMax} timestamps. Split the request.`;
-  return { ...answerOf(requested, errorCodes.INVALID_REQUEST), errorMessage };
+  return { ...resultOf(requested, errorCodes.INVALID_REQUEST), errorMessage };
 }
 
 async function lookUp(
@@ -128,12 +128,12 @@ async function lookUp(
 ): Promise<broker.PartitionOffset> {
   const { log, logStartOffset } = partition;
   const { knowsLatestOffset } = partition.state;
-  const found = answerOf(requested, errorCodes.NONE);
+  const found = resultOf(requested, errorCodes.NONE);
   switch (requested.timestamp) {
     case earliest:
       return { ...found, offset: logStartOffset, leaderEpoch: log.leaderEpochs.epochOf(logStartOffset) };
     case latest:
-      if (!knowsLatestOffset) return answerOf(requested, codeOf['offset-not-available']);
+      if (!knowsLatestOffset) return resultOf(requested, codeOf['offset-not-available']);
       return { ...found, offset: partition.endFor(isolation), leaderEpoch: partition.leaderEpoch };
     default: {
       const record =
@@ -144,12 +144,12 @@ async function lookUp(
       if (record.offset < partition.endFor(isolation)) {
         return { ...found, offset: record.offset, timestamp: record.timestampMs, leaderEpoch: record.leaderEpoch };
       }
-      return knowsLatestOffset ? found : answerOf(requested, codeOf['offset-not-available']);
+      return knowsLatestOffset ? found : resultOf(requested, codeOf['offset-not-available']);
     }
   }
 }
 
-function answerOf(requested: broker.PartitionTimestamp, errorCode: number): broker.PartitionOffset {
+function resultOf(requested: broker.PartitionTimestamp, errorCode: number): broker.PartitionOffset {
   return {
     topic: requested.topic,
     partition: requested.partition,

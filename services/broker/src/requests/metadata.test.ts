@@ -65,7 +65,7 @@ describe('metadata', () => {
     expect(seen.topics[0]?.partitions[0]).toMatchObject({ errorCode: errorCodes.LISTENER_NOT_FOUND, leaderId: -1 });
   });
 
-  it('answers LEADER_NOT_AVAILABLE for a partition without a state, and for a leader that died', async () => {
+  it('returns LEADER_NOT_AVAILABLE for a partition without a state, and for a leader that died', async () => {
     const { cluster, topic } = await setUp();
     expect(topic('t')?.partitions[1]).toMatchObject({
       errorCode: errorCodes.LEADER_NOT_AVAILABLE,

@@ -112,8 +112,8 @@ export function requestTable({ produce, fetch, calls }: ServedRequests): Request
  */
 export function controllerTable(controller: Controller, authorizer: Authorizer): readonly UnaryEntry[] {
   const check = checkWith(authorizer);
-  const forwarded = <Request, Response>(answer: (controller: Controller, request: Request) => Promise<Response>) =>
-    check(fromBroker<Request, Response>(), (request) => answer(controller, request));
+  const forwarded = <Request, Response>(handler: (controller: Controller, request: Request) => Promise<Response>) =>
+    check(fromBroker<Request, Response>(), (request) => handler(controller, request));
   return [
     entry(controllerMethods.createTopics, forwarded(createTopicsAtController), largeCost),
     entry(controllerMethods.deleteTopics, forwarded(deleteTopicsAtController), largeCost),
@@ -134,15 +134,15 @@ export function peerTable(
   authorizer: Authorizer,
 ): readonly UnaryEntry[] {
   const check = checkWith(authorizer);
-  const answered = <Request, Response>(answer: (request: Request) => Promise<Response>) =>
-    check(fromBroker<Request, Response>(), answer);
+  const interBroker = <Request, Response>(handler: (request: Request) => Promise<Response>) =>
+    check(fromBroker<Request, Response>(), handler);
   return [
     entry(
       peerMethods.awaitMetadata,
-      answered((request) => awaitMetadata(publisher, request)),
+      interBroker((request) => awaitMetadata(publisher, request)),
       smallCost,
     ),
-    entry(peerMethods.joinTransaction, answered(joinTransaction), smallCost),
-    entry(peerMethods.writeTransactionMarkers, answered(writeMarkers), largeCost),
+    entry(peerMethods.joinTransaction, interBroker(joinTransaction), smallCost),
+    entry(peerMethods.writeTransactionMarkers, interBroker(writeMarkers), largeCost),
   ];
 }

@@ -17,6 +17,6 @@ export const coordinatorSettings = {
     type: 'int',
     default: 6_000,
     min: 500,
-    doc: 'The coordinators consider this broker dead after this time without a heartbeat, milliseconds.',
+    doc: 'Time without a heartbeat after which the coordinators consider this broker dead, in milliseconds.',
   },
 } as const satisfies Settings;

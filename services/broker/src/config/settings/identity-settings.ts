@@ -3,20 +3,20 @@ import { securityProtocols } from '../../metadata/endpoint.ts';
 
 /** The identity and the addresses of a broker. */
 export const identitySettings = {
-  'broker.id': { type: 'int', min: 0, doc: 'Number of this broker, unique in its cluster.' },
-  'node.id': { type: 'int', min: 0, doc: 'The same as broker.id; Kafka 4 uses this name.' },
+  'broker.id': { type: 'int', min: 0, doc: 'The id of this broker, unique in its cluster.' },
+  'node.id': { type: 'int', min: 0, doc: 'An alias of broker.id. Kafka 4 uses this name.' },
   'broker.rack': {
     type: 'string',
-    doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread over racks; with `zone/host`, over zones and hosts.',
+    doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread across racks. With the form `zone/host`, they are spread across zones and hosts.',
   },
   listeners: {
     type: 'list',
     default: ['PLAINTEXT://127.0.0.1:9092'],
-    doc: 'NAME://host:port of every listener. An empty host binds all addresses of the machine; port 0 chooses a free port.',
+    doc: 'NAME://host:port of every listener. An empty host binds all addresses of the machine, and port 0 selects a free port.',
   },
   'advertised.listeners': {
     type: 'list',
-    doc: 'NAME://host:port under which clients and other brokers reach each listener; default: listeners.',
+    doc: 'NAME://host:port at which clients and other brokers reach each listener. Defaults to listeners.',
   },
   'listener.security.protocol.map': {
     type: 'list',

@@ -8,11 +8,11 @@ export const httpSettings = {
     default: -1,
     min: -1,
     max: 65_535,
-    doc: 'Port of the HTTP endpoints /metrics and /readyz; -1: none.',
+    doc: 'Port of the HTTP endpoints /metrics and /readyz. -1 disables them.',
   },
   'console.enable': {
     type: 'boolean',
-    doc: 'Whether metrics.port serves the console, which shows the records of all topics without a login. Unset: only if metrics.host is an address that other machines cannot reach, and there is no TLS, SASL or access control.',
+    doc: 'Whether metrics.port serves the console, which shows the records of all topics without authentication. If unset, the console is served only if other machines cannot reach metrics.host and neither TLS, SASL nor authorization is enabled.',
   },
   'console.write.enable': {
     type: 'boolean',
@@ -24,12 +24,12 @@ export const httpSettings = {
 export const loggingSettings = {
   'log.file': {
     type: 'string',
-    doc: "File for this broker's log messages; default: node.log in node.dir; '-': standard output.",
+    doc: "File for this broker's log messages. Defaults to node.log in node.dir. '-' selects standard output.",
   },
   'log.level': {
     type: 'string',
     default: 'info',
     oneOf: ['debug', 'info', 'warn', 'error', 'silent'],
-    doc: 'Lowest level of log messages that are written.',
+    doc: 'Minimum level of the messages that are logged.',
   },
 } as const satisfies Settings;

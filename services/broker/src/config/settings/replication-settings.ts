@@ -7,37 +7,37 @@ export const replicationSettings = {
     type: 'long',
     default: 30_000,
     min: 1,
-    doc: 'A follower that has not caught up for this long is removed from the ISR, milliseconds.',
+    doc: 'Time after which a follower that has not caught up is removed from the ISR, in milliseconds.',
   },
   'replica.handover.timeout.ms': {
     type: 'int',
     default: 5_000,
     min: 1_000,
-    doc: 'How long a sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, milliseconds. A full disk is acted on after 40 % of this time.',
+    doc: 'How long a disk sync may hang, or a leader may fail to respond to fetches, before other replicas continue without the affected broker, in milliseconds. For a full disk, the limit is 40 % of this time.',
   },
   'replica.fetch.max.bytes': {
     type: 'int',
     default: mebibyte,
     min: 0,
-    doc: 'Limit of one partition in a replica fetch, bytes.',
+    doc: "Maximum size of one partition's data in a replica fetch, in bytes.",
   },
   'replica.fetch.response.max.bytes': {
     type: 'int',
     default: 10 * mebibyte,
     min: 0,
-    doc: 'Limit of one replica fetch, bytes.',
+    doc: 'Maximum size of a replica fetch response, in bytes.',
   },
   'replica.fetch.wait.max.ms': {
     type: 'int',
     default: 500,
     min: 1,
-    doc: 'How long a leader waits for records before it answers a replica fetch, milliseconds.',
+    doc: 'How long a leader waits for records before it responds to a replica fetch, in milliseconds.',
   },
   'replica.fetch.backoff.ms': {
     type: 'int',
     default: 1_000,
     min: 1,
-    doc: 'Longest pause after a failed replica fetch, milliseconds.',
+    doc: 'Maximum backoff after a failed replica fetch, in milliseconds.',
   },
 } as const satisfies Settings;
 
@@ -46,13 +46,13 @@ export const leadershipSettings = {
   'controlled.shutdown.enable': {
     type: 'boolean',
     default: true,
-    doc: 'Whether leadership moves to other brokers before this one stops.',
+    doc: 'Whether leadership moves to other brokers before this broker stops.',
   },
   'controlled.shutdown.timeout.ms': {
     type: 'int',
     default: 15_000,
     min: 0,
-    doc: 'How long a stopping broker waits until other brokers lead its partitions, milliseconds.',
+    doc: 'How long a stopping broker waits until other brokers lead its partitions, in milliseconds.',
   },
   'auto.leader.rebalance.enable': {
     type: 'boolean',
@@ -64,12 +64,12 @@ export const leadershipSettings = {
     default: 10,
     min: 0,
     max: 100,
-    doc: 'Leadership moves back to the preferred replicas of a broker when more than this share of them does not lead, percent.',
+    doc: 'Leadership moves back to a broker when more than this percentage of its preferred replicas are not leaders.',
   },
   'leader.imbalance.check.interval.seconds': {
     type: 'int',
     default: 300,
     min: 1,
-    doc: 'Interval at which the controller checks the preferred leaders, seconds.',
+    doc: 'Interval at which the controller checks the preferred leaders, in seconds.',
   },
 } as const satisfies Settings;

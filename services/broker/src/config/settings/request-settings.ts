@@ -7,15 +7,25 @@ export const requestSettings = {
     type: 'long',
     default: 256 * mebibyte,
     min: mebibyte,
-    doc: 'Limit of requests that are not answered yet, bytes. Beyond it, the broker stops reading requests.',
+    doc: 'Maximum total size of in-flight requests, in bytes. Above this limit, the broker stops reading requests.',
   },
-  'fetch.max.bytes': { type: 'int', default: 55 * mebibyte, min: 1_024, doc: 'Largest fetch response, bytes.' },
-  'socket.request.max.bytes': { type: 'int', default: 100 * mebibyte, min: 1, doc: 'Largest request, bytes.' },
+  'fetch.max.bytes': {
+    type: 'int',
+    default: 55 * mebibyte,
+    min: 1_024,
+    doc: 'Maximum size of a fetch response, in bytes.',
+  },
+  'socket.request.max.bytes': {
+    type: 'int',
+    default: 100 * mebibyte,
+    min: 1,
+    doc: 'Maximum size of a request, in bytes.',
+  },
   'connections.max.idle.ms': {
     type: 'long',
     default: 600_000,
     min: 1,
-    doc: 'An idle connection is closed after this time, milliseconds. A connection with an open request or gRPC stream is not idle.',
+    doc: 'Time after which an idle connection is closed, in milliseconds. A connection with an in-flight request or an open gRPC stream is not idle.',
   },
 } as const satisfies Settings;
 
@@ -26,7 +36,7 @@ export const requestLimitSettings = {
     default: 16 * mebibyte,
     min: 1_024,
     max: 128 * mebibyte,
-    doc: 'Largest decompressed size of a produced batch whose records the broker must check, bytes; each record and header counts 64 more. Twelve times the size of the batch is always allowed.',
+    doc: 'Maximum decompressed size of a produced batch whose records the broker must validate, in bytes. Each record and header counts as 64 additional bytes. Twelve times the size of the batch is always allowed.',
   },
   'request.max.decoded.bytes': {
     type: 'long',
@@ -38,24 +48,24 @@ export const requestLimitSettings = {
     type: 'int',
     default: 25_000,
     min: 100,
-    doc: 'Limit of topics, partitions, groups and other list entries in one request. Twice the number of topics and partitions in the cluster is always allowed.',
+    doc: 'Maximum number of topics, partitions, groups and other list entries in one request. Twice the number of topics and partitions in the cluster is always allowed.',
   },
   'request.max.new.partitions': {
     type: 'int',
     default: 20_000,
     min: 1,
-    doc: 'Limit of partitions that one CreateTopics or CreatePartitions request creates or validates.',
+    doc: 'Maximum number of partitions that one CreateTopics or CreatePartitions request creates or validates.',
   },
   'queued.max.response.bytes': {
     type: 'long',
     default: 256 * mebibyte,
     min: 4 * mebibyte,
-    doc: 'Limit of responses that clients have not read yet, bytes. From half of it on, fetch responses are small; at the limit, fetches wait.',
+    doc: 'Maximum total size of responses that clients have not read yet, in bytes. Above half of the limit, fetch responses are kept small. At the limit, fetches wait.',
   },
   'response.read.timeout.ms': {
     type: 'int',
     default: 5_000,
     min: 100,
-    doc: 'While half of queued.max.response.bytes is in use, a connection that reads nothing for this time, plus a second for each unread MiB, is closed, milliseconds.',
+    doc: 'Time after which a connection that reads nothing is closed while at least half of queued.max.response.bytes is in use, in milliseconds. One second is added for each unread MiB.',
   },
 } as const satisfies Settings;

@@ -4,31 +4,31 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 
 export const storageSettings = {
-  'node.dir': { type: 'string', doc: 'Directory of the files node.pid and node.log; default: log.dirs.' },
+  'node.dir': { type: 'string', doc: 'Directory for the files node.pid and node.log. Defaults to log.dirs.' },
   'log.dirs': { type: 'string', default: 'data', doc: 'Data directory.' },
   'log.memory.bytes': {
     type: 'long',
     default: 64 * mebibyte,
     min: 0,
-    doc: 'Memory for the newest batches of all partitions, bytes. Followers and consumers that keep up read from it.',
+    doc: 'Memory for the newest batches of all partitions, in bytes. Followers and consumers that keep up read from it.',
   },
   'log.flush.offset.checkpoint.interval.ms': {
     type: 'long',
     default: 60_000,
     min: 1,
-    doc: 'Interval at which logs are flushed, and recovery points and high watermarks are written, milliseconds.',
+    doc: 'Interval at which logs are flushed, and recovery points and high watermarks are written, in milliseconds.',
   },
   'log.retention.check.interval.ms': {
     type: 'long',
     default: 300_000,
     min: 1,
-    doc: 'Interval at which expired segments and producer ids are removed, milliseconds.',
+    doc: 'Interval at which expired segments and producer ids are removed, in milliseconds.',
   },
   'producer.id.expiration.ms': {
     type: 'long',
     default: 86_400_000,
     min: 1,
-    doc: 'How long a partition keeps the state of an idempotent producer that sends nothing, milliseconds.',
+    doc: 'How long a partition retains the state of an inactive idempotent producer, in milliseconds.',
   },
 } as const satisfies Settings;
 
@@ -42,20 +42,20 @@ export const compactionSettings = {
     type: 'long',
     default: 15_000,
     min: 1,
-    doc: 'Pause of the log cleaner when no log needs compaction, milliseconds.',
+    doc: 'How long the log cleaner sleeps when no log needs compaction, in milliseconds.',
   },
   'log.cleaner.dedupe.buffer.size': {
     type: 'long',
     default: 128 * mebibyte,
     min: kibibyte,
     max: 4 * 1024 * mebibyte,
-    doc: 'Memory of the log cleaner for the keys of one pass, bytes: 24 per key, allocated only during a pass.',
+    doc: 'Memory that the log cleaner uses for the keys of one pass, in bytes. Each key takes 24 bytes. The memory is allocated only during a pass.',
   },
   'log.cleaner.io.max.bytes.per.second': {
     type: 'double',
     default: Number.MAX_VALUE,
     min: 1,
-    doc: 'Limit of what the log cleaner reads, bytes per second.',
+    doc: 'Maximum read rate of the log cleaner, in bytes per second.',
   },
 } as const satisfies Settings;
 
@@ -70,12 +70,12 @@ export const scrubSettings = {
     type: 'long',
     default: 3_600_000,
     min: 1,
-    doc: 'Time from the start of one scrubbing pass over all logs to the start of the next, milliseconds.',
+    doc: 'Time from the start of one scrubbing pass over all logs to the start of the next, in milliseconds.',
   },
   'log.scrub.io.max.bytes.per.second': {
     type: 'long',
     default: 4_194_304,
     min: 1_024,
-    doc: 'Limit of what the scrubber reads, bytes per second.',
+    doc: 'Maximum read rate of the scrubber, in bytes per second.',
   },
 } as const satisfies Settings;

@@ -5,7 +5,7 @@ export const streamsGroupSettings = {
     type: 'int',
     default: 45_000,
     min: 1,
-    doc: 'A member of a streams group is removed after this time without a heartbeat, milliseconds.',
+    doc: 'Time without a heartbeat after which a member is removed from a streams group, in milliseconds.',
   },
   'group.streams.min.session.timeout.ms': {
     type: 'int',
@@ -23,7 +23,7 @@ export const streamsGroupSettings = {
     type: 'int',
     default: 5_000,
     min: 1,
-    doc: 'Heartbeat interval of members of streams groups, milliseconds.',
+    doc: 'Heartbeat interval for members of streams groups, in milliseconds.',
   },
   'group.streams.min.heartbeat.interval.ms': {
     type: 'int',
@@ -41,13 +41,13 @@ export const streamsGroupSettings = {
     type: 'int',
     default: 2_147_483_647,
     min: 1,
-    doc: 'Limit of members in a streams group.',
+    doc: 'Maximum number of members in a streams group.',
   },
   'group.streams.num.standby.replicas': {
     type: 'int',
     default: 0,
     min: 0,
-    doc: 'Standby copies of each stateful task of a streams group.',
+    doc: 'Number of standby replicas for each stateful task of a streams group.',
   },
   'group.streams.max.standby.replicas': {
     type: 'int',
@@ -59,6 +59,6 @@ export const streamsGroupSettings = {
     type: 'int',
     default: 3_000,
     min: 0,
-    doc: 'How long the first assignment of an empty streams group waits for more members, milliseconds.',
+    doc: 'How long the first assignment of an empty streams group waits for more members, in milliseconds.',
   },
 } as const satisfies Settings;

@@ -7,13 +7,19 @@ const hourMs = 60 * minuteMs;
 
 /** The creation of topics, and the defaults of the settings that a topic can override (`log/log-config.ts`). */
 export const topicDefaultSettings = {
-  'num.partitions': { type: 'int', default: 1, min: 1, doc: 'Partitions of a new topic.' },
-  'default.replication.factor': { type: 'int', default: 1, min: 1, max: 32_767, doc: 'Replicas of a new topic.' },
+  'num.partitions': { type: 'int', default: 1, min: 1, doc: 'Default number of partitions of a new topic.' },
+  'default.replication.factor': {
+    type: 'int',
+    default: 1,
+    min: 1,
+    max: 32_767,
+    doc: 'Default replication factor of a new topic.',
+  },
   'min.insync.replicas': {
     type: 'int',
     default: 1,
     min: 1,
-    doc: 'Topic default: in-sync replicas that acks=all requires.',
+    doc: 'Topic default: minimum number of in-sync replicas that acks=all requires.',
   },
   'flush.before.ack': {
     type: 'boolean',
@@ -24,12 +30,12 @@ export const topicDefaultSettings = {
     type: 'int',
     default: mebibyte + 12,
     min: 0,
-    doc: 'Topic default: largest record batch, bytes.',
+    doc: 'Topic default: maximum size of a record batch, in bytes.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',
     default: false,
-    doc: 'Topic default: whether a replica outside the ISR may be elected when there is no other. Acknowledged records may be lost.',
+    doc: 'Topic default: whether a replica outside the ISR may be elected when no other replica is available. Acknowledged records may be lost.',
   },
   'log.segment.bytes': { type: 'int', default: 1024 * mebibyte, min: mebibyte, doc: 'Topic default: segment.bytes.' },
   'log.roll.ms': { type: 'long', min: 1, doc: 'Topic default: segment.ms.' },

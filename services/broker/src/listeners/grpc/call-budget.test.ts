@@ -49,14 +49,14 @@ beforeEach(async () => {
 const metadata = (timeoutMs = 10_000): Promise<unknown> =>
   channel.call(brokerMethods.metadata, { topics: [], allTopics: true }, { timeoutMs }).catch((error: unknown) => error);
 
-test('a broker whose budget is used up by produce requests answers calls', async () => {
+test('a broker whose budget is exhausted by produce requests responds to calls', async () => {
   const call = metadata();
   await sim.runFor(100);
   running[0]?.();
   expect(await sim.complete(call)).toMatchObject({ clusterId: 'c' });
 });
 
-test('large calls beyond the budget wait in line, small ones are admitted; cancelled ones leave the line', async () => {
+test('large calls beyond the budget are queued, small calls are admitted, and cancelled calls leave the queue', async () => {
   const calls = [metadata(), metadata(), metadata(1_000), metadata()];
   await sim.runFor(100);
   expect([running.length, budget.calls.bytes]).toEqual([2, 2 * large]);

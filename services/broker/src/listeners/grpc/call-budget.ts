@@ -38,7 +38,7 @@ export class CallBudget {
    * Runs the call when memory is available, unless `signal` aborts first. Fails with `unavailable` when too many calls
    * are waiting.
    */
-  async run<Answer>(bytes: number, signal: () => AbortSignal, start: () => Promise<Answer> | Answer): Promise<Answer> {
+  async run<Result>(bytes: number, signal: () => AbortSignal, start: () => Promise<Result> | Result): Promise<Result> {
     if (bytes <= smallBytesMax) {
       this.#smallBytes += bytes;
       try {
@@ -65,7 +65,7 @@ export class CallBudget {
   #turn(bytes: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.size >= waitingMax) {
-        reject(new RpcError('unavailable', 'the broker has too many requests under way'));
+        reject(new RpcError('unavailable', 'the broker has too many requests in progress'));
         return;
       }
       const admitted = (): void => {

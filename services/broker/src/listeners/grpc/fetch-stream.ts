@@ -75,7 +75,7 @@ export class FetchStream implements StreamEvents<broker.FetchRequest> {
     timer?.handled();
     if (timer !== undefined && this.#quotas?.isActive) this.#quotas.quotas.request.use(this.#client, timer.busyMs);
     if (!isAccepted) {
-      this.#stream.fail(new RpcError('resource-exhausted', 'a fetch is waiting already on this stream'));
+      this.#stream.fail(new RpcError('resource-exhausted', 'a fetch is already waiting on this stream'));
       this.#close();
     } else this.#account();
   }

@@ -54,10 +54,10 @@ export function unaryServices(
       const signal = (): AbortSignal => context.signal;
       const serve = () => {
         timer.begins();
-        const answering = handle(request, caller);
+        const pending = handle(request, caller);
         timer.handled();
         if (quotas?.isActive) quotas.recordCall(context, timer);
-        return answering;
+        return pending;
       };
       const run = () => budget.calls.run(cost, signal, () => (limited === undefined ? serve() : limited.handle(serve)));
       const response = await (quotas?.isActive ? quotas.call({ api, context, timer }, run) : run());

@@ -69,7 +69,7 @@ export class RequestStream<Request, Response extends object> implements StreamEv
   onMessage(request: Request): void {
     if (this.#isClosed) return;
     if (this.#outstanding >= outstandingMax) {
-      this.#stream.fail(new RpcError('resource-exhausted', `more than ${outstandingMax} requests without an answer`));
+      this.#stream.fail(new RpcError('resource-exhausted', `more than ${outstandingMax} requests are in flight`));
       return;
     }
     const problem = this.#limits?.entriesProblem(this.#service.api, entriesOf(request));
@@ -91,7 +91,7 @@ export class RequestStream<Request, Response extends object> implements StreamEv
       timer.answered(response, work);
       const isAdvised = response !== undefined && requestBytesMax !== undefined;
       const advised = isAdvised ? this.#service.advise?.(response, requestBytesMax as number) : undefined;
-      this.#answered(cost, timer, advised ?? response);
+      this.#complete(cost, timer, advised ?? response);
     });
     timer.handled();
   }
@@ -112,7 +112,7 @@ export class RequestStream<Request, Response extends object> implements StreamEv
     this.#quotas?.throttles.forget(this.#backpressure);
   }
 
-  #answered(cost: number, timer: RequestTimer, response: Response | undefined): void {
+  #complete(cost: number, timer: RequestTimer, response: Response | undefined): void {
     this.#outstanding--;
     const quotas = this.#isClosed ? undefined : this.#quotas;
     if (quotas?.isActive) quotas.recordTime(this.#service.api, this.#client, timer, this.#backpressure);

@@ -57,7 +57,8 @@ export class KafkaAuthentication implements ConnectionHandler {
     this.#receivedBytes += bytes.length;
     this.#frames.push(bytes);
     const { receivedBytesMax } = this.#options.login.rules;
-    if (this.#receivedBytes > receivedBytesMax) this.close(`sent more than ${receivedBytesMax} bytes before its login`);
+    if (this.#receivedBytes > receivedBytesMax)
+      this.close(`sent more than ${receivedBytesMax} bytes before authenticating`);
     else this.#read();
   }
 
@@ -85,7 +86,7 @@ export class KafkaAuthentication implements ConnectionHandler {
         const frame = this.#frames.next();
         if (frame === undefined) return;
         this.#isBusy = true;
-        if (this.#areTokensBare) this.#respondBare(frame).catch(() => this.close('its login failed unexpectedly'));
+        if (this.#areTokensBare) this.#respondBare(frame).catch(() => this.close('authentication failed unexpectedly'));
         else this.#serve(frame);
       }
     } catch (error) {
@@ -101,13 +102,13 @@ export class KafkaAuthentication implements ConnectionHandler {
     const { apiKey, apiVersion, correlationId } = readRequestStart(reader);
     const api = this.#options.registry.get(apiKey);
     if (api === undefined || !isAllowedBeforeAuthentication(apiKey)) {
-      throw new ProtocolError('unsupported', `sent ${api?.api.name ?? `API key ${apiKey}`} without a login`);
+      throw new ProtocolError('unsupported', `sent ${api?.api.name ?? `API key ${apiKey}`} without authenticating`);
     }
     const { min, max } = api.versions;
     if (apiVersion < min || apiVersion > max) {
       if (apiKey !== apiVersionsKey) throw new ProtocolError('unsupported', `${api.api.name} version ${apiVersion}`);
       const response = unsupportedApiVersions(this.#options.registry.values()) as never;
-      this.#answered({ api: api.api, version: 0, correlationId }, { kind: 'response', response });
+      this.#complete({ api: api.api, version: 0, correlationId }, { kind: 'response', response });
       return;
     }
     const { flexible, request } = api.api;
@@ -117,33 +118,33 @@ export class KafkaAuthentication implements ConnectionHandler {
       request: request.decode(reader, apiVersion) as never,
       version: apiVersion,
       caller: { host, listener, principal, clientId, login },
-      answer: (answer: KafkaResult<never>) => {
+      respond: (result: KafkaResult<never>) => {
         this.#areTokensBare = apiKey === saslHandshakeKey && apiVersion === 0;
-        this.#answered({ api: api.api, version: apiVersion, correlationId }, answer);
+        this.#complete({ api: api.api, version: apiVersion, correlationId }, result);
       },
     });
   }
 
-  #answered(request: RequestHeader, answer: KafkaResult<never>): void {
+  #complete(request: RequestHeader, result: KafkaResult<never>): void {
     if (this.#isClosed) return;
-    if (answer.kind !== 'response') {
-      this.close(answer.kind === 'close' ? answer.reason : 'its request has no response');
+    if (result.kind !== 'response') {
+      this.close(result.kind === 'close' ? result.reason : 'its request has no response');
       return;
     }
     const { api, version, correlationId } = request;
-    this.#connection.write(encodeResponse(api, version, correlationId, answer.response));
-    this.#continue(answer.closing);
+    this.#connection.write(encodeResponse(api, version, correlationId, result.response));
+    this.#continue(result.closing);
   }
 
   async #respondBare(token: Uint8Array): Promise<void> {
-    const answer = await this.#options.login.respond(token);
+    const result = await this.#options.login.respond(token);
     if (this.#isClosed) return;
-    if (answer.kind !== 'refused') {
+    if (result.kind !== 'refused') {
       const length = Buffer.alloc(4);
-      length.writeInt32BE(answer.token.length);
-      this.#connection.write([length, answer.token]);
+      length.writeInt32BE(result.token.length);
+      this.#connection.write([length, result.token]);
     }
-    this.#continue(answer.kind === 'refused' ? 'its login was refused' : undefined);
+    this.#continue(result.kind === 'refused' ? 'authentication failed' : undefined);
   }
 
   #continue(closing: string | undefined): void {

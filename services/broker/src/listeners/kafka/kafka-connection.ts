@@ -313,10 +313,10 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       version: apiVersion,
       share: this.#share,
       caller,
-      answer: (answer: KafkaResult<never>) => {
+      respond: (result: KafkaResult<never>) => {
         isCompleted = true;
         slot.cancel = undefined;
-        this.#answered(slot, answer);
+        this.#complete(slot, result);
       },
     });
     slot.timer.handled();
@@ -354,16 +354,16 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   #refuseApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
     const slot = this.#admit(api, 0, correlationId, 0);
     const response = unsupportedApiVersions(this.#options.registry.values());
-    this.#answered(slot, { kind: 'response', response: response as never });
+    this.#complete(slot, { kind: 'response', response: response as never });
   }
 
-  #answered(slot: Slot, answer: KafkaResult<never>): void {
+  #complete(slot: Slot, result: KafkaResult<never>): void {
     if (this.#isClosed) return;
-    const work = answer.kind === 'close' ? undefined : answer.work;
-    slot.timer.answered(answer.kind === 'response' ? answer.response : undefined, work);
-    switch (answer.kind) {
+    const work = result.kind === 'close' ? undefined : result.work;
+    slot.timer.answered(result.kind === 'response' ? result.response : undefined, work);
+    switch (result.kind) {
       case 'close':
-        this.close(answer.reason);
+        this.close(result.reason);
         return;
       case 'none':
         slot.chunks = [];
@@ -372,8 +372,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
         return;
       case 'response':
         this.#options.scheduler.complete(
-          this.#encode(slot, answer.response),
-          (chunks) => this.#encoded(slot, chunks, answer.closing !== undefined),
+          this.#encode(slot, result.response),
+          (chunks) => this.#encoded(slot, chunks, result.closing !== undefined),
           (error) => {
             if (!(error instanceof ProtocolError)) throw error;
             this.close(`the response to ${slot.api.api.name} cannot be encoded: ${error.message}`);
@@ -448,7 +448,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       count++;
     }
     if (count === 0 || this.#isClosed) return;
-    const answered = this.#slots.splice(0, count);
+    const completed = this.#slots.splice(0, count);
     this.#outstandingBytes -= bytes;
     this.#encodedBytes -= sizeOf(chunks);
     this.#lastActiveMs = this.#options.nowMs();
@@ -457,7 +457,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       this.#share?.memory.add(this, 0);
     }
     const sentMs = this.#options.nowMs();
-    for (const { timer } of answered) timer.sent(this.#lastActiveMs, sentMs);
+    for (const { timer } of completed) timer.sent(this.#lastActiveMs, sentMs);
     if (this.#isEnding && this.#slots.length === 0) this.#connection.end();
     this.#options.budget.give(bytes);
     this.#continue();

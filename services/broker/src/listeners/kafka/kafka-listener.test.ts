@@ -65,8 +65,8 @@ class World {
         const index = this.produces.push(call) - 1;
         return () => void this.cancelled.push(index);
       }),
-      kafkaApi(apis.fetch, { versions: [4, 11], needs: nothing, overlappingMax: 2 }, ({ answer }) => {
-        this.fetches.push(() => answer({ kind: 'response', response: { topics: [] } }));
+      kafkaApi(apis.fetch, { versions: [4, 11], needs: nothing, overlappingMax: 2 }, ({ respond }) => {
+        this.fetches.push(() => respond({ kind: 'response', response: { topics: [] } }));
         return undefined;
       }),
       simpleApi(apis.metadata, { ...options, versions: [0, 9] }, async () => {
@@ -123,15 +123,15 @@ afterEach(async () => {
 describe('order of requests and responses on one connection', () => {
   beforeEach(() => start());
 
-  test('responses are sent in the order of the requests, regardless of which is answered first', async () => {
+  test('responses are sent in the order of the requests, regardless of which completes first', async () => {
     for (let i = 0; i < 3; i++) peer.send(apis.produce, 8, produceRequest());
     await world.settle();
     expect(world.produces).toHaveLength(3);
-    world.produces[2]?.answer(produced);
-    world.produces[1]?.answer(produced);
+    world.produces[2]?.respond(produced);
+    world.produces[1]?.respond(produced);
     await world.settle();
     expect(peer.answered).toEqual([]);
-    world.produces[0]?.answer(produced);
+    world.produces[0]?.respond(produced);
     await world.settle();
     expect(peer.answered).toEqual([1, 2, 3]);
   });
@@ -139,7 +139,7 @@ describe('order of requests and responses on one connection', () => {
   test('responses to the same event are sent in one write', async () => {
     for (let i = 0; i < 5; i++) peer.send(apis.produce, 8, produceRequest());
     await world.settle();
-    for (const { answer } of world.produces) answer(produced);
+    for (const { respond } of world.produces) respond(produced);
     await world.settle();
     expect([peer.answered.length, world.writes]).toEqual([5, 1]);
   });
@@ -148,8 +148,8 @@ describe('order of requests and responses on one connection', () => {
     peer.send(apis.produce, 8, produceRequest(0));
     peer.send(apis.produce, 8, produceRequest());
     await world.settle();
-    world.produces[0]?.answer({ kind: 'none' });
-    world.produces[1]?.answer(produced);
+    world.produces[0]?.respond({ kind: 'none' });
+    world.produces[1]?.respond(produced);
     await world.settle();
     expect(peer.answered).toEqual([2]);
     expect(peer.isClosed).toBe(false);
@@ -158,7 +158,7 @@ describe('order of requests and responses on one connection', () => {
   test('acks=0 and an error: the connection is closed, as in Kafka', async () => {
     peer.send(apis.produce, 8, produceRequest(0));
     await world.settle();
-    world.produces[0]?.answer({ kind: 'close', reason: 'acks=0 and NOT_LEADER_OR_FOLLOWER' });
+    world.produces[0]?.respond({ kind: 'close', reason: 'acks=0 and NOT_LEADER_OR_FOLLOWER' });
     await world.settle();
     expect(peer.isClosed).toBe(true);
     expect(world.closings).toEqual(['acks=0 and NOT_LEADER_OR_FOLLOWER']);
@@ -170,8 +170,8 @@ describe('order of requests and responses on one connection', () => {
     peer.send(apis.fetch, 11, { maxWaitMs: 1_000, minBytes: 1, topics: [] });
     await world.settle();
     expect([world.fetches.length, world.produces.length]).toEqual([2, 1]);
-    for (const answer of world.fetches.splice(0)) answer();
-    world.produces[0]?.answer(produced);
+    for (const respond of world.fetches.splice(0)) respond();
+    world.produces[0]?.respond(produced);
     await world.settle();
     expect(peer.answered).toEqual([1, 2, 3]);
     world.fetches[0]?.();
@@ -185,18 +185,18 @@ describe('order of requests and responses on one connection', () => {
     peer.send(apis.produce, 8, produceRequest());
     await world.settle();
     expect([world.produces.length, world.metadatas.length]).toEqual([1, 0]);
-    world.produces[0]?.answer(produced);
+    world.produces[0]?.respond(produced);
     await world.settle();
     expect([world.produces.length, world.metadatas.length]).toEqual([1, 1]);
     world.metadatas[0]?.();
     await world.settle();
     expect(world.produces).toHaveLength(2);
-    world.produces[1]?.answer(produced);
+    world.produces[1]?.respond(produced);
     await world.settle();
     expect(peer.answered).toEqual([1, 2, 3]);
   });
 
-  test('thousands of requests in one buffer are answered one by one', async () => {
+  test('thousands of requests in one buffer are served one by one', async () => {
     const count = 20_000;
     const frame = (id: number): Buffer => {
       const bytes = Buffer.from('0000000a001200000000000000ff', 'hex');
@@ -229,11 +229,11 @@ describe('order of requests and responses on one connection', () => {
     expect(world.log).toEqual([]);
   });
 
-  test('a closing front answers the requests that it has read', async () => {
+  test('a closing listener responds to the requests that it has read', async () => {
     peer.send(apis.produce, 8, produceRequest());
     await world.settle();
     const closing = world.shared.close();
-    world.produces[0]?.answer(produced);
+    world.produces[0]?.respond(produced);
     await world.sim.complete(closing);
     await world.settle();
     expect(peer.answered).toEqual([1]);
@@ -250,20 +250,20 @@ test('while producers are paused, requests that run alone are served: a delayed 
   for (let i = 0; i < 3; i++) peer.send(apis.apiVersions, 0, {});
   await world.settle();
   expect(peer.answered).toHaveLength(3);
-  world.produces[0]?.answer(produced);
+  world.produces[0]?.respond(produced);
   await world.settle();
-  world.produces[1]?.answer(produced);
+  world.produces[1]?.respond(produced);
 });
 
 describe('ApiVersions', () => {
   beforeEach(() => start());
 
-  test('KIP-511: an unknown version is answered with error 35 in the body of version 0, and the connection stays open', async () => {
+  test('KIP-511: an unknown version receives error 35 in the body of version 0, and the connection stays open', async () => {
     peer.sendRaw(Buffer.from('0000000d' + '00120063' + '00000009' + 'ffff' + 'deadbe', 'hex'));
     await world.settle();
-    const answer = peer.response(apis.apiVersions, 0, 9);
-    expect(answer?.errorCode).toBe(35);
-    expect(answer?.apiKeys).toContainEqual({ apiKey: 18, minVersion: 0, maxVersion: 5 });
+    const respond = peer.response(apis.apiVersions, 0, 9);
+    expect(respond?.errorCode).toBe(35);
+    expect(respond?.apiKeys).toContainEqual({ apiKey: 18, minVersion: 0, maxVersion: 5 });
     const next = peer.send(apis.apiVersions, 0, {});
     await world.settle();
     expect(peer.answered).toContain(next);
@@ -317,7 +317,7 @@ describe('input that violates the protocol closes the connection, with one log m
     expect(peer.isClosed).toBe(false);
   });
 
-  test('the front survives arbitrary input', async () => {
+  test('the listener survives arbitrary input', async () => {
     const inputs = fc.array(fc.uint8Array({ minLength: 1, maxLength: 60 }), { minLength: 1, maxLength: 4 });
     await fc.assert(
       fc.asyncProperty(inputs, async (pieces) => {
@@ -383,7 +383,7 @@ describe('limits', () => {
       peer.sendRaw(whole.subarray(80_000));
       await world.settle();
       expect(world.produces).toHaveLength(3);
-      for (const { answer } of world.produces) answer(produced);
+      for (const { respond } of world.produces) respond(produced);
       await world.settle();
       expect([peer, second, third].map((one) => one.answered)).toEqual([[1], [1], [1]]);
     });
@@ -395,7 +395,7 @@ describe('limits', () => {
       peer.sendRaw(whole.subarray(80_000));
       await world.settle();
       expect(world.produces).toHaveLength(1);
-      world.produces[0]?.answer(produced);
+      world.produces[0]?.respond(produced);
     });
 
     test('a slow sender is disconnected when others wait, and they get its memory', async () => {
@@ -409,8 +409,8 @@ describe('limits', () => {
       other.sendRaw(whole.subarray(80_000));
       await world.settle();
       expect([peer.isClosed, world.produces.length]).toEqual([true, 1]);
-      expect(world.closings).toEqual([expect.stringContaining('others wait for memory')]);
-      world.produces[0]?.answer(produced);
+      expect(world.closings).toEqual([expect.stringContaining('other requests are waiting for memory')]);
+      world.produces[0]?.respond(produced);
     });
 
     test('a connection that waits for memory is not idle, nor just after the memory was granted', async () => {
@@ -437,7 +437,7 @@ describe('limits', () => {
     const before = world.produces.length;
     expect(before).toBeLessThan(6);
     for (let i = 0; i < 6; i++) {
-      world.produces[i]?.answer(produced);
+      world.produces[i]?.respond(produced);
       await world.settle();
     }
     expect(peer.answered).toEqual([1, 2, 3, 4, 5, 6]);
@@ -454,7 +454,7 @@ describe('limits', () => {
     for (let i = 0; i < 20; i++) {
       peer.send(apis.produce, 8, produceRequest());
       await world.settle();
-      world.produces[i]?.answer(large);
+      world.produces[i]?.respond(large);
       await world.settle();
     }
     expect(world.produces.length).toBeLessThan(10);

@@ -172,7 +172,7 @@ export class KafkaListener {
   /** Closes slow and idle connections. */
   #checkConnections(): void {
     for (const connection of this.#memory.slow(receiveMsMax) as readonly KafkaConnection[]) {
-      connection.close(`its request is incomplete after ${receiveMsMax} ms, and others wait for memory`);
+      connection.close(`its request is incomplete after ${receiveMsMax} ms, and other requests are waiting for memory`);
     }
     closeIdleConnections(this.#connections, this.#options.limits.idleMsMax, this.#options.clock.monotonicMs());
   }

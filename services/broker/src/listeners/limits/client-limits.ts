@@ -43,7 +43,7 @@ export class ClientLimits {
     const problem = this.entriesProblem(api, count);
     if (problem !== undefined || count <= repeatsMax || !respondsToRepeats(api)) return problem;
     if (removeRepeats(request) === 0 || repeats === 'remove') return undefined;
-    return `${api} names the same thing more than ${repeatsMax} times; remove the repeated entries`;
+    return `${api} names the same item more than ${repeatsMax} times; remove the repeated entries`;
   }
 }
 

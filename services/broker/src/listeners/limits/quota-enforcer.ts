@@ -106,18 +106,18 @@ export class QuotaEnforcer {
   }
 
   /** Starts a call once the client is within its request time quota. */
-  async call<Answer>({ api, context, timer }: Call, start: () => Promise<Answer>): Promise<Answer> {
+  async call<Result>({ api, context, timer }: Call, start: () => Promise<Result>): Promise<Result> {
     const { request } = this.quotas;
     const client = grpcClient(context);
     const connection = context.session as ClientSession;
     if (request.waitMs(client) === 0 && this.#throttledCalls.isEmpty(connection, api)) return start();
-    const { answering } = await this.#throttledCalls.enter(connection, api, async () => {
+    const { pending } = await this.#throttledCalls.enter(connection, api, async () => {
       timer.throttleMs = request.waitMs(client);
       if (timer.throttleMs > 0) await this.throttles.delay(timer.throttleMs, context.signal);
       // The promise is wrapped, because the next call waits only until this call starts, not until it completes.
-      return { answering: start() };
+      return { pending: start() };
     });
-    return answering;
+    return pending;
   }
 
   /** Charges the processing time of a call after its handler has returned. */

@@ -105,7 +105,7 @@ const toldMs = ({ frames }: KafkaPeer): number =>
   frames.reduce((sum, frame) => sum + decodeResponse(apis.metadata, 9, frame).response.throttleTimeMs, 0);
 
 test.each([1, 5])(
-  'Kafka: a client with %i connections settles at request_percentage, and is told how long it waits',
+  'Kafka: a client with %i connections settles at request_percentage, and receives its throttle time',
   async (count) => {
     const broker = new BusyBroker();
     const peers: KafkaPeer[] = [];
@@ -125,7 +125,7 @@ test.each([1, 5])(
   },
 );
 
-test.each([1, 40])('gRPC: a client with %i calls at once settles at request_percentage', async (count) => {
+test.each([1, 40])('gRPC: a client with %i concurrent calls settles at request_percentage', async (count) => {
   const broker = new BusyBroker();
   const channel = await broker.sim.complete(createRpc(broker.client.runtime).connect(grpcAddress));
   let isOver = false;

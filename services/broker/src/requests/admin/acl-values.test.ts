@@ -30,7 +30,7 @@ test.each<[string, Partial<Acl>, RegExp]>([
   ['an unknown type', { resourceType: 'delegation-token' }, /is not one of topic, group, cluster, transactional-id/],
   ['no name', { resourceName: '' }, /name of the resource is empty/],
   ['another cluster', { resourceType: 'cluster', resourceName: 'mine' }, /is kafka-cluster/],
-  ['a prefix that no topic has', { resourceName: '*', patternType: 'prefixed' }, /give the literal name '\*'/],
+  ['a prefix that no topic has', { resourceName: '*', patternType: 'prefixed' }, /use the literal name '\*'/],
   ['a pattern type of filters', { patternType: 'match' }, /'match' is not one of literal, prefixed/],
   ['a long name', { resourceType: 'group', resourceName: 'ä'.repeat(500) }, /too long/],
   ['a principal without a type', { principal: 'alice' }, /is not User:name, such as User:alice/],
@@ -39,7 +39,7 @@ test.each<[string, Partial<Acl>, RegExp]>([
   ['a range', { host: '10.0.0.0/8' }, /ranges of addresses are not supported/],
   ['an unknown operation', { operation: 'fly' }, /'fly' is not one of all, read/],
   ['no permission', { permission: '' }, /is not one of allow, deny/],
-])('%s is refused', (_, change, message) => {
+])('%s is rejected', (_, change, message) => {
   const refusal = { ok: false, error: 'INVALID_REQUEST', message: expect.stringMatching(message) };
   expect(parseAcl({ ...acl, ...change })).toEqual(refusal);
 });

@@ -54,11 +54,11 @@ function patternProblem({ resourceType, resourceName, patternType }: broker.Acl)
     return `The only resource of the type cluster is ${clusterName}.`;
   }
   if (type === 'topic' && patternType === 'prefixed' && resourceName.startsWith('*')) {
-    return "No topic begins with '*'. For all topics, give the literal name '*'.";
+    return "No topic name begins with '*'. To match all topics, use the literal name '*'.";
   }
   if (!resourceName.isWellFormed()) return 'The name of the resource is not valid Unicode.';
   const isShort = encodeURIComponent(patternKey({ type, patternType, name: resourceName })).length <= keyLengthMax;
-  return isShort ? undefined : 'The name of the resource is too long for an ACL; a prefix of it can be shorter.';
+  return isShort ? undefined : 'The name of the resource is too long for an ACL; use a shorter prefix.';
 }
 
 function entryProblem({ principal, host, operation, permission }: broker.Acl): string | undefined {

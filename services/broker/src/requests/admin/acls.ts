@@ -79,7 +79,7 @@ export async function createAcls(
       if (!one.ok) return errorFields(one);
       if (!changed.ok) return errorFields(changed);
       // An Allow may take effect late, but a Deny must be in force when the response is sent.
-      const isLate = changed.behind.length > 0 && one.binding.entry.permission === 'deny';
+      const isLate = changed.lagging.length > 0 && one.binding.entry.permission === 'deny';
       return isLate ? errorFields(refuse('REQUEST_TIMED_OUT', `The ACL was created, but ${lateText(changed)}`)) : done;
     }),
   };
@@ -112,7 +112,7 @@ export async function deleteAcls(
       if (filter.problem !== undefined) return { ...errorFields(refuse('INVALID_REQUEST', filter.problem)), acls: [] };
       if (!changed.ok) return { ...errorFields(changed), acls: [] };
       const acls = deletedBy(filter, changed.changes);
-      if (changed.behind.length === 0) return { ...done, acls };
+      if (changed.lagging.length === 0) return { ...done, acls };
       const message = `${acls.length} ACLs were deleted, but ${lateText(changed)}`;
       return { ...errorFields(refuse('REQUEST_TIMED_OUT', message)), acls };
     }),
@@ -143,22 +143,22 @@ function deletedBy(filter: AclFilter, changes: readonly AclChange[]): broker.Acl
   return [...deleted.values()];
 }
 
-type Changed = { readonly ok: true; readonly behind: readonly number[] } & WrittenAcls;
+type Changed = { readonly ok: true; readonly lagging: readonly number[] } & WrittenAcls;
 
 /** Applies a change and waits for the live brokers. `lagging` lists the brokers that did not confirm it in time. */
 async function change(deps: AclDependencies, plan: AclPlan, timeoutMs: number): Promise<Changed | Refusal> {
   const deadlineMs = deadlineOf(deps.clock, timeoutMs > 0 ? Math.min(timeoutMs, timeoutMaxMs) : timeoutMaxMs);
   try {
     const written = await deps.writer.write(plan, deadlineMs);
-    return { ok: true, ...written, behind: await deps.brokers.behind(written.zxid, deadlineMs) };
+    return { ok: true, ...written, lagging: await deps.brokers.behind(written.zxid, deadlineMs) };
   } catch (error) {
     if (error instanceof MetadataTimeoutError) return refuse('REQUEST_TIMED_OUT', `${error.message}.`);
     if (!(error instanceof CoordinatorError)) throw error;
-    return refuse('POLICY_VIOLATION', `The coordinators refused the change: ${error.message}.`);
+    return refuse('POLICY_VIOLATION', `The coordinators rejected the change: ${error.message}.`);
   }
 }
 
-function lateText({ behind }: Changed): string {
-  const [who, verb] = behind.length === 1 ? ['broker', 'has'] : ['brokers', 'have'];
-  return `${who} ${behind.join(', ')} ${verb} not confirmed it and may still decide by the former ACLs.`;
+function lateText({ lagging }: Changed): string {
+  const [who, verb] = lagging.length === 1 ? ['broker', 'has'] : ['brokers', 'have'];
+  return `${who} ${lagging.join(', ')} ${verb} not confirmed it and may still apply the previous ACLs.`;
 }

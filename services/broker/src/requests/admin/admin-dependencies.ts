@@ -77,11 +77,14 @@ async function awaitVisibleWithin(
 export const topicsPerRequestMax = 10_000;
 
 /** The error for a forwarded request to which the controller did not respond. */
-export function unanswered(failed: Exclude<Forwarded<unknown>, { readonly ok: true }>): Refusal {
-  if (failed.reason === 'timeout') return refuse('REQUEST_TIMED_OUT', 'The controller did not answer in time.');
+export function forwardingError(failed: Exclude<Forwarded<unknown>, { readonly ok: true }>): Refusal {
+  if (failed.reason === 'timeout') return refuse('REQUEST_TIMED_OUT', 'The controller did not respond in time.');
   const { controllerId } = failed;
   const cause = `Broker ${controllerId} is the controller, and its older release does not know this request.`;
-  return refuse('UNSUPPORTED_VERSION', `${cause} Nothing was changed. Upgrade broker ${controllerId}, then repeat it.`);
+  return refuse(
+    'UNSUPPORTED_VERSION',
+    `${cause} Nothing was changed. Upgrade broker ${controllerId}, then retry the request.`,
+  );
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   asController,
   awaitVisibleBriefly,
   deadlineOf,
-  unanswered,
+  forwardingError,
 } from './admin-dependencies.ts';
 import { configuredResource, unknownResourceType } from './describe-configs.ts';
 import { alterLoggers, type LogThreshold } from './logger-configs.ts';
@@ -53,19 +53,19 @@ export async function alterConfigs(
   request: broker.AlterConfigsRequest,
   own?: BrokerSettings,
 ): Promise<broker.AlterConfigsResponse> {
-  const answered = request.resources.map((change) => own && answerHere(own, change, request.validateOnly));
-  const resources = request.resources.filter((_, index) => answered[index] === undefined);
-  if (resources.length === 0) return { results: answered as broker.ConfigDescription[] };
+  const localResults = request.resources.map((change) => own && alterLocally(own, change, request.validateOnly));
+  const resources = request.resources.filter((_, index) => localResults[index] === undefined);
+  if (resources.length === 0) return { results: localResults as broker.ConfigDescription[] };
   const { results } = await alterInCluster(deps, { ...request, resources });
   let next = 0;
-  return { results: answered.map((result) => result ?? (results[next++] as broker.ConfigDescription)) };
+  return { results: localResults.map((result) => result ?? (results[next++] as broker.ConfigDescription)) };
 }
 
 /**
  * Changes log levels, which are local to this broker, and checks group settings against this broker's limits. Returns
  * undefined if the controller must apply the change.
  */
-function answerHere(
+function alterLocally(
   own: BrokerSettings,
   change: broker.ConfigAlteration,
   validateOnly: boolean,
@@ -85,7 +85,11 @@ function alterOwnLoggers(
   validateOnly: boolean,
 ): broker.ConfigDescription {
   if (resource.name !== String(brokerId)) {
-    return describe(resource, 'INVALID_REQUEST', `This is broker ${brokerId}; ask broker ${resource.name} itself.`);
+    return describe(
+      resource,
+      'INVALID_REQUEST',
+      `This is broker ${brokerId}; send the request to broker ${resource.name}.`,
+    );
   }
   if (logThreshold !== undefined) return alterLoggers(logThreshold, change, validateOnly);
   return describe(resource, 'INVALID_REQUEST', 'log.level is read when the broker starts.');
@@ -98,7 +102,7 @@ async function alterInCluster(
   const deadlineMs = deadlineOf(deps.clock, timeoutMs);
   const forwarded = await deps.forwarder.forward(alterConfigsCall, request, deadlineMs);
   if (!forwarded.ok) {
-    const { error, message } = unanswered(forwarded);
+    const { error, message } = forwardingError(forwarded);
     return { results: request.resources.map(({ resource }) => describe(resource, error, message)) };
   }
   const { response } = forwarded;

@@ -14,7 +14,7 @@ import {
   asController,
   awaitVisibleBriefly,
   deadlineOf,
-  unanswered,
+  forwardingError,
 } from './admin-dependencies.ts';
 
 export const describeClientQuotasRule = wholeRequest<
@@ -59,7 +59,7 @@ function problemIn(filters: readonly quotas.QuotaFilter[]): string | undefined {
   const unknown = types.find((type) => !(quotaEntityTypes as readonly string[]).includes(type));
   if (unknown !== undefined) return `Quotas apply to ${quotaEntityTypes.join(', ')}, not to '${unknown}'.`;
   if (new Set(types).size < types.length) return 'Two filters have the same type.';
-  if (types.length > 1 && types.includes('ip')) return 'No quota for an address names a user or client id as well.';
+  if (types.length > 1 && types.includes('ip')) return 'A quota for an address cannot also name a user or client id.';
   const isKnown = filters.every(({ match }) => (Object.values(quotaMatches) as readonly number[]).includes(match));
   return isKnown ? undefined : 'A filter has an unknown kind of match.';
 }
@@ -86,7 +86,7 @@ export async function alterClientQuotas(
 ): Promise<quotas.AlterClientQuotasResponse> {
   const deadlineMs = deadlineOf(deps.clock, timeoutMs);
   const forwarded = await deps.forwarder.forward(alterCall, request, deadlineMs);
-  if (!forwarded.ok) return { results: request.alterations.map(() => resultOf(unanswered(forwarded))) };
+  if (!forwarded.ok) return { results: request.alterations.map(() => resultOf(forwardingError(forwarded))) };
   const { results } = forwarded.response;
   if (!request.validateOnly && results.some(({ errorCode }) => errorCode === errorCodes.NONE)) {
     const done = request.alterations.filter((_, i) => results[i]?.errorCode === errorCodes.NONE);

@@ -11,10 +11,10 @@ import {
   awaitVisible,
   deadlineOf,
   duplicatesOf,
+  forwardingError,
   isNotController,
   topicError,
   topicResult,
-  unanswered,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 import { creationRefusal } from './creation-limits.ts';
@@ -45,7 +45,7 @@ export async function createPartitions(
   if (refusal !== undefined) return { topics: request.topics.map(({ name }) => topicResult(name, refusal)) };
   const named = { ...request, requestId: attemptId(request.requestId, deps.random) };
   const forwarded = await deps.forwarder.forward(createPartitionsCall, named, deadlineMs);
-  if (!forwarded.ok) return { topics: request.topics.map(({ name }) => topicResult(name, unanswered(forwarded))) };
+  if (!forwarded.ok) return { topics: request.topics.map(({ name }) => topicResult(name, forwardingError(forwarded))) };
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult, index: number): Promise<broker.TopicResult> => {
     const count = request.topics[index]?.count ?? 0;

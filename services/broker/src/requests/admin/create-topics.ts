@@ -14,11 +14,11 @@ import {
   awaitVisibleBriefly,
   deadlineOf,
   duplicatesOf,
+  forwardingError,
   isNotController,
   topicError,
   topicResult,
   topicsPerRequestMax,
-  unanswered,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 import { creationRefusal } from './creation-limits.ts';
@@ -81,7 +81,7 @@ async function create(
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
   const topics = request.topics.map((topic) => ({ ...topic, topicId: attemptId(topic.topicId, deps.random) }));
   const forwarded = await deps.forwarder.forward(createTopicsCall, { ...request, topics }, deadlineMs);
-  if (!forwarded.ok) return { topics: topics.map(({ name }) => topicResult(name, unanswered(forwarded))) };
+  if (!forwarded.ok) return { topics: topics.map(({ name }) => topicResult(name, forwardingError(forwarded))) };
   const { response } = forwarded;
   if (request.validateOnly) return response;
   return { topics: await Promise.all(response.topics.map((result) => untilUsable(deps, result, deadlineMs))) };
@@ -121,7 +121,7 @@ export async function createTopicsAtController(
   const duplicates = duplicatesOf(request.topics.map((topic) => topic.name));
   const create = async (topic: broker.NewTopic, index: number): Promise<broker.TopicResult> => {
     if (index >= topicsPerRequestMax) {
-      return topicError(topic.name, 'INVALID_REQUEST', `A request creates at most ${topicsPerRequestMax} topics.`);
+      return topicError(topic.name, 'INVALID_REQUEST', `A request can create at most ${topicsPerRequestMax} topics.`);
     }
     if (duplicates.has(topic.name)) {
       return topicError(topic.name, 'INVALID_REQUEST', `Topic '${topic.name}' occurs more than once in the request.`);

@@ -9,11 +9,11 @@ import {
   asController,
   awaitVisible,
   deadlineOf,
+  forwardingError,
   isNotController,
   topicError,
   topicResult,
   topicsPerRequestMax,
-  unanswered,
 } from './admin-dependencies.ts';
 import { attemptId } from './attempt-id.ts';
 
@@ -35,7 +35,7 @@ export async function deleteTopics(
   const known = new Map(names.map((name) => [name, deps.publisher.image.topics.get(name)?.id]));
   const requestId = attemptId(request.requestId, deps.random);
   const forwarded = await deps.forwarder.forward(deleteTopicsCall, { ...request, names, requestId }, deadlineMs);
-  if (!forwarded.ok) return { topics: names.map((name) => topicResult(name, unanswered(forwarded))) };
+  if (!forwarded.ok) return { topics: names.map((name) => topicResult(name, forwardingError(forwarded))) };
   const { response, mayRepeat } = forwarded;
   const settle = async (result: broker.TopicResult): Promise<broker.TopicResult> => {
     const topicId = known.get(result.name);
@@ -69,7 +69,7 @@ export async function deleteTopicsAtController(
 ): Promise<broker.DeleteTopicsResponse> {
   const remove = async (name: string, index: number): Promise<broker.TopicResult> => {
     if (index >= topicsPerRequestMax) {
-      return topicError(name, 'INVALID_REQUEST', `A request deletes at most ${topicsPerRequestMax} topics.`);
+      return topicError(name, 'INVALID_REQUEST', `A request can delete at most ${topicsPerRequestMax} topics.`);
     }
     return topicResult(name, await asController(controller, (term) => term.deleteTopic(name, request.requestId)));
   };

@@ -14,7 +14,7 @@ import {
   asController,
   awaitVisibleBriefly,
   deadlineOf,
-  unanswered,
+  forwardingError,
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
@@ -34,7 +34,7 @@ export async function electLeaders(
 ): Promise<broker.ElectLeadersResponse> {
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
   const forwarded = await deps.forwarder.forward(electCall, request, deadlineMs);
-  if (!forwarded.ok) return failed(unanswered(forwarded));
+  if (!forwarded.ok) return failed(forwardingError(forwarded));
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
     // Detects a retry whose first attempt already elected the leader.

@@ -7,7 +7,7 @@ import type { ConfigOverrides, MetadataImage } from '../../metadata/metadata-ima
 
 const ownPace = 'the group coordinator chooses these times itself';
 const noShare = 'there are no share groups';
-const onlySticky = 'streams groups have one sticky assignor, which runs at once and has no warm-up tasks or tags';
+const onlySticky = 'streams groups have one sticky assignor, which runs immediately and has no warm-up tasks or tags';
 
 /**
  * Settings of a single group (KIP-848, KIP-932, KIP-1071), with Kafka's names. Most of them default to the broker's
@@ -18,13 +18,13 @@ export const groupConfigDefinition = defineConfig({
     type: 'int',
     default: 45_000,
     min: 1,
-    doc: 'Time without heartbeats after which a member is removed from the group, in milliseconds. For the consumer protocol.',
+    doc: 'Time without heartbeats after which a member is removed from the group, in milliseconds. Applies to the consumer protocol.',
   },
   'consumer.heartbeat.interval.ms': {
     type: 'int',
     default: 5_000,
     min: 1,
-    doc: 'Interval at which members send heartbeats, in milliseconds. For the consumer protocol.',
+    doc: 'Interval at which members send heartbeats, in milliseconds. Applies to the consumer protocol.',
   },
   'consumer.assignment.interval.ms': {
     type: 'int',
@@ -67,7 +67,7 @@ export const groupConfigDefinition = defineConfig({
       type: 'string',
       default: 'latest',
       refuse: shareResetError,
-      doc: 'Where a new group starts.',
+      doc: 'The offset at which a new group starts.',
     },
     'isolation.level': {
       type: 'string',
@@ -94,7 +94,12 @@ export const groupConfigDefinition = defineConfig({
       min: 0,
       doc: 'Number of replicas that are being restored.',
     },
-    'acceptable.recovery.lag': { type: 'long', isOutdated: true, min: 0, doc: 'Lag with which a task may move.' },
+    'acceptable.recovery.lag': {
+      type: 'long',
+      isOutdated: true,
+      min: 0,
+      doc: 'Maximum lag at which a task may be moved.',
+    },
     'task.offset.interval.ms': {
       type: 'int',
       isOutdated: true,

@@ -24,7 +24,7 @@ const levels: Readonly<Record<string, LogLevel>> = {
 /** Describes the log level of this broker (KIP-412). A changed level lasts until the broker stops. */
 export function describeLoggers({ level }: LogThreshold): readonly broker.ConfigEntry[] {
   const value = level === 'silent' ? 'OFF' : level.toUpperCase();
-  const documentation = 'Lowest level that this broker logs, until it stops; log.level applies to the next start.';
+  const documentation = 'Minimum level that this broker logs until it stops. After a restart, log.level applies again.';
   return [
     { name: rootLogger, value, source: loggerSource, readOnly: false, sensitive: false, documentation, synonyms: [] },
   ];
@@ -35,20 +35,20 @@ export function alterLoggers(
   { resource, set, remove }: broker.ConfigAlteration,
   validateOnly: boolean,
 ): broker.ConfigDescription {
-  const answer = (error: KafkaErrorName, errorMessage = ''): broker.ConfigDescription => {
+  const result = (error: KafkaErrorName, errorMessage = ''): broker.ConfigDescription => {
     return { resource, errorCode: errorCodes[error], errorMessage, entries: [] };
   };
   const unknown = [...Object.keys(set), ...remove].find((name) => name !== rootLogger);
   if (unknown !== undefined) {
-    return answer('INVALID_CONFIG', `There is no logger '${unknown}'; a broker has one, '${rootLogger}'.`);
+    return result('INVALID_CONFIG', `There is no logger '${unknown}'; a broker has one, '${rootLogger}'.`);
   }
-  if (remove.length > 0) return answer('INVALID_REQUEST', 'The level of the root logger can be set, not removed.');
+  if (remove.length > 0) return result('INVALID_REQUEST', 'The level of the root logger can be set, not removed.');
   const value = set[rootLogger];
-  if (value === undefined) return answer('NONE');
+  if (value === undefined) return result('NONE');
   const level = levels[value.trim().toUpperCase()];
   if (level === undefined) {
-    return answer('INVALID_CONFIG', `'${value}' is not a log level; use one of ${Object.keys(levels).join(', ')}.`);
+    return result('INVALID_CONFIG', `'${value}' is not a log level; use one of ${Object.keys(levels).join(', ')}.`);
   }
   if (!validateOnly) threshold.level = level;
-  return answer('NONE');
+  return result('NONE');
 }

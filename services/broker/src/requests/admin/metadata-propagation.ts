@@ -50,11 +50,11 @@ export class MetadataPropagation {
     for (;;) {
       const remainingMs = deadlineMs - clock.monotonicMs();
       if (remainingMs <= 0) return false;
-      const answer = await this.#ask(broker, { zxid, timeoutMs: Math.ceil(Math.min(attemptMs, remainingMs)) });
-      if (answer === 'unsupported') return false;
-      if (answer !== 'no-answer' && answer.zxid >= zxid) return true;
+      const response = await this.#ask(broker, { zxid, timeoutMs: Math.ceil(Math.min(attemptMs, remainingMs)) });
+      if (response === 'unsupported') return false;
+      if (response !== 'no-response' && response.zxid >= zxid) return true;
       const isRegistered = isAlive(publisher.image, { brokerId: broker.id, brokerEpoch: broker.epoch });
-      if (answer === 'no-answer' && !isRegistered) {
+      if (response === 'no-response' && !isRegistered) {
         this.#unregistered.delete(broker.id);
         return true;
       }
@@ -65,10 +65,10 @@ export class MetadataPropagation {
   async #ask(
     broker: BrokerImage,
     request: replication.AwaitMetadataRequest,
-  ): Promise<replication.AwaitMetadataResponse | 'no-answer' | 'unsupported'> {
+  ): Promise<replication.AwaitMetadataResponse | 'no-response' | 'unsupported'> {
     const { rpc, interBrokerListener } = this.#options;
     const address = addressOf(broker, interBrokerListener);
-    if (address === undefined) return 'no-answer';
+    if (address === undefined) return 'no-response';
     let channel: RpcChannel | undefined;
     try {
       channel = await rpc.connect(address, { timeoutMs: attemptMs });
@@ -76,7 +76,7 @@ export class MetadataPropagation {
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       // A broker of an earlier release does not implement the call.
-      return error.code === 'unimplemented' ? 'unsupported' : 'no-answer';
+      return error.code === 'unimplemented' ? 'unsupported' : 'no-response';
     } finally {
       await channel?.close();
     }

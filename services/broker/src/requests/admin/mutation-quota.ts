@@ -5,7 +5,7 @@ import type { Caller } from '../../security/caller.ts';
 import type { ClientQuotas } from '../../security/quotas/client-quotas.ts';
 import { topicError } from './admin-dependencies.ts';
 
-type Answer = { readonly topics: broker.TopicResult[] };
+type TopicResults = { readonly topics: broker.TopicResult[] };
 
 /** How a kind of request names topics, and how many partitions it creates or deletes. */
 interface Mutation<Request, Item> {
@@ -53,8 +53,8 @@ export function mutationLimit(quotas: ClientQuotas, imageNow: () => MetadataImag
     { items, withItems, nameOf, partitionsOf }: Mutation<Request, Item>,
     request: Request,
     { caller, knowsError = true }: MutationCaller,
-    handle: (request: Request) => Promise<Answer>,
-  ): Promise<Answer> => {
+    handle: (request: Request) => Promise<TopicResults>,
+  ): Promise<TopicResults> => {
     const { mutation } = quotas;
     if (!mutation.isActive || (request as { readonly validateOnly?: boolean }).validateOnly) return handle(request);
     const client = { principal: caller.principal, clientId: caller.clientId ?? '' };
@@ -67,13 +67,13 @@ export function mutationLimit(quotas: ClientQuotas, imageNow: () => MetadataImag
       if (waitMs === 0) mutation.use(client, recorded.at(-1) ?? 0);
       return waitMs === 0;
     });
-    const answer = admitted.length === 0 ? { topics: [] } : await handle(withItems(request, admitted));
-    for (const [i, { errorCode }] of answer.topics.entries()) {
+    const response = admitted.length === 0 ? { topics: [] } : await handle(withItems(request, admitted));
+    for (const [i, { errorCode }] of response.topics.entries()) {
       if (errorCode !== errorCodes.NONE) mutation.use(client, -(recorded[i] ?? 0));
     }
-    if (refusals.size === 0) return answer;
+    if (refusals.size === 0) return response;
     let next = 0;
-    return { topics: items(request).flatMap((_, i) => refusals.get(i) ?? answer.topics[next++] ?? []) };
+    return { topics: items(request).flatMap((_, i) => refusals.get(i) ?? response.topics[next++] ?? []) };
   };
 }
 

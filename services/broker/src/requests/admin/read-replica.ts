@@ -45,7 +45,7 @@ export async function readReplica(
   }
   const { log, highWatermark } = found.partition;
   const { logStartOffset, damage } = log;
-  if (damage !== undefined) return storageError(`The log is damaged and waits for its repair: ${damage.reason}.`);
+  if (damage !== undefined) return storageError(`The log is damaged and is awaiting repair: ${damage.reason}.`);
   const offset = Math.max(request.offset, logStartOffset);
   const maxBytes = Math.max(1, Math.min(request.maxBytes, readReplicaBytesMax));
   try {

@@ -14,7 +14,7 @@ import {
   asController,
   awaitVisibleBriefly,
   deadlineOf,
-  unanswered,
+  forwardingError,
 } from './admin-dependencies.ts';
 import { isNotControllerFor, partitionResult } from './partition-results.ts';
 
@@ -44,7 +44,7 @@ export async function alterPartitionReassignments(
   const deadlineMs = deadlineOf(deps.clock, request.timeoutMs);
   const forwarded = await deps.forwarder.forward(alterCall, request, deadlineMs);
   if (!forwarded.ok)
-    return { partitions: request.partitions.map((each) => partitionResult(each, unanswered(forwarded))) };
+    return { partitions: request.partitions.map((each) => partitionResult(each, forwardingError(forwarded))) };
   const { response, mayRepeat } = forwarded;
   const partitions = response.partitions.map((result) => {
     // Detects a retry whose first attempt already cancelled the reassignment.

@@ -47,7 +47,7 @@ const clientMetricsDefinition = defineConfig({
         ? undefined
         : `it must be attribute=pattern, with one of the attributes ${clientAttributes.join(', ')}`,
     withoutEffect: noTelemetry,
-    doc: 'Which clients report.',
+    doc: 'Selects the clients that report metrics.',
   },
 });
 

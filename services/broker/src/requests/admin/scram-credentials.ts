@@ -25,7 +25,7 @@ import {
   awaitVisibleBriefly,
   deadlineOf,
   duplicatesOf,
-  unanswered,
+  forwardingError,
 } from './admin-dependencies.ts';
 
 /** A denial is reported for each user in the request, as in Kafka. */
@@ -60,7 +60,7 @@ export async function alterScramCredentials(
   const secret = deps.random.nextBytes(secretBytes);
   const forwarded = await deps.forwarder.forward(alterCall, { ...request, secret }, deadlineMs);
   if (!forwarded.ok) {
-    const { error, message } = unanswered(forwarded);
+    const { error, message } = forwardingError(forwarded);
     return { users: usersOf(request).map((user) => resultOf(user, error, message)) };
   }
   const { response } = forwarded;
@@ -143,7 +143,7 @@ function problemOfCredential(alteration: broker.ScramAlteration): Refusal | unde
   const { keyBytes } = scramMechanisms[name];
   return saltedPassword.length === keyBytes
     ? undefined
-    : unacceptable(`A salted password of ${name} has ${keyBytes} bytes.`);
+    : unacceptable(`A salted password for ${name} must have ${keyBytes} bytes.`);
 }
 
 /** The alterations as settings of the user. */

@@ -6,7 +6,7 @@ import type { ControllerCall } from '../../controller/forwarder.ts';
 import { theCluster } from '../authorization/access.ts';
 import type { Rule } from '../authorization/acl-rule.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
-import { type AdminDependencies, asController, deadlineOf, unanswered } from './admin-dependencies.ts';
+import { type AdminDependencies, asController, deadlineOf, forwardingError } from './admin-dependencies.ts';
 
 const forwarded: Need = { ...need('cluster-action', 'cluster'), when: 'from a broker' };
 const removal: Need = { ...need('alter', 'cluster'), when: 'from a client' };
@@ -16,7 +16,7 @@ export const unregisterBrokerRule: Rule<broker.UnregisterBrokerRequest, broker.U
   needs: [removal, forwarded],
   apply: (access, request, handle) => {
     const refusal = access.refusal([request.toController ? forwarded : removal], theCluster);
-    return refusal === undefined ? handle(request) : answerOf(refusal);
+    return refusal === undefined ? handle(request) : responseOf(refusal);
   },
 };
 
@@ -31,7 +31,7 @@ export async function unregisterBroker(
   if (request.toController) return forwarder.answer(unregisterCall, request);
   const deadlineMs = deadlineOf(clock, request.timeoutMs);
   const forwarded = await forwarder.forward(unregisterCall, { ...request, toController: true }, deadlineMs);
-  return forwarded.ok ? forwarded.response : answerOf(unanswered(forwarded));
+  return forwarded.ok ? forwarded.response : responseOf(forwardingError(forwarded));
 }
 
 /** Runs on the controller. */
@@ -39,10 +39,10 @@ async function unregisterAtController(
   controller: Controller,
   { brokerId }: broker.UnregisterBrokerRequest,
 ): Promise<broker.UnregisterBrokerResponse> {
-  return answerOf(await asController<{ readonly ok: true }>(controller, (term) => term.unregisterBroker(brokerId)));
+  return responseOf(await asController<{ readonly ok: true }>(controller, (term) => term.unregisterBroker(brokerId)));
 }
 
-function answerOf(result: { readonly ok: true } | Refusal): broker.UnregisterBrokerResponse {
+function responseOf(result: { readonly ok: true } | Refusal): broker.UnregisterBrokerResponse {
   if (result.ok) return { errorCode: errorCodes.NONE, errorMessage: '' };
   return { errorCode: errorCodes[result.error], errorMessage: result.message };
 }

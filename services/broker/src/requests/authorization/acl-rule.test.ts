@@ -36,13 +36,13 @@ describe('a request for several items', () => {
     return { results: names.map((name) => `read ${name}`) };
   };
 
-  test('the handler gets only what is allowed, and the results keep the order of the request', async () => {
+  test('the handler receives only the allowed items, and the results keep the order of the request', async () => {
     const { results } = await rule.apply(access, { names: ['A', 'b', 'C', 'd'] }, handle);
     expect(passedOn.splice(0)).toEqual([['b', 'd']]);
     expect(results).toEqual([refusal('A'), 'read b', refusal('C'), 'read d']);
   });
 
-  test('a handler that would get nothing is not called: it may take an empty list for everything', async () => {
+  test('a handler is not called without items, because it may interpret an empty list as everything', async () => {
     expect(await rule.apply(access, { names: ['A'] }, handle)).toEqual({ results: [refusal('A')] });
     expect(passedOn).toEqual([]);
   });

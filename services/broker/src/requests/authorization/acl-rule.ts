@@ -80,8 +80,8 @@ export function eachItem<Request, Response, In extends keyof Request, Out extend
   };
 }
 
-export function mapAwaitable<From, To>(answer: Awaitable<From>, map: (from: From) => To): Awaitable<To> {
-  return answer instanceof Promise ? answer.then(map) : map(answer);
+export function mapAwaitable<From, To>(result: Awaitable<From>, map: (from: From) => To): Awaitable<To> {
+  return result instanceof Promise ? result.then(map) : map(result);
 }
 
 /** The fields of an error in responses. */

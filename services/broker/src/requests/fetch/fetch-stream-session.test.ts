@@ -223,10 +223,10 @@ describe('the fetch session of a stream', () => {
   });
 });
 
-describe('a client that loses its right to read', () => {
+describe('a client that loses its read permission', () => {
   const refused = { errorCode: errorCodes.TOPIC_AUTHORIZATION_FAILED, records: [], highWatermark: -1 };
 
-  test('gets nothing that is written later', async () => {
+  test('receives nothing that is written later', async () => {
     const leader = await Leader.start(1_000_000);
     leader.ask(0);
     leader.revokePermission();
@@ -234,7 +234,7 @@ describe('a client that loses its right to read', () => {
     expect(leader.answers).toMatchObject([[refused]]);
   });
 
-  test('gets nothing that was being read from the disk', async () => {
+  test('receives nothing that was being read from the disk', async () => {
     const leader = await Leader.start(1);
     await leader.write(20);
     await leader.askSlowDisk(0);

@@ -15,7 +15,7 @@ import { isolationOf } from '../isolation.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
 
-type Answer = broker.PartitionFetched;
+type PartitionResult = broker.PartitionFetched;
 
 /** Checked when a partition is requested, and again before its records are sent. */
 export const fetchNeeds = [need('read', 'topic')];
@@ -31,7 +31,7 @@ export interface FetchStreamSessionOptions {
   readonly responseBytesMax: number;
   /** Limits the records while responses are unread. Undefined if there is no limit. */
   readonly share?: ResponseShare | undefined;
-  readonly send: (answers: Answer[], recordBytes: number) => void;
+  readonly send: (results: PartitionResult[], recordBytes: number) => void;
 }
 
 /**
@@ -116,7 +116,7 @@ export class FetchStreamSession implements Expiring {
   /** Partitions whose current high watermark has not been sent to the client. */
   readonly #unreported = new Set<StreamPartition>();
   readonly #waiting: WaitingPositions;
-  #failed: Answer[] = [];
+  #failed: PartitionResult[] = [];
   #want: broker.FetchRequest | undefined;
   #slot: number | undefined;
   #isExpired = false;
@@ -213,10 +213,10 @@ export class FetchStreamSession implements Expiring {
     }
     partition.traffic.fetchRequests.add();
     if (position.kind === 'diverging') {
-      this.#failed.push({ ...answerTo(requested, partition), diverging: position.end });
+      this.#failed.push({ ...emptyResult(requested, partition), diverging: position.end });
     } else if (!isInLog) {
       partition.traffic.failedFetchRequests.add();
-      this.#failed.push({ ...answerTo(requested, partition), errorCode: codeOf['out-of-range'] });
+      this.#failed.push({ ...emptyResult(requested, partition), errorCode: codeOf['out-of-range'] });
     } else {
       const entry = new StreamPartition(partition, requested, this.#onWake);
       this.#partitions.set(partition, entry);
@@ -260,7 +260,7 @@ export class FetchStreamSession implements Expiring {
     const { authorizer, caller } = this.#options;
     const errorMessage = new Access(authorizer, caller).refusal(fetchNeeds, { topic: requested.topic })?.message ?? '';
     const errorCode = errorCodes.TOPIC_AUTHORIZATION_FAILED;
-    this.#failed.push({ ...answerTo(requested, undefined), errorCode, errorMessage });
+    this.#failed.push({ ...emptyResult(requested, undefined), errorCode, errorMessage });
   }
 
   /** A permission can be revoked while the client waits. The affected partitions are then rejected. */
@@ -282,7 +282,7 @@ export class FetchStreamSession implements Expiring {
 
   #refuse(requested: broker.PartitionFetch, outcome: Outcome): void {
     const hint = this.#options.replicas.leaderOf(requested.topic, requested.partition);
-    this.#failed.push({ ...answerTo(requested, undefined), errorCode: codeOf[outcome], ...hint });
+    this.#failed.push({ ...emptyResult(requested, undefined), errorCode: codeOf[outcome], ...hint });
   }
 
   #remove(entry: StreamPartition | undefined): void {
@@ -402,7 +402,7 @@ export class FetchStreamSession implements Expiring {
   #fail(entry: StreamPartition, outcome: Outcome): void {
     this.#remove(entry);
     entry.partition.traffic.failedFetchRequests.add();
-    this.#failed.push({ ...answerTo(entry.requested, entry.partition), errorCode: codeOf[outcome] });
+    this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome] });
   }
 
   /**
@@ -433,36 +433,36 @@ export class FetchStreamSession implements Expiring {
       else if (records.length === 0) this.#watch(entry);
       else this.#fail(entry, 'out-of-range');
     }
-    if (this.#isDue(bytes) || this.#failed.length > 0 || bytes >= want.minBytes) this.#answer(read);
+    if (this.#isDue(bytes) || this.#failed.length > 0 || bytes >= want.minBytes) this.#respond(read);
     else for (const entry of this.#ready) entry.watch();
   }
 
-  #answer(read: Read): void {
+  #respond(read: Read): void {
     this.#want = undefined;
     this.#stopWaiting();
-    const answers: Answer[] = [];
+    const results: PartitionResult[] = [];
     let bytes = 0;
     for (const [entry, { records, sizeBytes, aborted }] of read) {
       bytes += sizeBytes;
       this.#remove(entry);
       entry.partition.traffic.bytesOut.add(sizeBytes);
-      const answer = { ...answerTo(entry.requested, entry.partition), records: records as Uint8Array[] };
+      const result = { ...emptyResult(entry.requested, entry.partition), records: records as Uint8Array[] };
       // KafkaJS requires this order to find overlapping transactions.
       if (aborted !== undefined) {
-        answer.abortedTransactions = aborted.map(abortedOf).sort((a, b) => a.firstOffset - b.firstOffset);
+        result.abortedTransactions = aborted.map(abortedOf).sort((a, b) => a.firstOffset - b.firstOffset);
       }
-      answers.push(answer);
+      results.push(result);
     }
     for (const entry of this.#unreported) {
-      if (entry.isLeader) answers.push(answerTo(entry.requested, entry.partition));
+      if (entry.isLeader) results.push(emptyResult(entry.requested, entry.partition));
       else this.#leaderLost(entry);
     }
     this.#unreported.clear();
     // A response in Kafka's protocol must contain all requested partitions.
     for (const requested of this.#waiting.removeAll()) this.#refuse(requested, 'not-leader');
-    answers.push(...this.#failed);
+    results.push(...this.#failed);
     this.#failed = [];
-    this.#options.send(answers, bytes);
+    this.#options.send(results, bytes);
   }
 
   #stopWaiting(): void {
@@ -472,10 +472,10 @@ export class FetchStreamSession implements Expiring {
 }
 
 /** A result without records or an error. `partition` is undefined if its state is unknown. */
-function answerTo(
+function emptyResult(
   { topic, partition: index, fetchOffset }: broker.PartitionFetch,
   partition: Partition | undefined,
-): Answer {
+): PartitionResult {
   const highWatermark = partition?.highWatermark ?? -1;
   return {
     topic,

@@ -29,14 +29,14 @@ export class FetchHandler {
   handle(
     request: SingleFetch,
     caller: Caller,
-    done: (answers: broker.PartitionFetched[]) => void,
+    done: (results: broker.PartitionFetched[]) => void,
     share?: ResponseShare,
   ): () => void {
     const session = this.open(
       caller,
-      (answers) => {
+      (results) => {
         session.close();
-        done(answers);
+        done(results);
       },
       share,
     );

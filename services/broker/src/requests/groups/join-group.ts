@@ -24,7 +24,7 @@ export async function joinGroup(
 ): Promise<groups.JoinGroupResponse> {
   if (isMalformed(request)) return failed(request, 'INVALID_REQUEST');
   const { memberId, protocolType, protocols, clientId, sessionTimeoutMs } = request;
-  const answer = await coordinator.join(request.groupId, {
+  const result = await coordinator.join(request.groupId, {
     memberId,
     instanceId: request.groupInstanceId,
     clientId,
@@ -37,16 +37,16 @@ export async function joinGroup(
     protocols: protocols.map(({ name, metadata }) => ({ name, metadata: Uint8Array.from(metadata) })),
     admitWithoutMemberId: request.admitWithoutMemberId,
   });
-  if (!answer.ok) return failed(request, answer.error, 'memberId' in answer ? answer.memberId : undefined);
+  if (!result.ok) return failed(request, result.error, 'memberId' in result ? result.memberId : undefined);
   return {
     ...noError,
-    generationId: answer.generation,
-    protocolType: answer.protocolType,
-    protocolName: answer.protocol,
-    leader: answer.leader,
-    skipAssignment: answer.skipAssignment,
-    memberId: answer.memberId,
-    members: answer.members.map((member) => ({
+    generationId: result.generation,
+    protocolType: result.protocolType,
+    protocolName: result.protocol,
+    leader: result.leader,
+    skipAssignment: result.skipAssignment,
+    memberId: result.memberId,
+    members: result.members.map((member) => ({
       memberId: member.memberId,
       groupInstanceId: member.instanceId,
       metadata: member.metadata,

@@ -29,14 +29,14 @@ function sizeProblem(heartbeat: StreamsHeartbeat): string | undefined {
     clientTags = [],
     taskOffsets = [],
   } = heartbeat;
-  if (clientTags.length > clientTagsMax) return `A member has at most ${clientTagsMax} client tags.`;
+  if (clientTags.length > clientTagsMax) return `A member can have at most ${clientTagsMax} client tags.`;
   if (Math.max(taskOffsets.length, heartbeat.owned?.size ?? 0) > tasksMax)
-    return `A member has at most ${tasksMax} tasks.`;
+    return `A member can have at most ${tasksMax} tasks.`;
   const isLong =
     isTooLong(memberId, clientId, rackId, processId, userEndpoint?.host ?? '') ||
     clientTags.some(({ key, value }) => isTooLong(key, value)) ||
     taskOffsets.some(({ subtopologyId }) => isTooLong(subtopologyId));
-  return isLong ? `Ids, hosts and client tags have at most ${nameBytesMax} bytes.` : undefined;
+  return isLong ? `Ids, hosts and client tags can have at most ${nameBytesMax} bytes.` : undefined;
 }
 
 function fieldProblem(heartbeat: StreamsHeartbeat): string | undefined {
@@ -47,11 +47,11 @@ function fieldProblem(heartbeat: StreamsHeartbeat): string | undefined {
   if (rebalanceTimeoutMs !== undefined && rebalanceTimeoutMs <= 0) return 'The rebalance timeout must be positive.';
   const port = heartbeat.userEndpoint?.port ?? 0;
   if (port < 0 || port > portMax) return `The port of an endpoint must be from 0 to ${portMax}.`;
-  if (memberEpoch !== joinEpoch) return topology && 'A member sends its topology only when it joins.';
+  if (memberEpoch !== joinEpoch) return topology && 'A member may send its topology only when it joins.';
   if (topology === undefined || rebalanceTimeoutMs === undefined || !processId) {
-    return 'A member joins with a topology, a process id and a rebalance timeout.';
+    return 'A member must join with a topology, a process id and a rebalance timeout.';
   }
-  return owned?.size === 0 ? undefined : 'A member joins with empty lists of tasks.';
+  return owned?.size === 0 ? undefined : 'A member must join with empty task lists.';
 }
 
 function nameProblem(topology: Topology): string | undefined {

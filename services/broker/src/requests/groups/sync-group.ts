@@ -17,7 +17,7 @@ export async function syncGroup(
   { coordinator }: GroupDependencies,
   request: groups.SyncGroupRequest,
 ): Promise<groups.SyncGroupResponse> {
-  const answer = await coordinator.sync(request.groupId, {
+  const result = await coordinator.sync(request.groupId, {
     memberId: request.memberId,
     instanceId: request.groupInstanceId,
     generation: request.generationId,
@@ -27,8 +27,8 @@ export async function syncGroup(
       request.assignments.map(({ memberId, assignment }) => [memberId, Uint8Array.from(assignment)]),
     ),
   });
-  if (!answer.ok) return failed(answer.error);
-  const { protocolType, protocol, assignment } = answer;
+  if (!result.ok) return failed(result.error);
+  const { protocolType, protocol, assignment } = result;
   return { ...noError, protocolType, protocolName: protocol, assignment };
 }
 

@@ -30,7 +30,7 @@ export interface KafkaCall<Request, Response> {
   /** The broker's memory for responses, which limits the records of a fetch. */
   readonly share?: ResponseShare | undefined;
   /** Called once, possibly before `serve` returns. */
-  readonly answer: (answer: KafkaResult<Response>) => void;
+  readonly respond: (result: KafkaResult<Response>) => void;
 }
 
 /**
@@ -53,7 +53,7 @@ export interface KafkaApi<Request = never, Response = never> {
   readonly overlappingMax: number;
   /** The required permissions. They are checked by the call that the API shares with gRPC, or by its handler. */
   readonly needs: Needs;
-  /** Can return a function that cancels the request; `answer` is not called after that. */
+  /** Can return a function that cancels the request; `respond` is not called after that. */
   readonly serve: (call: KafkaCall<Request, Response>) => (() => void) | undefined;
 }
 
@@ -99,15 +99,15 @@ export function simpleApi<Request extends Fields, Response extends Fields>(
     caller: KafkaCaller,
   ) => Encodable<Response> | Promise<Encodable<Response>>,
 ): KafkaApi {
-  return kafkaApi(api, options, ({ request, version, caller, answer }) => {
+  return kafkaApi(api, options, ({ request, version, caller, respond }) => {
     const failed = (error: unknown): void => {
       const reason = options.onError(error, api.name) ?? `${api.name} failed unexpectedly`;
-      answer({ kind: 'close', reason });
+      respond({ kind: 'close', reason });
     };
     try {
       const result = handle(request, version, caller);
-      if (result instanceof Promise) result.then((response) => answer({ kind: 'response', response }), failed);
-      else answer({ kind: 'response', response: result });
+      if (result instanceof Promise) result.then((response) => respond({ kind: 'response', response }), failed);
+      else respond({ kind: 'response', response: result });
     } catch (error) {
       failed(error);
     }

@@ -9,7 +9,7 @@ import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { type LeaderHint, nodeEndpointsOf, orNull, wireTopicId } from './wire-values.ts';
 
 type Call = KafkaCall<RequestOf<typeof apis.produce>, ResponseOf<typeof apis.produce>>;
-type Answer = ResponseOf<typeof apis.produce>['topics'][number]['partitions'][number];
+type PartitionResult = ResponseOf<typeof apis.produce>['topics'][number]['partitions'][number];
 
 /**
  * Earlier versions contain message sets, which are no longer supported (KIP-724). Version 0 is still advertised,
@@ -100,32 +100,32 @@ class KafkaProduce {
     return errorOfRecords(records ?? noBytes, version, request.transactionalId !== null);
   }
 
-  #finish(answered: readonly broker.PartitionAppended[], work: LaterWork | undefined): void {
-    const { request, answer } = this.#call;
+  #finish(appended: readonly broker.PartitionAppended[], work: LaterWork | undefined): void {
+    const { request, respond } = this.#call;
     let next = 0;
     const { version } = this.#call;
-    const answers = this.#slots.map((slot) => {
-      return answerOf(slot, slot.earlyError === 0 ? answered[next++] : undefined, version >= abortableVersion);
+    const results = this.#slots.map((slot) => {
+      return resultOf(slot, slot.earlyError === 0 ? appended[next++] : undefined, version >= abortableVersion);
     });
     if (request.acks !== 0) {
-      answer({ kind: 'response', response: this.#response(answers), work });
+      respond({ kind: 'response', response: this.#response(results), work });
       return;
     }
-    const isEnded = closeOnError(answers, (_, errorName) => {
-      answer({ kind: 'close', reason: `acks=0 and ${errorName}` });
+    const isEnded = closeOnError(results, (_, errorName) => {
+      respond({ kind: 'close', reason: `acks=0 and ${errorName}` });
     });
-    if (!isEnded) answer({ kind: 'none', work });
+    if (!isEnded) respond({ kind: 'none', work });
   }
 
-  #response(answers: readonly Answer[]): ResponseOf<typeof apis.produce> {
+  #response(results: readonly PartitionResult[]): ResponseOf<typeof apis.produce> {
     const { request, caller } = this.#call;
     const topics = request.topics.map(({ name, topicId }) => ({
       name,
       topicId: wireTopicId(topicId),
-      partitions: [] as Answer[],
+      partitions: [] as PartitionResult[],
     }));
-    for (const [i, { topic }] of this.#slots.entries()) topics[topic]?.partitions.push(answers[i] as Answer);
-    const hints = answers.map(({ currentLeader }) => (currentLeader ?? null) as LeaderHint | null);
+    for (const [i, { topic }] of this.#slots.entries()) topics[topic]?.partitions.push(results[i] as PartitionResult);
+    const hints = results.map(({ currentLeader }) => (currentLeader ?? null) as LeaderHint | null);
     return { topics, nodeEndpoints: nodeEndpointsOf(this.#deps.admin.publisher.image, hints, caller.listener) };
   }
 }
@@ -147,11 +147,11 @@ function errorOfRecords(records: Uint8Array, version: number, hasTransactionalId
   return isOne ? errorCodes.NONE : errorCodes.INVALID_RECORD;
 }
 
-function answerOf(
+function resultOf(
   { index, earlyError }: Slot,
   appended: broker.PartitionAppended | undefined,
   knowsAbortable: boolean,
-): Answer {
+): PartitionResult {
   if (appended === undefined) {
     const errorCode = earlyError === errorCodes.NONE ? errorCodes.UNKNOWN_SERVER_ERROR : earlyError;
     return { index, errorCode, baseOffset: -1, errorMessage: kafkaError(errorCode).message };

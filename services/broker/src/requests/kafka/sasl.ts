@@ -26,14 +26,14 @@ export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const onError = unexpected(deps.logger);
   const tokens = { versions: [1, 3], needs: nothing, onError } as const;
   return [
-    kafkaApi(apis.saslHandshake, { versions: [0, 1], needs: nothing }, ({ request, caller, answer }) => {
-      answer(handshake(caller.login, request.mechanism));
+    kafkaApi(apis.saslHandshake, { versions: [0, 1], needs: nothing }, ({ request, caller, respond }) => {
+      respond(handshake(caller.login, request.mechanism));
       return undefined;
     }),
-    kafkaApi(apis.saslAuthenticate, { versions: [0, 2], needs: nothing }, ({ request, caller, answer }) => {
-      authenticate(caller.login, request.authBytes).then(answer, (error: unknown) => {
+    kafkaApi(apis.saslAuthenticate, { versions: [0, 2], needs: nothing }, ({ request, caller, respond }) => {
+      authenticate(caller.login, request.authBytes).then(respond, (error: unknown) => {
         onError(error, apis.saslAuthenticate.name);
-        answer({ kind: 'close', reason: 'SaslAuthenticate failed unexpectedly' });
+        respond({ kind: 'close', reason: 'SaslAuthenticate failed unexpectedly' });
       });
       return undefined;
     }),
@@ -54,26 +54,28 @@ function handshake(login: Login | undefined, mechanism: string): KafkaResult<Han
   return {
     kind: 'response',
     response: { errorCode: errorCodes.UNSUPPORTED_SASL_MECHANISM, mechanisms },
-    closing: login && `it wants to log in with ${JSON.stringify(mechanism)}; there are ${mechanisms.join(', ')}`,
+    closing:
+      login &&
+      `requested the SASL mechanism ${JSON.stringify(mechanism)}; the enabled mechanisms are ${mechanisms.join(', ')}`,
   };
 }
 
 async function authenticate(login: Login | undefined, token: Uint8Array): Promise<KafkaResult<Authenticated>> {
   if (!login?.isUnderWay) {
-    const errorMessage = login ? 'SaslHandshake has to come first.' : 'This listener has no logins.';
+    const errorMessage = login ? 'SaslHandshake must be sent first.' : 'This listener does not use SASL.';
     const response = { errorCode: errorCodes.ILLEGAL_SASL_STATE, errorMessage, authBytes: new Uint8Array() };
-    return { kind: 'response', response, closing: login && 'it sent SaslAuthenticate without SaslHandshake' };
+    return { kind: 'response', response, closing: login && 'sent SaslAuthenticate without SaslHandshake' };
   }
-  const answered = await login.respond(token);
-  const closing = answered.kind === 'refused' ? 'its login was refused' : undefined;
-  return { kind: 'response', response: responseOf(answered), closing };
+  const step = await login.respond(token);
+  const closing = step.kind === 'refused' ? 'authentication failed' : undefined;
+  return { kind: 'response', response: responseOf(step), closing };
 }
 
-function responseOf(answer: LoginAnswer): Authenticated {
-  if (answer.kind === 'refused') {
+function responseOf(step: LoginAnswer): Authenticated {
+  if (step.kind === 'refused') {
     const errorCode = errorCodes.SASL_AUTHENTICATION_FAILED;
     return { errorCode, errorMessage: refusedLogin, authBytes: new Uint8Array() };
   }
-  const sessionLifetimeMs = answer.kind === 'authenticated' ? answer.validMs : 0;
-  return { errorCode: errorCodes.NONE, authBytes: answer.token, sessionLifetimeMs };
+  const sessionLifetimeMs = step.kind === 'authenticated' ? step.validMs : 0;
+  return { errorCode: errorCodes.NONE, authBytes: step.token, sessionLifetimeMs };
 }

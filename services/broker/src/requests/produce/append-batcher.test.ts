@@ -88,7 +88,7 @@ const piece: fc.Arbitrary<readonly Step[]> = fc.oneof(
 );
 
 describe('appends that arrive together', () => {
-  test('give the same results as separate appends: offsets, duplicates, refusals (KIP-98, L1)', async () => {
+  test('give the same results as separate appends: offsets, duplicates, rejections (KIP-98, L1)', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(piece, { maxLength: 8 }), async (pieces) => {
         const { world, batching, single } = await twoLeaders();
@@ -123,7 +123,7 @@ describe('appends that arrive together', () => {
     expect(Math.max(...written)).toBeLessThanOrEqual(batching.log.config['segment.bytes']);
   });
 
-  test('tell each request when the write ended, and its part of the time', async () => {
+  test('report to each request when the write ended, and its share of the time', async () => {
     const { batching } = await twoLeaders();
     let nowMs = 100;
     const { log } = batching;
@@ -189,7 +189,7 @@ describe('appends that arrive together', () => {
     ]);
   });
 
-  test('acks=all is refused below min.insync.replicas, and an acks=1 beside it is not affected (row 7)', async () => {
+  test('acks=all is rejected below min.insync.replicas, and an acks=1 beside it is not affected (row 7)', async () => {
     const world = new ReplicaWorld(1);
     await world.start();
     const alone = await world.replica(0);
@@ -203,7 +203,7 @@ describe('appends that arrive together', () => {
     ]);
   });
 
-  test('if the leadership ends before they are appended, all are refused', async () => {
+  test('if the leadership ends before they are appended, all are rejected', async () => {
     const { batching } = await twoLeaders();
     const outcomes = appendBatched(newBatcher(), batching, [plain(), plain()]);
     batching.replica.becomeIdle();

@@ -64,20 +64,20 @@ describe('KIP-467: the response names the invalid records of a batch', () => {
   });
 });
 
-test('check.records: a batch that cannot be decompressed is refused, and accepted without that setting', () => {
+test('check.records: a batch that cannot be decompressed is rejected, and accepted without that setting', () => {
   expect(check({}, brokenInside())).toBeUndefined();
   expect(check({ 'check.records': true }, brokenInside())?.errorCode).toBe(errorCodes.INVALID_RECORD);
   expect(check({ 'check.records': true }, batch([{ key: null }], 'gzip'))).toBeUndefined();
 });
 
 describe('record timestamps', () => {
-  test('microseconds are refused, and the message names the unit', () => {
+  test('microseconds are rejected, and the message names the unit', () => {
     const answer = check({}, batch([{}, { timeMs: nowMs * 1_000 }]));
     expect(answer).toMatchObject({ errorCode: errorCodes.INVALID_TIMESTAMP, bad: [1] });
     expect(answer?.errorMessage).toMatch(/ahead of .* message\.timestamp\.after\.max\.ms; it looks like microseconds/);
   });
 
-  test('nanoseconds, which exceed the safe integers, are refused with the same message', () => {
+  test('nanoseconds, which exceed the safe integers, are rejected with the same message', () => {
     const bytes = Buffer.from(batch([{}]));
     bytes.writeBigInt64BE(BigInt(nowMs) * 1_000_000n, batchLayout.maxTimestamp);
     writeInt32(bytes, batchLayout.crc, computeBatchCrc(bytes, 0, bytes.length));

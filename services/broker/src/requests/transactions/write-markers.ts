@@ -72,7 +72,7 @@ function refusalOf(
 ): Refused | undefined {
   if (producer === undefined || producer.id < 0) return ['INVALID_REQUEST', 'The producer id is missing.'];
   if (producer.epoch < 0 || producer.epoch > epochMax) {
-    return ['INVALID_REQUEST', `${producer.epoch} is not an epoch of a producer.`];
+    return ['INVALID_REQUEST', `${producer.epoch} is not a valid producer epoch.`];
   }
   // With a higher epoch, the partition would reject all later markers from the real coordinators.
   if (coordinatorEpoch > lastEpoch) {

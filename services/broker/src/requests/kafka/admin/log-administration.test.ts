@@ -19,7 +19,7 @@ async function sizes(volume: Volume): Promise<unknown> {
     const call = {
       request: { topics: null },
       version: 4,
-      answer: (answer: { response: Response }) => resolve(answer.response),
+      respond: (respond: { response: Response }) => resolve(respond.response),
     };
     (serve as unknown as (call: KafkaCall<Request, Response>) => void)(call as never);
   });

@@ -31,13 +31,13 @@ async function quorum(nodes: readonly coordinator.StatusResponse[], topicName = 
   const api = describeQuorumApi({ authorizer: everythingAllowed, coordinators } as unknown as KafkaDependencies);
   const request: Request = { topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] };
   const response = await new Promise<Response>((resolve) => {
-    const call = { request, version: 2, answer: (answer: { response: Response }) => resolve(answer.response) };
+    const call = { request, version: 2, respond: (respond: { response: Response }) => resolve(respond.response) };
     (api.serve as unknown as (call: KafkaCall<Request, Response>) => void)(call as never);
   });
   return { partition: response.topics[0]?.partitions[0], nodes: response.nodes };
 }
 
-test('describes leader, voters and learners, with the log end offset of each node that answers', async () => {
+test('describes leader, voters and learners, with the log end offset of each node that responds', async () => {
   const all = [node(1, 'follower', 7, 98), node(2, 'leader', 7, 99), node(4, 'learner', 7, 50)];
   const { partition, nodes } = await quorum(all);
   expect(partition).toMatchObject({ errorCode: 0, leaderId: 2, leaderEpoch: 7, highWatermark: 100 });

@@ -85,7 +85,7 @@ describe("fetch sessions of Kafka's protocol (KIP-227)", () => {
     expect(numbers(plan(session?.id ?? -1, 1))).toEqual([2, 3, 1]);
   });
 
-  test('sessions are bounded: a new one replaces one that has long been unused, or is refused', () => {
+  test('sessions are bounded: a new one replaces one that has long been unused, or is rejected', () => {
     const { plan, pass, sessions } = setUp();
     const first = plan(0, 0, [1]).session?.id ?? -1;
     for (let i = 1; i < 1_000; i++) plan(0, 0, [1]);

@@ -80,19 +80,19 @@ export class KafkaFetchSession {
    * partition. Partitions with records move to the end of the list, so that other partitions come first in the next
    * response.
    */
-  update(partition: SessionPartition, answer: PartitionStatus): boolean {
+  update(partition: SessionPartition, status: PartitionStatus): boolean {
     const isChanged =
-      answer.errorCode !== errorCodes.NONE ||
-      answer.hasRecords ||
-      answer.isDiverging ||
-      answer.highWatermark !== partition.highWatermark ||
-      answer.logStartOffset !== partition.logStartOffset;
+      status.errorCode !== errorCodes.NONE ||
+      status.hasRecords ||
+      status.isDiverging ||
+      status.highWatermark !== partition.highWatermark ||
+      status.logStartOffset !== partition.logStartOffset;
     // After an error, the next successful response must contain the partition.
-    const isFailed = answer.errorCode !== errorCodes.NONE;
-    partition.highWatermark = isFailed ? -1 : answer.highWatermark;
-    partition.logStartOffset = isFailed ? -1 : answer.logStartOffset;
+    const isFailed = status.errorCode !== errorCodes.NONE;
+    partition.highWatermark = isFailed ? -1 : status.highWatermark;
+    partition.logStartOffset = isFailed ? -1 : status.logStartOffset;
     const key = keyOf(partition);
-    if (answer.hasRecords && this.partitions.get(key) === partition) {
+    if (status.hasRecords && this.partitions.get(key) === partition) {
       this.partitions.delete(key);
       this.partitions.set(key, partition);
     }

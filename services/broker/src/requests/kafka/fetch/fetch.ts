@@ -9,7 +9,7 @@ import { type FetchPlan, KafkaFetchSessions, type PartitionStatus } from './fetc
 
 type Response = ResponseOf<typeof apis.fetch>;
 type Call = KafkaCall<RequestOf<typeof apis.fetch>, Response>;
-type Answer = Response['topics'][number]['partitions'][number];
+type PartitionResult = Response['topics'][number]['partitions'][number];
 
 /** Since this version, topics are identified by id (KIP-516). */
 const topicIdVersion = 13;
@@ -31,20 +31,20 @@ export function fetchApi(deps: KafkaDependencies): KafkaApi {
     const throttleTimeMs = deps.quotas.isActive ? deps.quotas.fetchWaitMs(call.caller) : 0;
     // A new session would be lost, because the client accepts a session only from a response that contains partitions.
     if (throttleTimeMs > 0 && call.request.sessionEpoch <= 0) {
-      call.answer({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
+      call.respond({ kind: 'response', response: { throttleTimeMs, errorCode: errorCodes.NONE, topics: [] } });
       return undefined;
     }
     const plan = sessions.plan(call.request, call.version >= topicIdVersion);
     if (plan.kind === 'fetch' && throttleTimeMs > 0) {
       const sessionId = plan.session?.id ?? noSession;
-      call.answer({
+      call.respond({
         kind: 'response',
         response: { throttleTimeMs, errorCode: errorCodes.NONE, sessionId, topics: [] },
       });
       return undefined;
     }
     if (plan.kind === 'fetch') return new KafkaFetch(deps, call, plan).run();
-    call.answer({ kind: 'response', response: { errorCode: plan.errorCode, topics: [] } });
+    call.respond({ kind: 'response', response: { errorCode: plan.errorCode, topics: [] } });
     return undefined;
   });
 }
@@ -63,7 +63,7 @@ class KafkaFetch {
   }
 
   run(): (() => void) | undefined {
-    const { request, caller, answer, share } = this.#call;
+    const { request, caller, respond, share } = this.#call;
     const { quotas } = this.#deps;
     const quotaBytesMax = quotas.isActive ? quotas.fetch.windowOf(caller) : Number.POSITIVE_INFINITY;
     const maxBytes = Math.min(request.maxBytes, quotaBytesMax);
@@ -77,8 +77,8 @@ class KafkaFetch {
       isolationLevel: request.isolationLevel,
       partitions: requested,
     };
-    const done = (answers: broker.PartitionFetched[]): void =>
-      answer({ kind: 'response', response: this.#response(answers) });
+    const done = (results: broker.PartitionFetched[]): void =>
+      respond({ kind: 'response', response: this.#response(results) });
     return this.#deps.fetch.handle(fetch, caller, done, share);
   }
 
@@ -115,22 +115,22 @@ class KafkaFetch {
   #response(fetched: readonly broker.PartitionFetched[]): Response {
     const { session, isIncremental, partitions } = this.#plan;
     const { isolationLevel } = this.#call.request;
-    const topics = new Map<string, { topic: string; topicId: string; partitions: Answer[] }>();
+    const topics = new Map<string, { topic: string; topicId: string; partitions: PartitionResult[] }>();
     const hints: LeaderHint[] = [];
     const byName = new Map(fetched.map((one) => [`${one.topic}\n${one.partition}`, one]));
     for (const [i, requested] of partitions.entries()) {
       const earlyError = this.#earlyErrors[i] as number;
       const name = this.#nameOf(requested.topic, requested.topicId);
       const one = earlyError === errorCodes.NONE ? byName.get(`${name}\n${requested.partition}`) : undefined;
-      const answer = one === undefined ? refused(requested.partition, earlyError) : answerOf(one, isolationLevel);
-      const isNews = session?.update(requested, statusOf(answer)) ?? true;
+      const result = one === undefined ? refused(requested.partition, earlyError) : resultOf(one, isolationLevel);
+      const isNews = session?.update(requested, statusOf(result)) ?? true;
       if (isIncremental && !isNews) continue;
-      if (answer.currentLeader) hints.push(answer.currentLeader as LeaderHint);
+      if (result.currentLeader) hints.push(result.currentLeader as LeaderHint);
       const { topic, topicId } = requested;
       const key = `${topic}\n${topicId}`;
       const group = topics.get(key) ?? { topic, topicId, partitions: [] };
       topics.set(key, group);
-      group.partitions.push(answer);
+      group.partitions.push(result);
     }
     return {
       sessionId: session?.id ?? noSession,
@@ -140,7 +140,13 @@ class KafkaFetch {
   }
 }
 
-function statusOf({ errorCode, highWatermark, logStartOffset, divergingEpoch, records }: Answer): PartitionStatus {
+function statusOf({
+  errorCode,
+  highWatermark,
+  logStartOffset,
+  divergingEpoch,
+  records,
+}: PartitionResult): PartitionStatus {
   return {
     errorCode,
     highWatermark,
@@ -152,11 +158,11 @@ function statusOf({ errorCode, highWatermark, logStartOffset, divergingEpoch, re
 
 const noBytes = new Uint8Array(0);
 
-function refused(partition: number, errorCode: number): Answer {
+function refused(partition: number, errorCode: number): PartitionResult {
   return { partition, errorCode, highWatermark: -1, records: noBytes };
 }
 
-function answerOf(fetched: broker.PartitionFetched, isolationLevel: number): Answer {
+function resultOf(fetched: broker.PartitionFetched, isolationLevel: number): PartitionResult {
   const { partition, errorCode, highWatermark, lastStableOffset, logStartOffset, leaderId, leaderEpoch } = fetched;
   const { diverging, abortedTransactions } = fetched;
   return {

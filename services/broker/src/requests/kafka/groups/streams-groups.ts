@@ -62,7 +62,7 @@ function heartbeatApi(deps: KafkaDependencies): KafkaApi {
 function requestProblem({ instanceId, activeTasks, standbyTasks, warmupTasks }: Request): string | undefined {
   if (instanceId !== null) return 'Streams groups have no static members. Remove group.instance.id.';
   const isMixed = [standbyTasks, warmupTasks].some((tasks) => (tasks === null) !== (activeTasks === null));
-  return isMixed ? 'A heartbeat has all three lists of tasks or none.' : undefined;
+  return isMixed ? 'A heartbeat must have all three task lists or none.' : undefined;
 }
 
 function heartbeatOf(request: Request, caller: KafkaCaller): StreamsHeartbeat {

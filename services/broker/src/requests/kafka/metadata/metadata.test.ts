@@ -29,8 +29,8 @@ async function errorOf(version: number): Promise<number | undefined> {
   const api = metadataApi({ ...deps, calls: clientCalls(deps), logger: silentLogger } as KafkaDependencies);
   const request: Partial<Request> = { topics: [{ name: 't', topicId: zeroUuid }], allowAutoTopicCreation: false };
   const response = await new Promise<Response>((resolve) => {
-    const answer = (answered: { response: Response }): void => resolve(answered.response);
-    api.serve({ request, version, caller: { listener: 'OTHER' }, answer } as never);
+    const respond = (answered: { response: Response }): void => resolve(answered.response);
+    api.serve({ request, version, caller: { listener: 'OTHER' }, respond } as never);
   });
   return response.topics[0]?.partitions[0]?.errorCode;
 }

@@ -35,12 +35,12 @@ export function metadataApi(deps: KafkaDependencies): KafkaApi {
     needs,
     onError: unexpected(deps.logger),
   } as const;
-  return simpleApi(apis.metadata, options, (request, version, caller) => answer(deps, request, version, caller));
+  return simpleApi(apis.metadata, options, (request, version, caller) => serveMetadata(deps, request, version, caller));
 }
 
 type RequestedTopic = NonNullable<Request['topics']>[number];
 
-async function answer(
+async function serveMetadata(
   deps: KafkaDependencies,
   request: Request,
   version: number,
@@ -75,9 +75,9 @@ async function answer(
         // A client that knows only the id does not learn the name of a topic that it may not describe.
         const topicId = errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED ? known.get(name) : undefined;
         if (topicId !== undefined) return { errorCode, name: null, topicId, partitions: [] };
-        const answered = { ...wireTopic(topic, version), errorCode };
-        if (!request.includeTopicAuthorizedOperations) return answered;
-        return { ...answered, topicAuthorizedOperations: topicOperations(access, name, errorCode) };
+        const result = { ...wireTopic(topic, version), errorCode };
+        if (!request.includeTopicAuthorizedOperations) return result;
+        return { ...result, topicAuthorizedOperations: topicOperations(access, name, errorCode) };
       }),
       ...unknown.map(({ topicId }) => unknownTopicId(topicId, version)),
     ],
