@@ -92,7 +92,10 @@ describe('listeners (KIP-103)', () => {
       { ...own, listeners: 'SECURE://a:1', 'inter.broker.listener.name': 'SECURE' },
       'brokers do not use SASL with each other',
     ],
-    [{ 'listener.security.protocol.map': 'A:TLS' }, 'has the unknown security protocol TLS; there are PLAINTEXT, SSL'],
+    [
+      { 'listener.security.protocol.map': 'A:TLS' },
+      'has the unknown security protocol TLS; valid protocols are PLAINTEXT, SSL',
+    ],
     [{ 'listener.security.protocol.map': 'A' }, "has 'A', which is not NAME:PROTOCOL"],
     [{ 'listener.security.protocol.map': 'A:SSL,a:SSL' }, 'names listener A twice'],
     [{ ...two, 'security.inter.broker.protocol': 'PLAINTEXT' }, 'only one of inter.broker.listener.name and'],

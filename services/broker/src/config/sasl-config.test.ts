@@ -48,7 +48,7 @@ describe('OAUTHBEARER', () => {
 
   test('a broker does not start without the settings that token validation requires, and names all that are missing', () => {
     for (const key of Object.keys(issuer)) {
-      expect(() => parse({ ...issuer, [key]: '' }), key).toThrow(`which need '${key}'`);
+      expect(() => parse({ ...issuer, [key]: '' }), key).toThrow(`which requires '${key}'`);
     }
     expect(() => parse({})).toThrow(/^3 settings cannot be used/);
   });
