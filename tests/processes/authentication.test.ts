@@ -82,7 +82,7 @@ test.each<[string, SaslOption | undefined, string]>([
   [
     'a mechanism that the listener does not have',
     { ...admin, mechanism: 'scram-sha-256' },
-    'but with PLAIN, SCRAM-SHA-512',
+    'the enabled mechanisms are PLAIN, SCRAM-SHA-512',
   ],
   ['no login', undefined, "set 'sasl'"],
 ])('%s is refused at once, with what to do', async (_, sasl, message) => {

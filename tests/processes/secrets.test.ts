@@ -184,7 +184,10 @@ test('nothing that a secured cluster writes or answers contains its secrets, and
         event: 'connection-refused',
         reason: expect.stringContaining('"bob" or wrong password'),
       }),
-      expect.objectContaining({ event: 'connection-refused', reason: expect.stringContaining('without a login') }),
+      expect.objectContaining({
+        event: 'connection-refused',
+        reason: expect.stringContaining('without authenticating'),
+      }),
     ]),
   );
 }, 60_000);

@@ -2,7 +2,7 @@ import type { Logger } from '@naru/observability';
 import { controllerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import { createSimulation } from '@naru/runtime/simulated';
 import { expect, test } from 'vitest';
-import { type AdminDependencies, unanswered } from '../requests/admin/admin-dependencies.ts';
+import { type AdminDependencies, forwardingError } from '../requests/admin/admin-dependencies.ts';
 import { alterClientQuotas } from '../requests/admin/client-quotas.ts';
 import { type ControllerCall, ControllerForwarder, type ForwarderOptions } from './forwarder.ts';
 
@@ -46,7 +46,7 @@ test('a controller of an earlier release: the change is refused at once, with th
     {
       errorCode: 35,
       errorMessage:
-        'Broker 1 is the controller, and its older release does not know this request. Nothing was changed. Upgrade broker 1, then repeat it.',
+        'Broker 1 is the controller, and its older release does not know this request. Nothing was changed. Upgrade broker 1, then retry the request.',
     },
   ]);
   expect(calls()).toBe(1);
@@ -61,5 +61,5 @@ test('a request that every release knows is repeated: another controller may ser
   const forwarded = await sim.complete(deps.forwarder.forward(call, {}, deps.clock.monotonicMs() + 1_000));
   expect(forwarded).toEqual({ ok: false, reason: 'timeout' });
   expect(calls()).toBeGreaterThan(3);
-  if (!forwarded.ok) expect(unanswered(forwarded).error).toBe('REQUEST_TIMED_OUT');
+  if (!forwarded.ok) expect(forwardingError(forwarded).error).toBe('REQUEST_TIMED_OUT');
 });
