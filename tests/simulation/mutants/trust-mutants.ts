@@ -71,7 +71,7 @@ export const trustMutants: readonly Mutant[] = [
   },
   {
     name: 'fail-a-batch-with-its-invalid-record',
-    file: `${client}producer/sender.ts`,
+    file: `${client}producer/response-handler.ts`,
     line: 'if (isTooLarge || error instanceof InvalidRecordError) {',
     wrong: 'if (isTooLarge) {',
     guard: 'only the refused record fails',
@@ -79,7 +79,7 @@ export const trustMutants: readonly Mutant[] = [
   },
   {
     name: 'leave-a-gap-for-an-invalid-record',
-    file: `${client}producer/sender.ts`,
+    file: `${client}producer/response-handler.ts`,
     line: 'this.#abandon(queue, batch, batches);',
     wrong: '',
     guard: 'C4, C5',
