@@ -74,6 +74,8 @@ test('clients connect with the printed settings only, also after the next start'
   const values: string[] = [];
   while (values.length === 0) for (const { value } of await consumer.poll(1_000)) values.push(String(value));
   expect(values).toEqual(['one']);
+  // This call opens a connection in Kafka's protocol, which needs TLS and SASL as well.
+  expect(await client.admin().describeMetadataQuorum()).toMatchObject({ leaderId: 1, voters: [{ replicaId: 1 }] });
   await client.close();
   const stranger = new Client({ ...options, sasl: { mechanism: 'scram-sha-512', username: 'admin', password: 'x' } });
   await expect(stranger.admin().listTopics()).rejects.toThrow('Authentication failed');
