@@ -1,7 +1,7 @@
 /**
- * Writes what is derived from other files: the types of packages/rpc/src/generated from proto/, the pages of docs/ that
- * list settings, APIs and metrics, and the dashboards for Grafana. `npm run generate` writes the files; with `--check`
- * it compares them with the files in the repository and exits with 1 when they differ.
+ * Writes the generated files: the types in packages/rpc/src/generated from proto/, the reference pages for settings,
+ * APIs and metrics, and the Grafana dashboards. With `--check`, it only compares them with the files in the repository,
+ * and exits with status 1 if they differ.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ import { settingsPages } from './generate/settings-pages.ts';
 
 const root = join(import.meta.dirname, '..');
 
-/** Path from the root → content. */
+/** Maps a path, relative to the root, to the content of the file. */
 type Files = ReadonlyMap<string, string>;
 
 function check(files: Files, orphaned: readonly string[]): void {
@@ -29,7 +29,7 @@ function check(files: Files, orphaned: readonly string[]): void {
   process.exitCode = 1;
 }
 
-/** Replaces file by file, so that processes that read the folders meanwhile never find them empty. */
+/** Replaces the files one by one, so that a concurrent process never finds a folder empty. */
 function write(files: Files, orphaned: readonly string[]): void {
   for (const [path, content] of files) {
     const file = join(root, path);

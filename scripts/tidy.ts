@@ -1,7 +1,7 @@
 /**
- * Checks what neither the compiler nor the linter does. `node scripts/tidy.ts` prints the problems, each with what to
- * do about it, and exits with 1 when there are any. With `--shrink` it first removes what is no longer needed from the
- * list of exceptions.
+ * Checks the rules that neither the compiler nor the linter checks. `node scripts/tidy.ts` prints each problem with its
+ * fix, and exits with status 1 if there are problems. With `--shrink`, it first removes obsolete entries from the list
+ * of exceptions.
  */
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { commentWidth, fileSize, functionSize } from './tidy/size.ts';
 import { differentVersions } from './tidy/versions.ts';
 
 const root = join(import.meta.dirname, '..');
-// These load most of the project's code for its settings and flags; the cache halves the time.
+// The following modules load most of the project's code to find its settings and flags. The cache halves that time.
 enableCompileCache(join(root, 'node_modules/.cache/naru'));
 const { unknownSettings } = await import('./tidy/settings.ts');
 const { declaredFlags, unknownFlags } = await import('./tidy/flags.ts');

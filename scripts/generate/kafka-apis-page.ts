@@ -17,7 +17,7 @@ This page lists the APIs of the Kafka protocol that brokers serve, with their ve
 - Brokers respond to requests about delegation tokens so that administration tools work, but delegation tokens are
   [not supported](../concepts/kafka-compatibility.md#what-is-missing).`;
 
-/** The registry of Kafka's APIs as a page. */
+/** Renders the registry of Kafka APIs as a page. */
 export function kafkaApisPage(): string {
   // The handlers are only listed, never called.
   const registry = kafkaRegistry({} as KafkaDependencies);

@@ -14,7 +14,7 @@ simulated cluster.
 Metrics whose names contain \`…ms\` are in milliseconds, as in Kafka. All other metrics are in seconds or bytes. A summary
 reports percentiles of the last few minutes in the label \`quantile\`, and \`_sum\` and \`_count\` since the process started.`;
 
-/** The metrics of a broker and a coordinator, which run in a simulation so that nothing is listed by hand. */
+/** Lists the metrics of a simulated broker and coordinator, so that no list has to be maintained by hand. */
 export async function metricsPage(): Promise<string> {
   const sim = createSimulation({ seed: 1 });
   const [ofProcess, ofCoordinator, ofBroker] = [new Metrics(), new Metrics(), new Metrics()];

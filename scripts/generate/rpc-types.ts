@@ -56,8 +56,8 @@ function filesIn(root: string): string[] {
 }
 
 /**
- * Makes the objects of map fields without a prototype. With `{}` an entry with the key `__proto__` would disappear, and
- * a missing key that is a property of Object.prototype would be found.
+ * Creates the objects of map fields without a prototype. With `{}`, an entry with the key `__proto__` would be lost,
+ * and a lookup of a missing key could return a property of Object.prototype.
  */
 function withSafeMaps(source: string): string {
   return source.replaceAll(/^( {2}return \{ .*\};)$/gm, (line) =>

@@ -1,6 +1,6 @@
 import { formatValue, type Setting } from '@naru/config';
 
-/** The default as Kafka writes it, and in a larger unit where it has one: `604800000` (7 days). */
+/** Formats the default as Kafka does, and adds a larger unit if one fits: `604800000` (7 days). */
 export function defaultOf(name: string, setting: Setting): string {
   if (setting.default === undefined) return '';
   const text = formatValue(setting, setting.default);

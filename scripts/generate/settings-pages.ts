@@ -17,7 +17,7 @@ export function settingsPages(): ReadonlyMap<string, string> {
   ]);
 }
 
-/** First setting of each section → its heading. The sections follow the order of the definition. */
+/** Maps the first setting of each section to its heading. The sections follow the order of the definition. */
 const brokerSections: Readonly<Record<string, string>> = {
   'broker.id': 'Identity and addresses',
   'coordinator.connect': 'Coordinators',
@@ -45,7 +45,10 @@ function brokerSettings(): string {
   );
 }
 
-/** Whether it can be changed while brokers run. Some are not static but refuse every value, also their default. */
+/**
+ * Whether the setting can be changed without a restart. Some settings are not static but reject every value, including
+ * their default.
+ */
 function isDynamic(name: string): boolean {
   const setting = dynamicConfigDefinition.settingOf(name);
   if (setting === undefined || setting.isStatic) return false;

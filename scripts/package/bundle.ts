@@ -5,10 +5,10 @@ import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { consolePage } from './console-page.ts';
 import { bundleName, type Manifest, readManifest, root } from './manifest.ts';
 
-/** Syntax for the oldest Node that runs any of what is published. */
+/** The oldest Node version that the published packages support. */
 const target = 'node20';
 
-/** What a bundle contains: the workspace packages, and small pure packages without dependencies. */
+/** A bundle contains the workspace packages, and small JavaScript packages that have no dependencies. */
 const bundledPackages = ['@naru', '@bufbuild/protobuf', 'fzstd', 'jose'];
 
 export interface Bundling {
@@ -21,7 +21,7 @@ export interface Bundling {
   readonly formats: readonly ('es' | 'cjs')[];
   /** Manifest of the package that the bundle is installed with. */
   readonly manifest: Manifest;
-  /** The commit that the program names with its version. */
+  /** The commit that the program prints with its version. */
   readonly commit?: string;
 }
 
@@ -35,7 +35,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
     external: isExternal,
     plugins: [versionOnly(commit), consolePage()],
     transform: { target },
-    // Our modules have no side effects when they are loaded, except the entries of programs.
+    // Loading a Naru module has no side effects, except for the entry points of programs.
     treeshake: { moduleSideEffects: false },
     onLog: (_level, log) => {
       throw new Error(log.message);
@@ -64,7 +64,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
   }
 }
 
-/** Of the repository's manifest, which the sources import for their version, a bundle contains only that. */
+/** The sources import the repository's manifest for the version. This plugin omits the other fields from the bundle. */
 function versionOnly(commit: string | undefined): Plugin {
   const path = join(root, 'package.json');
   return {
@@ -79,8 +79,8 @@ function isExternal(id: string): boolean {
 }
 
 /**
- * Every package that a bundle imports must be installed with it, also one that is imported only when it is needed: the
- * bundlers of applications resolve all of them.
+ * Every package that a bundle imports must be installed with the bundle. This includes lazily imported packages,
+ * because the bundler of an application resolves all imports.
  */
 function checkImports({ name, dependencies, peerDependencies }: Manifest, chunks: readonly OutputChunk[]): void {
   const own = new Set(chunks.map((chunk) => chunk.fileName));
@@ -93,8 +93,8 @@ function checkImports({ name, dependencies, peerDependencies }: Manifest, chunks
 }
 
 /**
- * The copyright notices of the packages of other authors in the bundle: the comment at the top of their code, or else
- * their licence.
+ * Returns the copyright notices of the third-party packages in the bundle: the comment at the top of their code, or
+ * otherwise their licence.
  */
 function noticesOf(moduleIds: readonly string[]): string {
   const notices = new Map<string, Set<string>>();

@@ -7,8 +7,8 @@ const source = join(root, 'services/console/src/page-files.ts');
 const script = 'main.ts';
 
 /**
- * Puts the console's page into the bundle, with its modules as one. In the repository the broker reads them and removes
- * their types, for which a release has neither the files nor, on Node 20, the function.
+ * Embeds the console's page in the bundle, with all its modules combined into one. In the repository, the broker reads
+ * the modules and strips their types. A release does not contain these files, and Node 20 cannot strip types.
  */
 export function consolePage(): Plugin {
   return {

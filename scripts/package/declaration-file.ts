@@ -36,9 +36,9 @@ const internalConstructor =
 
 /** A declaration file of the compiler, reduced to the names that are needed. */
 export class DeclarationFile {
-  /** Whether everything that it exports is needed. */
+  /** Whether all exports of the file are needed. */
   isWhole = false;
-  /** Exported name → the module that declares it. */
+  /** Maps an exported name to the module that declares it. */
   readonly reexports = new Map<string, Origin>();
   /** Specifiers of `export * from`. */
   readonly stars: string[] = [];

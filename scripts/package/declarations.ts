@@ -5,10 +5,13 @@ import { DeclarationFile, type Origin } from './declaration-file.ts';
 import { bundleName, readManifest, root, sourcesOf } from './manifest.ts';
 
 /**
- * Writes the type declarations of a service into `dist`: what its entries export and all types that these refer to,
- * also from other workspace packages, which are not published. `sources`: subpath → source file. Each entry gets a
- * `.d.ts` beside its ES module and a `.d.cts` beside its CommonJS, because TypeScript refuses to `require` a module
- * whose declarations are those of an ES module.
+ * Writes the type declarations of a service into `dist`: the exports of its entries, and all types that they refer to,
+ * including types from unpublished workspace packages. `sources` maps each subpath to its source file. Each entry has a
+ * `.d.ts` for its ES module and a `.d.cts` for its CommonJS module, because TypeScript does not allow `require` of a
+ * module with ES module declarations.
+ *
+ * rolldown-plugin-dts is not used because every version that supports TypeScript 7 requires Node 22, so `npm install`
+ * would print warnings on Node 20.
  */
 export function writeDeclarations(service: string, sources: Readonly<Record<string, string>>, dist: string): void {
   const emitted = mkdtempSync(join(root, 'node_modules', '.declarations-'));
@@ -38,7 +41,7 @@ const kinds = [
   { folder: 'types-commonjs', extension: '.d.cts', type: 'commonjs' },
 ] as const;
 
-/** What the declarations need and a project may not have enabled: Node's types, and `ErrorOptions`. */
+/** The declarations need Node's types and `ErrorOptions`, which a project may not have enabled. */
 const environment = '/// <reference types="node" />\n/// <reference lib="es2022.error" />\n';
 
 function write(path: string, text: string): void {
@@ -47,15 +50,16 @@ function write(path: string, text: string): void {
 }
 
 /**
- * The compiler cannot write declarations for files with some inferred types. That is no error here: most files are not
- * part of the API, and when the declarations of a file are needed, reading them fails with its name.
+ * The compiler cannot write declarations for files with certain inferred types. These errors are ignored, because most
+ * files are not part of the API. If the declarations of such a file are needed, reading them fails with the name of the
+ * file.
  */
 const undeclarable = /: error TS4\d{3}: /;
 
 /**
- * Runs the compiler with the service's `tsconfig.published.json`. That lists the sources of all workspace packages that
- * the service uses, because the compiler writes no declarations for files that it reaches only through a package name.
- * Its `lib` is that of the oldest Node in `engines`, so that the use of more recent built-ins is an error.
+ * Runs the compiler with the service's `tsconfig.published.json`. That file lists the sources of all workspace packages
+ * that the service uses, because the compiler writes no declarations for files that it reaches only through a package
+ * name. Its `lib` matches the oldest Node in `engines`, so using a more recent built-in is an error.
  */
 function emit(service: string, outDir: string): void {
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
@@ -76,7 +80,7 @@ function emit(service: string, outDir: string): void {
 }
 
 /**
- * The declarations that are needed, found by following names from file to file. Files are named by their sources,
+ * Finds the required declarations by following names from file to file. A file is identified by the path of its source,
  * relative to the root.
  */
 class Reach {
@@ -139,7 +143,7 @@ class Reach {
     return undefined;
   }
 
-  /** The same name with the specifier by which `from` imports it from the file that declares it. */
+  /** Returns the origin with the specifier that `from` must use to import the name directly from its declaring file. */
   #place(from: string, origin: Origin): Origin {
     const target = sourceOf(origin.specifier, from);
     if (target === undefined) return origin;

@@ -13,7 +13,7 @@ export interface Manifest {
   readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
-/** Name of the repository's manifest while the published one is in its place. */
+/** The name of the repository's manifest while the published manifest replaces it. */
 const asideName = 'package.json.aside';
 
 export function readManifest(directory: string): Manifest {
@@ -37,8 +37,8 @@ export function bundleName(subpath: string): string {
 }
 
 /**
- * Replaces the repository's manifest, whose `exports` are source files, with the one to publish. They differ only in
- * the paths of the entries, so that what npm has read before remains valid.
+ * Replaces the repository's manifest, whose `exports` are source files, with the manifest to publish. The two differ
+ * only in the paths of the entries, so the fields that npm has already read remain valid.
  */
 export function publishManifest(directory: string, subpaths: readonly string[]): void {
   const path = join(directory, 'package.json');

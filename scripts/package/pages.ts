@@ -4,12 +4,14 @@ import { root } from './manifest.ts';
 
 /** Folder of the pages, in the repository and in a package. */
 const folder = 'docs';
-/** Name of the repository's README while the published one is in its place. npm packs every file called `README.…`. */
+/**
+ * The name of the repository's README while the published README replaces it. npm packs every file named `README.…`.
+ */
 const asideName = '.README.md.aside';
 
 /**
- * Copies the pages of `docs/` that the README of a service links to, so that they are in the tarball, and adapts the
- * links, because outside of the repository nothing else can be opened, and the imports.
+ * Copies the pages that the README of a service links to into the package. Links and imports are rewritten, because the
+ * rest of the repository is not available there.
  */
 export function publishPages(service: string): void {
   restorePages(service);
@@ -31,7 +33,7 @@ export function publishPages(service: string): void {
   writeFileSync(readme, withLinksTo(pages, text, from, ''));
 }
 
-/** Undoes `publishPages`, also one that was interrupted. */
+/** Undoes `publishPages`, even if it was interrupted. */
 export function restorePages(service: string): void {
   const aside = join(service, asideName);
   if (existsSync(aside)) renameSync(aside, join(service, 'README.md'));

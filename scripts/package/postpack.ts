@@ -1,4 +1,4 @@
-/** npm runs it after `npm pack`: restores the files that `prepack.ts` changed. */
+/** npm runs this script after `npm pack`. It restores the files that `prepack.ts` changed. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { restoreManifest } from './manifest.ts';

@@ -1,7 +1,7 @@
 /**
- * npm runs it before `npm pack` and `npm publish` of a service. In the repository everything runs from the TypeScript
- * sources; installed packages cannot, because Node does not strip types under node_modules. The tarball therefore gets
- * bundles, declarations and `exports` of its own.
+ * npm runs this script before `npm pack` and `npm publish` of a service. The repository runs from its TypeScript
+ * sources, but an installed package cannot, because Node does not strip types under node_modules. The tarball therefore
+ * contains bundles, declarations and its own `exports`.
  */
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -13,7 +13,7 @@ import { writeProgram } from './program.ts';
 const dist = join(root, 'dist');
 const manifest = readManifest(root);
 rmSync(dist, { recursive: true, force: true });
-// Separate bundles: an application that bundles the SDK must not get the broker's store with it.
+// The bundles are separate, so that an application that bundles the SDK does not include the broker's store.
 for (const name of ['client', 'testing']) {
   const service = join(root, 'services', name);
   // Streams share the SDK's modules, so that each class exists once.

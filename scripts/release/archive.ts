@@ -25,7 +25,7 @@ export async function writeArchive(path: string, directory: string, folder: stri
   const ended = once(tar, 'close');
   await pipeline(tar.stdout, createGzip({ level: 6 }), createWriteStream(path));
   const [status] = await ended;
-  if (status !== 0) throw new ReleaseError(`tar ended with status ${status}; GNU tar is needed`);
+  if (status !== 0) throw new ReleaseError(`tar exited with status ${status}; GNU tar is needed`);
 }
 
 export async function sha256(path: string): Promise<string> {

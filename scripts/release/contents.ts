@@ -8,7 +8,7 @@ import { readJson, writeJson } from './project.ts';
 import { filesOf, type Source } from './source.ts';
 import type { Processor, Target } from './target.ts';
 
-/** Writes the folders that the archives contain. What several of them need is built once. */
+/** Writes the folders that the archives contain. Shared parts are built only once. */
 export class Contents {
   readonly #workshop: string;
   readonly #source: Source;
@@ -24,7 +24,7 @@ export class Contents {
   async write(target: Target, into: string): Promise<void> {
     cpSync(await this.#commonFiles(), into, { recursive: true, preserveTimestamps: true });
     const modules = join(into, 'node_modules');
-    // The second processor adds only its native parts.
+    // The second processor architecture adds only its native modules.
     for (const processor of target.processors) cpSync(this.#dependenciesFor(processor), modules, { recursive: true });
     if (target.hasRuntime) for (const processor of target.processors) installRuntime(join(into, 'runtime'), processor);
     const bill = billOfMaterials(join(this.#workshop, `bill-${target.name}`), target, this.#source);
@@ -40,7 +40,7 @@ export class Contents {
     return modules;
   }
 
-  /** What is the same on every processor. */
+  /** Returns the folder with the files that are the same for every processor architecture. */
   async #commonFiles(): Promise<string> {
     if (this.#common !== undefined) return this.#common;
     const common = join(this.#workshop, 'common');
@@ -55,7 +55,7 @@ export class Contents {
   }
 }
 
-/** The program finds itself by `imports`, to start the nodes of a cluster. */
+/** The program uses `imports` to locate itself when it starts the nodes of a cluster. */
 function manifest({ commit }: Source): Record<string, unknown> {
   const { name, version, description, license, type, imports, engines } = readJson(join(root, 'package.json'));
   return { name, version, commit, private: true, description, license, type, imports, engines };

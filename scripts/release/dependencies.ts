@@ -5,8 +5,8 @@ import { ReleaseError, run } from './run.ts';
 import type { Processor } from './target.ts';
 
 /**
- * Installs the production dependencies into `directory`, with native parts for Linux with glibc on the processor, and
- * returns their folder. No install scripts run: the native parts come built.
+ * Installs the production dependencies into `directory`, with the native modules for Linux with glibc on the given
+ * processor, and returns their folder. No install scripts run, because the native modules are prebuilt.
  */
 export function installDependencies(directory: string, processor: Processor): string {
   writeProject(directory);
@@ -30,7 +30,7 @@ export function installRuntime(directory: string, processor: Processor): void {
   rmSync(join(directory, archive));
 }
 
-/** Removes what a running node does not need. Licences stay. */
+/** Removes the files that a running node does not need, except licences. */
 function prune(modules: string, processor: Processor): void {
   for (const name of bundledPackages) rmSync(join(modules, name.split('/')[0] as string), { recursive: true });
   const prebuilds = join(modules, 'classic-level', 'prebuilds');
@@ -42,10 +42,10 @@ function prune(modules: string, processor: Processor): void {
   }
 }
 
-/** Tests, pages, the sources of native parts, and what npm keeps for itself. */
+/** Tests, documentation, the sources of native modules, and npm's own files. */
 const developmentFolder = /^(tests?|docs|examples|benchmarks?|deps|\..*)$/;
 
-/** What Node loads, and licences. */
+/** The files that Node loads, and licences. */
 const neededFile = /^[^.].*\.([cm]?js|json|node|proto)$|^(licen[cs]e|notice|copying)/i;
 
 function npm(args: readonly string[], cwd: string): void {

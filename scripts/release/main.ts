@@ -16,10 +16,10 @@ const help = `Writes the archives of a release, and SHA256SUMS.
 Usage: npm run release [-- flags]
 
   --target NAME   write only this archive; may be repeated: ${targets.map(({ name }) => name).join(', ')}
-  --output DIR    write them there; default: release
+  --output DIR    the output directory; default: release
   --help
 
-The archive 'linux' needs Node on the host; the others have it inside.
+The archive 'linux' needs Node on the host; the other archives include Node.
 `;
 
 interface Flags {
@@ -54,7 +54,7 @@ async function main(): Promise<void> {
     archives.push(name);
     console.log(`${name}  ${(statSync(join(workshop, name)).size / 1e6).toFixed(1)} MB`);
   }
-  // Only now, so that a build that fails leaves the last release as it was.
+  // The archives are moved last, so that a failed build leaves the previous release unchanged.
   for (const name of archives) renameSync(join(workshop, name), join(flags.output, name));
   await writeChecksums(flags.output, `${folder}-`);
   console.log(`written to ${flags.output}, with SHA256SUMS`);
@@ -89,12 +89,10 @@ function parseFlags() {
 function warnOfChanges({ changed, commit }: Source): void {
   if (changed.length === 0) return;
   const shown = changed.slice(0, 5).join(', ') + (changed.length > 5 ? ', …' : '');
-  console.warn(
-    `not committed: ${shown}; the release is marked as ${commit}. Commit first for one that can be built again.`,
-  );
+  console.warn(`not committed: ${shown}; the release is marked as ${commit}. Commit first to make it reproducible.`);
 }
 
-/** Covers all archives of this version, also those that an earlier call wrote. */
+/** Covers all archives of this version, including archives from an earlier run. */
 async function writeChecksums(directory: string, prefix: string): Promise<void> {
   const archives = readdirSync(directory).filter((name) => name.startsWith(prefix) && name.endsWith('.tar.gz'));
   const lines = await Promise.all(
@@ -106,7 +104,7 @@ async function writeChecksums(directory: string, prefix: string): Promise<void> 
 try {
   await main();
 } catch (error) {
-  // The message of a system's error, such as a full disk, names its cause.
+  // The message of a system error, such as a full disk, already names the cause.
   if (!(error instanceof ReleaseError || (error instanceof Error && 'syscall' in error))) throw error;
   console.error(error.message);
   process.exitCode = 1;

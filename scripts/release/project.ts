@@ -14,13 +14,13 @@ interface Locked {
   readonly libc?: readonly string[];
 }
 
-/** Packages that the bundle contains: they belong into the bill of materials, but not into `node_modules`. */
+/** The packages inside the bundle. They belong in the bill of materials, but not in `node_modules`. */
 export const bundledPackages = ['@bufbuild/protobuf', 'fzstd'];
 
 /**
- * Writes a package.json and a package-lock.json with the production dependencies only, in the versions that the
- * repository pins. With `processors`, they have only the native parts for Linux with glibc on these; npm refuses to
- * install from such a lock.
+ * Writes a package.json and a package-lock.json with only the production dependencies, in the versions that the
+ * repository pins. With `processors`, the files list only the native modules for Linux with glibc on those processors.
+ * npm cannot install from such a lock file.
  */
 export function writeProject(directory: string, processors?: readonly Processor[]): void {
   const { version, license, dependencies, optionalDependencies } = readJson(join(root, 'package.json'));

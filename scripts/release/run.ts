@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 
-/** Runs a program and returns what it printed. Throws with the beginning of that when it fails. */
+/** Runs a program and returns its output. If the program fails, throws an error with the beginning of the output. */
 export function run(program: string, args: readonly string[], cwd: string): string {
   const { status, stdout, stderr, error } = spawnSync(program, args, { cwd, encoding: 'utf8', maxBuffer: 2 ** 28 });
   if (error !== undefined) throw new ReleaseError(`cannot run ${program}: ${error.message}`);

@@ -1,11 +1,11 @@
 import { root } from '../package/manifest.ts';
 import { run } from './run.ts';
 
-/** What a release is built from. */
+/** The state of the repository from which a release is built. */
 export interface Source {
   /** Short hash, with `-dirty` when files differ from the commit. */
   readonly commit: string;
-  /** The commit's time: every file in the archives has it. */
+  /** The time of the commit, which is the modification time of every file in the archives. */
   readonly time: Date;
   /** Files that differ from the commit. */
   readonly changed: readonly string[];

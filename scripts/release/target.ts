@@ -1,12 +1,12 @@
-/** A processor for which a release has native parts. */
+/** The processor architectures for which a release has native modules. */
 export const processors = ['x64', 'arm64'] as const;
 export type Processor = (typeof processors)[number];
 
-/** One of the archives: what it is called, what runs on it. */
+/** The name of an archive and the platforms that it supports. */
 export interface Target {
   readonly name: string;
   readonly processors: readonly Processor[];
-  /** Whether Node is inside. */
+  /** Whether the archive includes Node. */
   readonly hasRuntime: boolean;
 }
 

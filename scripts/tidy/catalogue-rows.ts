@@ -2,7 +2,7 @@ import type { Repository } from './repository.ts';
 
 const cataloguePath = 'docs/internals/failure-catalogue.md';
 
-/** Between two words of a comment there may be the end of a line. */
+/** Two words of a comment may be separated by a line break. */
 const blank = /(?:\s|\*|\/\/)+/.source;
 const row = /\d+(?:[-–]\d+)?/.source;
 const citation = new RegExp(
@@ -10,7 +10,7 @@ const citation = new RegExp(
   'gi',
 );
 
-/** Citations of the failure catalogue (`row 7`, `rows 39–42, 57 and 63`) without a heading there. */
+/** Reports citations such as `row 7` or `rows 39–42, 57 and 63` that have no heading in the failure catalogue. */
 export function missingRows({ sources, pages }: Repository): string[] {
   const catalogue = pages.find((page) => page.path === cataloguePath)?.text ?? '';
   const known = new Set(Array.from(catalogue.matchAll(/^### Row (\d+):/gm), (match) => Number(match[1])));

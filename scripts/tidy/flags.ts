@@ -4,10 +4,10 @@ import type { Command } from '../../services/cli/src/command.ts';
 import { codeOf } from './markdown.ts';
 import type { Page } from './repository.ts';
 
-/** Command → the flags that it declares. */
+/** Maps each command to the flags that it declares. */
 export type CommandFlags = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Of every command but those that pass their arguments on: `broker` and `coordinator` take any setting as a flag. */
+/** Returns the flags of every command except `broker` and `coordinator`, which accept any setting as a flag. */
 export async function declaredFlags(): Promise<CommandFlags> {
   const folder = join(import.meta.dirname, '../../services/cli/src/commands');
   const files = readdirSync(folder).filter((file) => !file.endsWith('.test.ts'));
@@ -20,8 +20,8 @@ export async function declaredFlags(): Promise<CommandFlags> {
 }
 
 /**
- * Flags on a page that the command before them does not have: `naru topics --all`, `bin/kafka-topics.sh --all`. A flag
- * that stands alone is not checked: it may belong to any program, or be named because we do not have it.
+ * Reports flags on a page that the preceding command does not have, as in `naru topics --all`. A flag without a command
+ * is not checked, because it may belong to another program or be documented as unsupported.
  */
 export function unknownFlags(page: Page, commands: CommandFlags): string[] {
   return codeOf(page).flatMap(({ text, line }) =>

@@ -5,7 +5,7 @@ import { type Source, sourceOf } from './repository.ts';
 const sources = (files: Record<string, string>): Source[] =>
   Object.entries(files).map(([path, text]) => sourceOf(path, text));
 
-test('finds circles, also those of types and of exports, and shows the way round', () => {
+test('finds circles, also those of types and of exports, and shows their path', () => {
   const circles = importCircles(
     sources({
       'a/main.ts': "import { x } from './one.ts';",
@@ -18,7 +18,7 @@ test('finds circles, also those of types and of exports, and shows the way round
   expect(circles[0]?.message).toContain('(a/one.ts → a/two.ts → b/three.ts → a/one.ts, 3 files in all)');
 });
 
-test('a file that two others import, and one that is loaded when it is called, make no circle', () => {
+test('a file that two others import, and one that is loaded when it is called, form no circle', () => {
   expect(
     importCircles(
       sources({

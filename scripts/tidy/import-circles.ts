@@ -3,9 +3,9 @@ import type { Finding } from './ratchet.ts';
 import type { Source } from './repository.ts';
 
 /**
- * Files that import each other, directly or through others. Types count: a reader has to understand such files
- * together. Imports at run time (`import()`) do not, and imports by package name need not: the layers of packages have
- * no circle.
+ * Reports files that import each other, directly or indirectly. Type imports count, because a reader must understand
+ * such files together. Dynamic imports do not count. Imports by package name are not followed, because the layers of
+ * the packages have no cycle.
  */
 export function importCircles(sources: readonly Source[]): Finding[] {
   const imports = new Map(
@@ -23,7 +23,7 @@ export function importCircles(sources: readonly Source[]): Finding[] {
   });
 }
 
-/** Groups of two or more files of which each reaches each (Tarjan's strongly connected components). */
+/** Returns the groups of two or more files that all reach each other (Tarjan's strongly connected components). */
 function connectedGroups(imports: ReadonlyMap<string, readonly string[]>): string[][] {
   const groups: string[][] = [];
   const order = new Map<string, number>();
@@ -51,7 +51,7 @@ function connectedGroups(imports: ReadonlyMap<string, readonly string[]>): strin
   return groups;
 }
 
-/** From `start` back to `start`, breadth first. */
+/** Finds the shortest path from `start` back to `start` by breadth-first search. */
 function shortestCircle(imports: ReadonlyMap<string, readonly string[]>, start: string): string[] {
   const ways = [[start]];
   const seen = new Set<string>();

@@ -21,7 +21,7 @@ test.each([
   ['setTimeout(() => {}, 1);', 'setTimeout'],
 ])('only the edges may call: %s', (text, call) => {
   expect(found('packages/raft/src/a.ts', text)).toBe(
-    `packages/raft/src/a.ts:1: ${call} is ambient: take it from the runtime`,
+    `packages/raft/src/a.ts:1: ${call} is ambient: use the runtime instead`,
   );
   expect(found('packages/runtime/src/a.ts', text)).toBe('');
 });
@@ -30,7 +30,7 @@ test('production code is in a layer', () => {
   expect(found('packages/nowhere/src/a.ts', '')).toContain('no layer in scripts/tidy/layers.ts contains it');
 });
 
-test('leaves alone what is allowed, comments and tests', () => {
+test('ignores allowed imports, comments and tests', () => {
   const text = "import { x } from '../log/partition-log.ts';\n// Date.now is not used\n";
   expect(found('services/broker/src/replication/a.ts', text)).toBe('');
   expect(found('services/broker/src/replication/a.test.ts', "import '../../../client/src/a.ts';\nDate.now();")).toBe(

@@ -23,11 +23,11 @@ function ambientUses({ path, lines }: Source): string[] {
   return lines.flatMap((line, i) => {
     const code = line.replace(/\/\/.*$|^\s*\*.*$|^\s*\/\*.*$/, '');
     const call = ambientCalls.exec(code)?.[0];
-    return call === undefined ? [] : [`${path}:${i + 1}: ${call} is ambient: take it from the runtime`];
+    return call === undefined ? [] : [`${path}:${i + 1}: ${call} is ambient: use the runtime instead`];
   });
 }
 
-/** Also those of `import('…')`, as a type and at run time. */
+/** Includes `import('…')`, both as a type and as an expression. */
 function importsOf({ text, imports }: Source): string[] {
   return [...imports, ...Array.from(text.matchAll(/\bimport\('([^']+)'\)/g), (match) => match[1] as string)];
 }
@@ -44,7 +44,7 @@ function layerOf(path: string): FolderLayer | undefined {
   return undefined;
 }
 
-/** Why a file may not import this; undefined when it may. */
+/** Returns the reason why the import is not allowed, or undefined if it is allowed. */
 function refusal(path: string, imported: string, layer: FolderLayer): string | undefined {
   const { folder, packages, node } = layer;
   if (imported.startsWith('node:')) {
@@ -60,7 +60,7 @@ function refusal(path: string, imported: string, layer: FolderLayer): string | u
 
 function siblingRefusal(path: string, imported: string, { folder, within }: FolderLayer): string | undefined {
   const target = join(dirname(path), imported);
-  // The one place of the version.
+  // The root manifest is the only source of the version.
   if (target === 'package.json') return undefined;
   const isInside = !relative(folder, target).startsWith('..');
   if (isInside && (within === 'anything' || layerOf(target)?.folder === folder)) return undefined;

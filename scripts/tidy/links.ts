@@ -5,7 +5,7 @@ import type { Page, Repository } from './repository.ts';
 const inlineLink = /\]\(\s*<?([^\s)>]+)>?(?:\s+["'(][^)]*)?\)/g;
 const linkDefinition = /^ {0,3}\[[^\]]+\]:\s*<?([^\s>]+)/g;
 
-/** Relative links of pages to files that do not exist, or to headings that their page does not have. */
+/** Reports relative links in pages to files or headings that do not exist. */
 export function brokenLinks({ pages, paths }: Repository): string[] {
   const anchors = new Map<string, ReadonlySet<string>>();
   const anchorsIn = (page: Page): ReadonlySet<string> => {

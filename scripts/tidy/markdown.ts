@@ -43,7 +43,7 @@ export function withoutCodeSpans(text: string): string {
   return text.replaceAll(codeSpan, '');
 }
 
-/** Anchors of a page as GitHub makes them: of the headings, and those that the page sets itself. */
+/** Returns the anchors of a page: those that GitHub derives from headings, and explicit HTML anchors. */
 export function anchorsOf(page: Page): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const { text, isBlock } of linesOf(page)) {

@@ -22,7 +22,7 @@ test('every row that is cited has a heading in the failure catalogue', () => {
   expect(
     cited('a.ts', '// row 7, rows 7, 8 and 12, rows 7-9, rows 7–9; Row\n// 8, rows 7\n// and 9; row 7, 2 more'),
   ).toEqual([]);
-  // Put together, so that the check does not find them here.
+  // The citations are assembled here, so that the check does not report this file.
   const [row, rows] = ['row', 'rows'];
   expect(cited('a.test.ts', `test('${row} 6', f);`)).toEqual([
     expect.stringMatching(/^a\.test\.ts:1: .* has no row 6:/),
@@ -40,14 +40,14 @@ test('every relative link leads to a file and a heading that exist', () => {
         'src/c.ts': '',
       }),
     );
-  const right = `# Here
+  const valid = `# Here
 [b](b.md) [b](./b.md#naru-topics-what-why "title") [b](b.md#same-1) [b](b.md#own) [c](../src/c.ts#L1) [src](../src/)
 [here](#here) [root](..) [elsewhere](https://example.com/x.md) \`[code](x.md)\`
 [reference]: b.md#same
 \`\`\`md
 [code](x.md)
 \`\`\``;
-  expect(problems(right)).toEqual([]);
+  expect(problems(valid)).toEqual([]);
   expect(problems('\n[x](../x.md)')).toEqual(['docs/a.md:2: ../x.md: there is no x.md: correct the link']);
   expect(problems('[x]: ../c.ts')).toEqual(['docs/a.md:1: ../c.ts: there is no c.ts: correct the link']);
   expect(problems('[b](b.md#same-2)')).toEqual([expect.stringContaining('docs/b.md has no heading #same-2')]);
@@ -101,7 +101,7 @@ test.each([
   expect(unknownSettings(page(`\`${code}\``))).toEqual([expect.stringMatching(/^a\.md:1: there is no setting/)]);
 });
 
-test('settings of ours and of Kafka, and other names with dots, are left alone', () => {
+test('settings of Naru and Kafka, and other names with dots, are accepted', () => {
   const names = `
     min.insync.replicas acks=all linger.ms=5 segment.bytes coordinator.connect session.disconnect.grace.ms
     num.io.threads sasl.jaas.config interceptor.classes remote.log.storage.system.enable=true group.protocol=consumer
@@ -114,21 +114,21 @@ test('settings of ours and of Kafka, and other names with dots, are left alone',
   expect(unknownSettings(page(`${spans.join(' ')}\n\`\`\`ts\nnode.client.id = broker.log.id;\n\`\`\``))).toEqual([]);
 });
 
-test('a flag is one of the command before it', () => {
+test('a flag must belong to the preceding command', () => {
   const commands = new Map([
     ['topics', new Set(['create', 'list', 'bootstrap-server'])],
     ['console-consumer', new Set(['topic', 'from-beginning'])],
     ['cluster', new Set(['help'])],
   ]);
   const problems = (text: string): string[] => unknownFlags(page(text), commands);
-  const right = `\`naru topics --create\`, \`--anything\`, \`node --test\`, \`naru broker --linger.ms=5\`, \`naru --version\`
+  const valid = `\`naru topics --create\`, \`--anything\`, \`node --test\`, \`naru broker --linger.ms=5\`, \`naru --version\`
 \`\`\`sh
 BS=a:1 bin/kafka-topics.sh --bootstrap-server $BS --list | sort --unique   # not --this
 npx kafka-console-consumer.sh --topic a \\
   --from-beginning; jest --silent
 naru cluster start --help
 \`\`\``;
-  expect(problems(right)).toEqual([]);
+  expect(problems(valid)).toEqual([]);
   expect(problems('`naru topics --creat`')).toEqual(['a.md:1: topics has no flag --creat: see its --help']);
   expect(problems('\n`bin/kafka-topics.sh [--lost=1] --list`')).toEqual([expect.stringContaining('no flag --lost')]);
   expect(problems('```sh\nkafka-topics.sh --list \\\n  --lost\n```')).toEqual([expect.stringMatching(/^a\.md:2:/)]);

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 /** A violation of a rule that has known exceptions. */
 export interface Finding {
   readonly rule: 'file lines' | 'function lines' | 'parameters' | 'import circles';
-  /** The file, or the file and the function: no line number, so that it holds when other lines change. */
+  /** The file, or the file and the function. It has no line number, so it remains valid when other lines change. */
   readonly subject: string;
-  /** How bad it is: lines, parameters, files of the circle. */
+  /** The number of lines, parameters, or files in the cycle. */
   readonly measure: number;
-  /** What is wrong and what to do. */
+  /** The problem and its fix. */
   readonly message: string;
 }
 
-/** Rule → subject → its measure. */
+/** The allowed measure, by rule and subject. */
 export type Exceptions = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 const listName = 'scripts/tidy/exceptions.json';
@@ -22,7 +22,7 @@ export function readExceptions(): Exceptions {
   return JSON.parse(readFileSync(listPath, 'utf8'));
 }
 
-/** New violations, known ones that have grown, and exceptions that are no longer needed. */
+/** Reports new violations, known violations that have grown, and exceptions that are no longer needed. */
 export function withoutExceptions(findings: readonly Finding[], exceptions: Exceptions): string[] {
   const violations = findings.flatMap(({ rule, subject, measure, message }) => {
     const known = exceptions[rule]?.[subject];

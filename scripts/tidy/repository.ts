@@ -7,12 +7,12 @@ export interface Source {
   readonly path: string;
   readonly text: string;
   readonly lines: readonly string[];
-  /** What `import … from` and `export … from` name, types included. */
+  /** The specifiers of `import … from` and `export … from`, including type imports. */
   readonly imports: readonly string[];
 }
 
 export function sourceOf(path: string, text: string): Source {
-  // The formatter puts such statements at the beginning of a line: parsing all files would take seconds.
+  // The formatter puts these statements at the beginning of a line. Parsing all files would take seconds.
   const statements = text.matchAll(/^(?:import|export) (?:[^;'"]*? from )?'([^']+)'/gm);
   return { path, text, lines: text.split('\n'), imports: Array.from(statements, ([, name]) => name as string) };
 }
@@ -33,7 +33,7 @@ export interface Repository {
   readonly paths: ReadonlySet<string>;
 }
 
-/** Tracked and new files; generated sources are left out. */
+/** Reads the tracked and new files, except generated sources. */
 export function readRepository(root: string): Repository {
   return repositoryOf(repositoryFiles(root), (file) => readFileSync(join(root, file), 'utf8'));
 }

@@ -21,15 +21,17 @@ const ownSettings = new Set(
 const firstParts = new Set(Array.from(ownSettings, (name) => name.split('.')[0]));
 const lastParts = new Set(Array.from(ownSettings, (name) => name.split('.').at(-1)));
 
-/** `linger.ms` in quotes or before `=`; alone only as a whole code span, since code has dots as well. */
+/**
+ * Matches `linger.ms` in quotes or before `=`. A bare name must be a whole code span, because code also contains dots.
+ */
 const quotedOrGiven = /(?<=['"])[a-z\d]+(?:\.[a-z\d]+)+(?=['"])|(?<![\w./:-])[a-z\d]+(?:\.[a-z\d]+)+(?==)/g;
 const alone = /^[a-z\d]+(?:\.[a-z\d]+)+$/;
 
 /**
- * Settings on a page that neither we nor Kafka have. File names, metrics and code have dots as well, so a name counts
- * as a setting only when it is one or two typing errors away from one (and, with two parts, ends like one), or when it
- * has three or more parts and begins and ends like one. Other invented names, such as `sending.pause`, are not found.
- * Names with a `*` are not checked.
+ * Reports settings on a page that neither Naru nor Kafka has. File names, metrics and code also contain dots, so a name
+ * counts as a setting in only two cases. It is within two typing errors of a setting (a name with two parts must also
+ * end like a setting), or it has three or more parts and both begins and ends like a setting. Other invented names,
+ * such as `sending.pause`, are not detected. Names with a `*` are not checked.
  */
 export function unknownSettings(page: Page): string[] {
   return codeOf(page).flatMap((code) =>
@@ -54,10 +56,10 @@ function problemOf(name: string): string | undefined {
   return near === undefined ? 'correct the name' : `did you mean ${near}?`;
 }
 
-/** Their names contain one that the operator chooses. */
+/** The names of these settings contain a provider name that the operator chooses. */
 const ofProviders = /^config\.providers\.[^.]+\.(?:class|param\..+)$/;
 
-/** Whether our brokers or clients know it as a setting of Kafka, which they ignore or refuse. */
+/** Whether Naru's brokers or clients recognize the name as a Kafka setting that they ignore or reject. */
 function isOfKafka(name: string): boolean {
   if (ofProviders.test(name)) return true;
   const ofBrokers = dynamicConfigDefinition.settingOf(name);

@@ -42,7 +42,7 @@ test('a function has at most 5 parameters', () => {
   expect(found('a.ts', 'class A {\n  constructor(a, b, c, d, e, f = {}) {}\n}')).toEqual([['a.ts constructor', 6]]);
   expect(found('a.ts', 'function f(\n  a,\n  b,\n  c,\n  d,\n  e,\n  f,\n): void {}')).toEqual([['a.ts f', 6]]);
   expect(functionSize(sourceOf('a.ts', '\nconst g = (a, b, c, d, e, { f }) => 1;'))[0]?.message).toBe(
-    'a.ts:2: g has 6 parameters, more than 5: take those that belong together as one object',
+    'a.ts:2: g has 6 parameters, more than 5: group related parameters in an object',
   );
 });
 

@@ -29,8 +29,8 @@ function countCodeLines({ path, text }: Source): number {
 }
 
 /**
- * Lines and parameters of functions. A function without a name counts for the named one around it, which is the longer
- * of the two. The bodies of tests and of contracts, which are lists of tests, may be longer.
+ * Checks the number of lines and parameters of functions. An anonymous function is attributed to the enclosing named
+ * function, which is longer. Tests and contracts, which are lists of tests, are exempt.
  */
 export function functionSize(source: Source): Finding[] {
   const { path, text } = source;
@@ -44,12 +44,12 @@ export function functionSize(source: Source): Finding[] {
   visitFunctions(source, (node, name) => {
     const lines = lineAt(text, node.end) - lineAt(text, node.start) + 1;
     if (lines > functionLinesMax) {
-      const problem = `${lines} lines, more than ${functionLinesMax}: give its steps functions of their own`;
+      const problem = `${lines} lines, more than ${functionLinesMax}: extract its steps into functions`;
       add('function lines', node, name, lines, problem);
     }
     const count = node.params.length;
     if (count > parametersMax) {
-      const problem = `${count} parameters, more than ${parametersMax}: take those that belong together as one object`;
+      const problem = `${count} parameters, more than ${parametersMax}: group related parameters in an object`;
       add('parameters', node, name, count, problem);
     }
   });
@@ -60,11 +60,11 @@ export function functionSize(source: Source): Finding[] {
 const bodyStart = /[)}].*\{\}?$|=>/;
 
 /**
- * Whether the layout of a file leaves room for a function beyond the limits. Parsing all files would take seconds.
+ * Whether the layout of a file suggests a function that exceeds the limits. Parsing all files would take seconds.
  *
  * The formatter closes a bracket at the indentation of the line that opens it. The body of a long function is such a
- * pair of lines with many lines between them, the first of which ends like `) {` or has an arrow. Many parameters are
- * as many lines before a `) {`, or as many commas in one line.
+ * pair of lines with many lines between them, where the first line ends like `) {` or contains an arrow. A long
+ * parameter list appears as many lines before a `) {`, or as many commas in one line.
  */
 function mayExceedLimits({ lines }: Source): boolean {
   const latest: number[] = [];
@@ -75,7 +75,7 @@ function mayExceedLimits({ lines }: Source): boolean {
     latest[indentation] = i;
     const between = i - opening - 1;
     const first = line.charAt(indentation);
-    // The parameters take some of the lines.
+    // The parameters may account for some of the lines.
     if (')]}'.includes(first) && between > functionLinesMax / 2 && bodyStart.test(lines[opening] as string))
       return true;
     if (!bodyStart.test(line)) return false;
@@ -83,7 +83,9 @@ function mayExceedLimits({ lines }: Source): boolean {
   });
 }
 
-/** Calls `visit` for every function with its name or, if it has none, that of the function around it. */
+/**
+ * Calls `visit` for every function with its name. An anonymous function receives the name of the enclosing function.
+ */
 function visitFunctions(source: Source, visit: (node: FunctionNode, name: string) => void): void {
   const names = new Map<unknown, string>();
   const enclosing: string[] = [];

@@ -119,14 +119,14 @@ await Promise.all([app.close(), client.close()]);
 await cluster.stop();
 `;
 
-test('an application of streams runs in a worker thread, and its process ends', async ({ skip }) => {
+test('an application of streams runs in a worker thread, and its process exits', async ({ skip }) => {
   skip(missing !== undefined, missing);
   await writeFile(join(project, 'topology.mjs'), topologyModule);
   await writeFile(join(project, 'visits.mjs'), streamsProgram);
   for (const node of await nodes()) expect(await runOrThrow(node, ['visits.mjs'], project)).toBe('1\n');
 });
 
-test('the command names what it needs: a newer Node, or a built package', async () => {
+test('the command reports that it needs a newer Node or a built package', async () => {
   const folder = join(project, 'unbuilt');
   const old = join(project, 'old');
   await mkdir(old);
@@ -182,7 +182,7 @@ function firstLineOf(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     const lines = createInterface({ input: child.stdout as NodeJS.ReadableStream });
     lines.once('line', resolve);
-    lines.once('close', () => resolve('(ended without a word)'));
+    lines.once('close', () => resolve('(exited without output)'));
   });
 }
 

@@ -182,7 +182,7 @@ describe('the tarball of @naru/testing in the same project', () => {
 
   test.each([
     { name: 'cluster.mjs', program: () => clusterProgram },
-    // As jest loads them.
+    // Jest loads the packages in this way.
     { name: 'cluster.cjs', program: () => commonJsOf(clusterProgram) },
   ])('runs a cluster and the client against it: $name', async ({ name, program }) => {
     await writeFile(join(project, name), program());
@@ -201,7 +201,10 @@ describe('the tarball of @naru/testing in the same project', () => {
   });
 });
 
-/** The same program with the CommonJS bundles. A Node that can require ES modules would not choose them by itself. */
+/**
+ * Rewrites the program to use the CommonJS bundles. A Node that can require ES modules would not choose them by
+ * default.
+ */
 function commonJsOf(program: string): string {
   const body = program.replace(/^import \{ (\w+) \} from '(@naru\/\w+)';$/gm, (_all, name, from) => {
     return `const { ${name} } = require('./node_modules/${from}/dist/index.cjs');`;

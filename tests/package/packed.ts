@@ -23,7 +23,7 @@ interface Place {
   readonly timeoutMs?: number;
 }
 
-/** Runs a program to its end. Does not throw if its status is not 0. */
+/** Runs a program until it exits. Does not throw if its exit status is not 0. */
 export async function run(program: string, argv: readonly string[], place: string | Place): Promise<Finished> {
   const { cwd, path, timeoutMs = 120_000 } = typeof place === 'string' ? { cwd: place } : place;
   const env = path === undefined ? process.env : { ...process.env, PATH: `${path}${delimiter}${process.env.PATH}` };
@@ -37,13 +37,15 @@ export async function run(program: string, argv: readonly string[], place: strin
 
 export async function runOrThrow(program: string, argv: readonly string[], place: string | Place): Promise<string> {
   const { status, stdout, stderr } = await run(program, argv, place);
-  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} ended with ${status}:\n${stdout}${stderr}`);
+  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with ${status}:\n${stdout}${stderr}`);
   return stdout;
 }
 
 export const pinnedNode = join(root, 'node_modules', '.bin', 'node');
 
-/** The pinned Node, and the machine's own if it is version 20 or later, which the published package supports. */
+/**
+ * Returns the pinned Node, and the system's Node if it is version 20 or later, which the published package supports.
+ */
 export async function nodes(): Promise<string[]> {
   const path = (process.env.PATH ?? '').split(delimiter).filter((directory) => !directory.includes('node_modules'));
   const own = path.map((directory) => join(directory, 'node')).find((file) => existsSync(file));
@@ -102,12 +104,12 @@ async function inCopy<Result>(work: (copy: string) => Promise<Result>): Promise<
   }
 }
 
-/** The dependencies of the repository, but the workspaces of the copy. */
+/** Links the dependencies of the repository into the copy, which keeps its own workspaces. */
 async function linkModules(copy: string): Promise<void> {
   const [from, to] = [join(root, 'node_modules'), join(copy, 'node_modules')];
   await mkdir(to);
   for (const name of await readdir(from)) if (name !== '@naru') await symlink(join(from, name), join(to, name));
-  // Relative links, as npm makes them.
+  // The links remain relative, as npm creates them.
   await cp(join(from, '@naru'), join(to, '@naru'), { recursive: true, verbatimSymlinks: true });
 }
 
@@ -120,7 +122,7 @@ export async function install(project: string, packages: readonly string[]): Pro
   const { status, stdout, stderr } = await run('npm', argv, { cwd: project, timeoutMs: 400_000 });
   if (status === 0) return undefined;
   if (unreachable.test(stderr)) return `the package registry is not reachable for ${packages.join(' ')}`;
-  throw new Error(`npm ${argv.join(' ')} ended with ${status}:\n${stdout}${stderr}`);
+  throw new Error(`npm ${argv.join(' ')} exited with ${status}:\n${stdout}${stderr}`);
 }
 
 /** A project outside the repository, which contains only the tarball. */

@@ -11,7 +11,7 @@ interface Component {
   readonly version: string;
 }
 
-/** The archive without Node, which is quick to write. The others differ from it only in that. */
+/** The archive without Node is quick to build, and is otherwise identical to the other archives. */
 const target = 'linux';
 let directory: string;
 /** The unpacked archive. */
@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
 describe('the release', () => {
-  test('has what its manifest and its checksums say', async ({ skip }) => {
+  test('matches its manifest and its checksums', async ({ skip }) => {
     skip(missing !== undefined, missing);
     const { version } = JSON.parse(await readFile(join(release, 'package.json'), 'utf8'));
     const archive = `naru-${version}-${target}.tar.gz`;
@@ -95,7 +95,7 @@ test('the same files give the same archive, whenever they were written', async (
   expect(archives[0]?.equals(archives[1] as Buffer)).toBe(true);
 });
 
-test('bad flags are named', async () => {
+test('invalid flags are reported by name', async () => {
   const wrong = await run(pinnedNode, ['scripts/release/main.ts', '--target', 'windows'], root);
   expect(wrong).toEqual({
     status: 1,

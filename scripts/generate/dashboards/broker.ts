@@ -3,7 +3,7 @@ import { brokerVariable, clusterVariable } from './variables.ts';
 
 const here = 'cluster=~"$cluster",instance=~"$broker"';
 
-/** The 95th percentile of one part of the time that a request takes. */
+/** The 95th percentile of one phase of request processing. */
 function part(name: string, request: string): string {
   return `max(kafka_network_requestmetrics_${name}{${here},request="${request}",quantile="0.95"})`;
 }
@@ -41,7 +41,7 @@ const state: readonly Panel[] = [
   },
   {
     kind: 'stat',
-    title: 'Running for',
+    title: 'Uptime',
     unit: 's',
     queries: { '{{instance}}': `time() - process_start_time_seconds{${here}}` },
   },
@@ -79,7 +79,7 @@ const load: readonly Panel[] = [
   {
     kind: 'graph',
     title: 'Idle share of the event loop',
-    help: 'A broker uses one core for its requests. Near 0 it is the limit: spread leaders or add brokers.',
+    help: 'A broker uses one core for requests. Near 0, that core is saturated: rebalance leaders or add brokers.',
     unit: 'percentunit',
     queries: { '{{instance}}': `kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{${here}}` },
     badAt: 0.1,

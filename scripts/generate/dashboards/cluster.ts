@@ -19,14 +19,14 @@ const health: readonly Panel[] = [
   {
     kind: 'stat',
     title: 'Partitions without leader',
-    help: 'They can be neither written nor read.',
+    help: 'These partitions cannot be written or read.',
     unit: 'none',
     queries: { partitions: `sum(kafka_controller_kafkacontroller_offlinepartitionscount{${inCluster}})` },
     badAt: 1,
   },
   {
     kind: 'stat',
-    title: 'Partitions that refuse writes',
+    title: 'Partitions that reject writes',
     help: 'Fewer replicas than min.insync.replicas are in sync.',
     unit: 'none',
     queries: { partitions: `sum(kafka_server_replicamanager_underminisrpartitioncount{${inCluster}})` },
@@ -35,7 +35,7 @@ const health: readonly Panel[] = [
   {
     kind: 'stat',
     title: 'Under-replicated partitions',
-    help: 'They work, but a replica is missing: usually a broker is down or restarting.',
+    help: 'These partitions are available, but a replica is out of sync. Usually a broker is down or restarting.',
     unit: 'none',
     queries: { partitions: `sum(kafka_server_replicamanager_underreplicatedpartitions{${inCluster}})` },
     warnAt: 1,
@@ -43,7 +43,7 @@ const health: readonly Panel[] = [
   {
     kind: 'stat',
     title: 'Conditions',
-    help: 'Problems that nodes report. The table below names them.',
+    help: 'Problems that nodes report. The table below lists them.',
     unit: 'none',
     queries: { conditions: `sum(naru_condition{${inCluster}})` },
     warnAt: 1,
@@ -67,7 +67,7 @@ export const cluster: Dashboard = {
       },
       {
         kind: 'graph',
-        title: 'Bytes of clients',
+        title: 'Client traffic',
         unit: 'Bps',
         queries: {
           written: `sum(rate(kafka_server_brokertopicmetrics_bytesin_total{${allTopics}}[$__rate_interval]))`,
@@ -78,8 +78,8 @@ export const cluster: Dashboard = {
     [
       {
         kind: 'graph',
-        title: 'Time to answer a producer, 95 %',
-        help: 'With acks=all it contains the syncs of all replicas in sync. The broker dashboard shows its parts.',
+        title: 'Produce response time, 95 %',
+        help: 'With acks=all, this includes the syncs of all in-sync replicas. The broker dashboard shows the phases.',
         unit: 'ms',
         queries: {
           '{{instance}}': `kafka_network_requestmetrics_totaltimems{${inCluster},request="Produce",quantile="0.95"}`,
@@ -97,8 +97,8 @@ export const cluster: Dashboard = {
     [
       {
         kind: 'table',
-        title: 'Conditions that hold now',
-        help: 'naru logs shows the cause and what to do.',
+        title: 'Active conditions',
+        help: 'naru logs shows the cause and the fix.',
         unit: 'none',
         queries: { conditions: `naru_condition{${inCluster}} == 1` },
       },

@@ -13,7 +13,7 @@ export const coordinators: Dashboard = {
       {
         kind: 'stat',
         title: 'Leaders',
-        help: 'Without one, brokers keep serving, but no partition gets a new leader.',
+        help: 'Without a leader, brokers keep serving, but no new partition leaders are elected.',
         unit: 'none',
         queries: { leaders: `sum(naru_coordinator_leads{${here}})` },
         badAt: 1,
@@ -22,7 +22,7 @@ export const coordinators: Dashboard = {
       {
         kind: 'stat',
         title: 'Sessions',
-        help: 'One for each running broker.',
+        help: 'Each running broker has one session.',
         unit: 'short',
         queries: { sessions: `max(naru_coordinator_sessions{${here}})` },
       },
@@ -35,7 +35,7 @@ export const coordinators: Dashboard = {
       {
         kind: 'stat',
         title: 'Term',
-        help: 'Grows with each election. If it grows often, look at the disks and at the network between them.',
+        help: 'Increases with each election. If it increases often, check the disks and network of the coordinators.',
         unit: 'none',
         queries: { term: `max(kafka_server_raftmetrics_current_epoch{${here}})` },
       },
@@ -44,7 +44,7 @@ export const coordinators: Dashboard = {
       {
         kind: 'graph',
         title: 'Time to commit a change, 95 %',
-        help: 'Until a majority has it on disk. Measured by the leader.',
+        help: 'The time until a majority has the change on disk, measured by the leader.',
         unit: 's',
         queries: { [byNode]: `naru_coordinator_commit_seconds{${here},quantile="0.95"}` },
       },
@@ -67,7 +67,7 @@ export const coordinators: Dashboard = {
       {
         kind: 'graph',
         title: 'Changes behind the leader',
-        help: 'A follower that stays behind cannot help a new leader soon.',
+        help: 'A lagging follower must catch up before it can help a new leader to commit changes.',
         unit: 'short',
         queries: {
           [byNode]: `scalar(max(naru_coordinator_applied_zxid{${here}})) - naru_coordinator_applied_zxid{${here}}`,

@@ -23,7 +23,7 @@ export function grafanaJson({ name, title, variables, rows }: Dashboard): string
     tags: ['naru'],
     schemaVersion: 39,
     editable: true,
-    // One crosshair for all panels: a cause is seen beside its effects.
+    // All panels share one crosshair, so that a cause and its effects can be compared.
     graphTooltip: 1,
     refresh: '30s',
     time: { from: 'now-1h', to: 'now' },
@@ -121,7 +121,7 @@ function customOf({ kind, warnAt, badAt }: Panel): object {
 function optionsOf(kind: PanelKind): object {
   if (kind === 'stat')
     return { options: { colorMode: 'value', graphMode: 'none', reduceOptions: { calcs: ['lastNotNull'] } } };
-  // The columns that only repeat what the title says.
+  // Hides the columns that repeat the title.
   if (kind === 'table') {
     const excludeByName = { Time: true, Value: true, __name__: true, job: true };
     return { transformations: [{ id: 'organize', options: { excludeByName } }] };

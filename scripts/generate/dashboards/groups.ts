@@ -17,13 +17,13 @@ export const groups: Dashboard = {
       {
         kind: 'graph',
         title: 'Lag',
-        help: 'Records that a group has not committed yet. It should return to about the same value.',
+        help: 'Records that a group has not committed yet. The lag should not grow steadily.',
         unit: 'short',
         queries: { [legend]: lag },
       },
       {
         kind: 'graph',
-        title: 'Time behind',
+        title: 'Time lag',
         help: 'Lag divided by the records written per second: about the age of the next record to be committed.',
         unit: 's',
         queries: { [legend]: `${lag} / on (cluster, topic) group_left () (${written} > 0)` },
@@ -33,7 +33,7 @@ export const groups: Dashboard = {
       {
         kind: 'graph',
         title: 'Records committed per second',
-        help: 'At 0 while there is lag the group is stuck.',
+        help: 'If this is 0 while there is lag, the group is stuck.',
         unit: 'short',
         queries: {
           [legend]: `clamp_min(sum by (consumergroup, topic) (deriv(kafka_consumergroup_current_offset_sum{${here}}[$__rate_interval])), 0)`,

@@ -3,7 +3,7 @@ import type { Dashboard } from './model.ts';
 const here = 'cluster=~"$cluster"';
 const byHost = '{{instance}}';
 
-/** From node_exporter, which measures the host and not Naru. */
+/** These metrics come from node_exporter, which measures the host rather than Naru. */
 export const hosts: Dashboard = {
   name: 'hosts',
   title: 'Hosts',
@@ -21,7 +21,7 @@ export const hosts: Dashboard = {
       },
       {
         kind: 'graph',
-        title: 'Memory that is available',
+        title: 'Available memory',
         help: 'The page cache counts as available. Consumers that are up to date read from it.',
         unit: 'percentunit',
         queries: { [byHost]: `node_memory_MemAvailable_bytes{${here}} / node_memory_MemTotal_bytes{${here}}` },
@@ -33,7 +33,7 @@ export const hosts: Dashboard = {
       {
         kind: 'graph',
         title: 'Disks in use',
-        help: 'Share of the time in which a disk had something to do.',
+        help: 'The fraction of time in which a disk was busy.',
         unit: 'percentunit',
         queries: {
           '{{instance}} {{device}}': `rate(node_disk_io_time_seconds_total{${here}}[$__rate_interval])`,

@@ -6,7 +6,7 @@ import { groups } from './groups.ts';
 import { hosts } from './hosts.ts';
 import { topics } from './topics.ts';
 
-/** The dashboards for Grafana: path from the root → content. */
+/** Returns the content of each Grafana dashboard by its path, relative to the root. */
 export function dashboardFiles(): Map<string, string> {
   const all = [cluster, broker, topics, groups, coordinators, hosts];
   return new Map(all.map((dashboard) => [`deploy/monitoring/grafana/${dashboard.name}.json`, grafanaJson(dashboard)]));

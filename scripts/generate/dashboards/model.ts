@@ -1,6 +1,6 @@
-/** A Grafana dashboard, reduced to what differs between ours. `grafana.ts` adds the rest. */
+/** The properties in which Naru's Grafana dashboards differ. `grafana.ts` adds the common properties. */
 export interface Dashboard {
-  /** Part of its address and the name of its file. */
+  /** Used in the URL and in the file name of the dashboard. */
   readonly name: string;
   readonly title: string;
   readonly variables: readonly Variable[];
@@ -8,11 +8,11 @@ export interface Dashboard {
   readonly rows: readonly (readonly Panel[])[];
 }
 
-/** A choice at the top of the dashboard. Queries use it as `$name`. */
+/** A selector at the top of the dashboard. Queries refer to it as `$name`. */
 export interface Variable {
   readonly name: string;
   readonly label: string;
-  /** The values are those of `label_values(…)`. */
+  /** The arguments of `label_values(…)`, which provides the values. */
   readonly values: string;
 }
 
@@ -27,17 +27,17 @@ export type PanelKind = 'stat' | 'graph' | 'stack' | 'table';
 export interface Panel {
   readonly kind: PanelKind;
   readonly title: string;
-  /** What the numbers mean and what to look at if they are bad. Shown at the title. */
+  /** Explains the values, and what to check if they are abnormal. Grafana shows it next to the title. */
   readonly help?: string;
   /** Name of the unit in Grafana. */
   readonly unit: Unit;
   /** Legend → PromQL. `{{instance}}` in a legend is the value of that label. */
   readonly queries: Readonly<Record<string, string>>;
-  /** From this value on the panel is orange or red; below, green. With `isLowBad` the other way round. */
+  /** The thresholds at which the panel changes from green to orange or red. `isLowBad` reverses the direction. */
   readonly warnAt?: number;
   readonly badAt?: number;
   readonly isLowBad?: boolean;
-  /** Texts instead of numbers. */
+  /** Texts to display instead of numbers. */
   readonly texts?: Readonly<Record<number, string>>;
 }
 

@@ -26,5 +26,5 @@ export const groupVariable: Variable = {
   values: 'label_values(kafka_consumergroup_members{cluster=~"$cluster"}, consumergroup)',
 };
 
-/** Brokers count records and bytes by topic, and in series without a topic for all of them. */
+/** Brokers count records and bytes for each topic. The series without a topic contains the total. */
 export const allTopics = 'cluster=~"$cluster",topic=""';
