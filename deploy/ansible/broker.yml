@@ -1,8 +1,8 @@
 ---
-# Installs and starts brokers. Restarts running ones if something changed for them: one at a time, the
+# Installs and starts brokers. Running brokers whose release or settings have changed are restarted one at a time, the
 # controller last.
 
-- name: Check first
+- name: Run the checks
   ansible.builtin.import_playbook: checks.yml
   when: not checks_passed | default(false)
 
@@ -29,16 +29,16 @@
         tasks_from: install
       when: not host_is_prepared | default(false) and security_stage | int > 0
 
-    - name: Note that the host is prepared
+    - name: Mark the host as prepared
       ansible.builtin.set_fact:
         host_is_prepared: true
 
-    - name: See what has to be done
+    - name: Plan the changes
       ansible.builtin.import_role:
         name: broker
         tasks_from: plan
 
-    - name: Group the hosts by it, in the order of restarts
+    - name: Group the hosts by planned action, in restart order
       ansible.builtin.add_host:
         name: "{{ item.key }}"
         groups: brokers_to_{{ hostvars[item.key].broker_plan }}{{ round | default('') }}
@@ -49,7 +49,7 @@
       vars:
         broker_ranks: "{{ ansible_play_hosts | map('extract', hostvars, 'broker_rank') }}"
 
-    - name: Make the user admin
+    - name: Create the user admin
       ansible.builtin.include_role:
         name: security
         tasks_from: first-user

@@ -1,7 +1,7 @@
 ---
-# Looks for everything that can be wrong before anything changes. The other playbooks begin with it.
+# Runs all checks before anything is changed. Every playbook that starts or restarts nodes imports this one first.
 
-# On this machine, because a group that is missing has no hosts.
+# Runs on the control machine, because a play for a missing group would have no hosts.
 - name: Check the inventory
   hosts: localhost
   connection: local
@@ -39,7 +39,7 @@
         tasks_from: check
       when: inventory_hostname in groups.brokers
 
-    - name: Find out how the cluster is secured
+    - name: Determine the security stage
       ansible.builtin.import_role:
         name: security
         tasks_from: find
@@ -49,6 +49,6 @@
         name: security
         tasks_from: check
 
-    - name: Note that the checks have passed
+    - name: Mark the checks as passed
       ansible.builtin.set_fact:
         checks_passed: true

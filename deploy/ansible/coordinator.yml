@@ -1,7 +1,8 @@
 ---
-# Installs and starts coordinators. Restarts running ones if something changed for them: one at a time, the leader last.
+# Installs and starts coordinators. Running coordinators whose release or settings have changed are restarted one at a
+# time, the leader last.
 
-- name: Check first
+- name: Run the checks
   ansible.builtin.import_playbook: checks.yml
   when: not checks_passed | default(false)
 
@@ -28,16 +29,16 @@
         tasks_from: install
       when: not host_is_prepared | default(false) and security_stage | int > 0
 
-    - name: Note that the host is prepared
+    - name: Mark the host as prepared
       ansible.builtin.set_fact:
         host_is_prepared: true
 
-    - name: See what has to be done
+    - name: Plan the changes
       ansible.builtin.import_role:
         name: coordinator
         tasks_from: plan
 
-    - name: Group the hosts by it, in the order of restarts
+    - name: Group the hosts by planned action, in restart order
       ansible.builtin.add_host:
         name: "{{ item.key }}"
         groups: coordinators_to_{{ hostvars[item.key].coordinator_plan }}{{ round | default('') }}

@@ -1,7 +1,7 @@
 ---
-# Watches the cluster: node_exporter on its hosts, and Prometheus on the hosts of [monitoring]. Says what is installed.
+# Installs node_exporter on the cluster's hosts and Prometheus on the hosts in [monitoring], and reports the result.
 
-- name: Look at the nodes
+- name: Prepare the nodes for monitoring
   hosts: coordinators:brokers
   gather_subset: ["!all"]
   any_errors_fatal: true
@@ -9,11 +9,11 @@
     - name: Check that there is a host for Prometheus
       ansible.builtin.assert:
         that: groups.monitoring | default([]) | length > 0
-        fail_msg: The inventory has no host in [monitoring]. Name one for Prometheus.
+        fail_msg: The inventory has no host in [monitoring]. Add a host for Prometheus.
         quiet: true
       run_once: true
 
-    - name: Group the hosts by their system
+    - name: Group the hosts by operating system
       ansible.builtin.group_by:
         key: os_{{ ansible_os_family }}
       changed_when: false

@@ -1,5 +1,5 @@
 ---
-# Deletes all topics, records and metadata of the cluster. Settings and releases stay. No other playbook deletes data.
+# Deletes all topics, records and metadata, and keeps the settings and releases. No other playbook deletes data.
 
 - name: Stop the cluster and delete its data
   hosts: coordinators:brokers
@@ -7,14 +7,14 @@
   any_errors_fatal: true
   vars_prompt:
     - name: delete_all_data_of
-      prompt: This deletes all data of the cluster. Type its cluster_name to go on
+      prompt: This deletes all data of the cluster. Type its cluster_name to continue
       private: false
   tasks:
-    - name: Check the answer
+    - name: Check the confirmation
       ansible.builtin.assert:
         that: delete_all_data_of == cluster_name
         fail_msg: >-
-          Nothing was deleted. To delete all data on {{ ansible_play_hosts | join(', ') }}, answer '{{ cluster_name }}'.
+          Nothing was deleted. To delete all data on {{ ansible_play_hosts | join(', ') }}, enter '{{ cluster_name }}'.
         quiet: true
       run_once: true
 

@@ -1,5 +1,5 @@
 ---
-# Restarts every node: one at a time, and only while the cluster can spare it.
+# Restarts every node, one at a time, and only when the node can be stopped safely.
 
 - name: Coordinators
   ansible.builtin.import_playbook: coordinator.yml

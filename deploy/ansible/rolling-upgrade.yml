@@ -1,10 +1,10 @@
 ---
-# Changes a running cluster to another release, one node at a time: -e naru_version=0.2.0. An older one works as well.
+# Upgrades or downgrades a running cluster, one node at a time: -e naru_version=0.2.0
 
-- name: Check first
+- name: Run the checks
   ansible.builtin.import_playbook: checks.yml
 
-- name: Look at the running release
+- name: Inspect the running release
   hosts: coordinators:brokers
   gather_facts: false
   any_errors_fatal: true
@@ -17,10 +17,10 @@
     - name: Check that there is a cluster to upgrade
       ansible.builtin.assert:
         that: upgrade_from.stat.exists
-        fail_msg: "{{ inventory_hostname }} has no release of Naru yet. Set it up with site.yml."
+        fail_msg: "{{ inventory_hostname }} has no release of Naru yet. Install one with site.yml."
         quiet: true
 
-    - name: Say what changes
+    - name: Report the version change
       ansible.builtin.debug:
         msg: From {{ upgrade_from.stat.lnk_source }} to {{ naru_version }}
 

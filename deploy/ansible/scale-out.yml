@@ -1,6 +1,6 @@
 ---
-# Starts the brokers that are new in the inventory. They get replicas of new topics.
-# -e move_partitions=true also moves existing partitions, so that all brokers have the same share.
+# Starts the brokers that were added to the inventory. They receive replicas of new topics.
+# With -e move_partitions=true, existing partitions are also spread evenly over all brokers.
 
 - name: Start new brokers
   ansible.builtin.import_playbook: broker.yml

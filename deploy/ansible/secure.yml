@@ -1,22 +1,23 @@
 ---
-# Changes a running cluster without TLS and logins to one with both, by rolling restarts, while its clients go on.
+# Enables TLS and authentication on a running cluster through rolling restarts, without interrupting clients.
 #
 # | stage | coordinators                    | brokers                                   | clients
 # |-------|---------------------------------|-------------------------------------------|------------------------------
 # | 0     | plaintext                       | plaintext                                 | port 9092
-# | 1     | accept TLS, too                 | accept TLS, too                           | port 9092, or 9094 with login
+# | 1     | accept TLS, too                 | accept TLS, too                           | port 9092, or 9094 with SASL
 # | 2     | use TLS                         | use TLS to each other and to coordinators | the same
-# | 3     | accept only TLS from each other | accept only TLS from each other; ACLs     | the same. 9092 allows all
-# | 4     | the same                        | the same                                  | port 9094 with login
+# | 3     | accept only TLS from each other | accept only TLS from each other; ACLs     | the same; no ACLs on 9092
+# | 4     | the same                        | the same                                  | port 9094 with SASL
 #
-# It stops after stage 3. When all clients use port 9094: -e close_plaintext=true. Repeat it after an interruption.
+# The playbook stops after stage 3. When all clients use port 9094, run it again with -e close_plaintext=true.
+# If a run is interrupted, repeat it.
 
-- name: Check first
+- name: Run the checks
   ansible.builtin.import_playbook: checks.yml
   vars:
     security_stage: "{{ [security_found | int, 1] | max }}"
 
-- name: Look at the cluster
+- name: Inspect the cluster
   hosts: coordinators:brokers
   gather_facts: false
   any_errors_fatal: true
@@ -24,11 +25,11 @@
     - name: Check that there is a cluster to change
       ansible.builtin.assert:
         that: security_found | int >= 0
-        fail_msg: There are no nodes on these hosts yet. Set them up with site.yml, which secures them from the start.
+        fail_msg: These hosts have no nodes yet. Run site.yml, which installs a secured cluster.
         quiet: true
       run_once: true
 
-# The 9 is for this machine, which has checked the inventory already.
+# The default of 9 skips the control machine, which has already checked the inventory.
 - name: Stage 1, coordinators
   ansible.builtin.import_playbook: coordinator.yml
   when: security_found | default(9) | int <= 1

@@ -1,5 +1,5 @@
 ---
-# Sets up the cluster that the inventory describes, or changes it to that. A second run changes nothing.
+# Installs the cluster, or updates it to match the inventory. A second run changes nothing.
 
 - name: Coordinators
   ansible.builtin.import_playbook: coordinator.yml

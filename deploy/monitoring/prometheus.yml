@@ -2,7 +2,7 @@
 #
 #   prometheus --config.file=deploy/monitoring/prometheus.yml --storage.tsdb.path=/tmp/prometheus
 #
-# The nodes come from files that Prometheus reads again whenever they change.
+# The targets are listed in files, which Prometheus reloads when they change.
 
 global:
   scrape_interval: 15s
@@ -12,12 +12,12 @@ rule_files:
   - rules/*.yml
 
 scrape_configs:
-  # Brokers and coordinators. targets/local.yml has those of `npm start`.
+  # Brokers and coordinators. targets/local.yml lists the nodes that `npm start` runs.
   - job_name: naru
     file_sd_configs:
       - files: [targets/*.yml]
 
-  # Processor, memory and disks of the hosts, from node_exporter. Optional.
+  # CPU, memory and disk metrics of the hosts, from node_exporter. Optional.
   - job_name: node
     file_sd_configs:
       - files: [hosts/*.yml]

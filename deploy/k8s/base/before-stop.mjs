@@ -1,38 +1,38 @@
-// Kubernetes runs this in a pod that it is about to stop: node before-stop.mjs HTTP-PORT SECONDS
-// The node still works. It stops when the cluster can do without it, and at the latest after SECONDS. A rolling update
-// therefore waits for the replicas of the last broker to catch up before it stops the next one.
+// The preStop hook of every pod: node before-stop.mjs HTTP-PORT SECONDS
+// The node keeps running until it is safe to stop, but for at most SECONDS. A rolling update therefore waits for the
+// previously restarted broker to catch up before it stops the next one.
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const [port, seconds] = process.argv.slice(2);
 const node = `http://127.0.0.1:${port}`;
 const end = Date.now() + seconds * 1000;
 const pauseMs = 2_000;
-/** A secured broker writes it into its directory, `log.dirs` in broker.properties. */
+/** A secured broker writes its token to its data directory, `log.dirs` in broker.properties. */
 const tokenFile = process.env.ADMIN_TOKEN_FILE ?? '/data/broker/admin.token';
 
-const reason = await waitUntilDispensable();
+const reason = await waitUntilSafeToStop();
 if (reason === undefined) await moveLeadersAway();
-else say(`stops after ${seconds} seconds, although the cluster needs this node: ${reason}`);
+else log(`stopping after ${seconds} seconds, although it is not safe: ${reason}`);
 
-/** Returns why the cluster still needs this node at the end of the time. */
-async function waitUntilDispensable() {
-  for (let said; ; ) {
-    const answer = await ask('GET', '/v1/can-restart', 10_000);
-    // A node that does not answer has nothing to wait for.
-    if (answer?.status !== 503) return undefined;
-    const text = answer.body.reasons.join('; ');
-    if (text !== said) say(`waits before it stops: ${text}`);
-    said = text;
+/** Returns undefined when the node is safe to stop, or the reasons why it is not when the time has run out. */
+async function waitUntilSafeToStop() {
+  for (let logged; ; ) {
+    const response = await request('GET', '/v1/can-restart', 10_000);
+    // There is no reason to wait for a node that does not respond.
+    if (response?.status !== 503) return undefined;
+    const text = response.body.reasons.join('; ');
+    if (text !== logged) log(`waiting until it is safe to stop: ${text}`);
+    logged = text;
     if (Date.now() + pauseMs > end) return text;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
 
-/** Coordinators answer 404: they elect another leader when this one stops. */
+/** A coordinator responds with 404. The remaining coordinators elect a new leader when it stops. */
 async function moveLeadersAway() {
-  const answer = await ask('PUT', '/v1/maintenance', 30_000, authorization());
-  if (answer?.status === 401) say(`leaves its leaders to the shutdown: ${tokenFile} does not have the broker's token`);
-  if (answer?.status === 503) say(`stops although it leads partitions: ${answer.body.remaining.join('; ')}`);
+  const response = await request('PUT', '/v1/maintenance', 30_000, authorization());
+  if (response?.status === 401) log(`the shutdown will move the leaders: no valid token in ${tokenFile}`);
+  if (response?.status === 503) log(`stopping while still leading: ${response.body.remaining.join('; ')}`);
 }
 
 function authorization() {
@@ -43,17 +43,17 @@ function authorization() {
   }
 }
 
-async function ask(method, path, timeoutMs, headers = {}) {
+async function request(method, path, timeoutMs, headers = {}) {
   try {
-    const response = await fetch(node + path, { method, headers, signal: AbortSignal.timeout(timeoutMs) });
-    return { status: response.status, body: response.status === 503 ? await response.json() : undefined };
+    const reply = await fetch(node + path, { method, headers, signal: AbortSignal.timeout(timeoutMs) });
+    return { status: reply.status, body: reply.status === 503 ? await reply.json() : undefined };
   } catch {
     return undefined;
   }
 }
 
 /** Writes to the log of the container, whose first process is the node. */
-function say(text) {
+function log(text) {
   try {
     writeFileSync('/proc/1/fd/2', `before-stop: ${text}\n`);
   } catch {

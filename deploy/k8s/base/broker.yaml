@@ -8,7 +8,7 @@ metadata:
 spec:
   serviceName: naru-brokers
   replicas: 3
-  # The number of a pod is its broker.id. It starts at 1, as in the manuals.
+  # A pod's ordinal is its broker.id. Ordinals start at 1, as in the documentation.
   ordinals:
     start: 1
   podManagementPolicy: Parallel
@@ -24,7 +24,7 @@ spec:
     metadata:
       labels: *labels
     spec:
-      # Longer than before-stop.mjs waits, with 25 seconds for the controlled shutdown.
+      # Covers the wait in before-stop.mjs, plus 25 seconds for the controlled shutdown.
       terminationGracePeriodSeconds: 300
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -65,7 +65,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            # Kubernetes 1.35 and later copy this label from the node to the pod. Before, it is empty: no racks.
+            # Kubernetes 1.35 and later copy this label from the node. On earlier versions, brokers have no rack.
             - name: ZONE
               valueFrom:
                 fieldRef:
@@ -87,7 +87,7 @@ spec:
               containerPort: 9093
             - name: http
               containerPort: 9404
-          # A start after a crash checks the logs, which can take minutes.
+          # Log recovery after a crash can take minutes.
           startupProbe:
             httpGet:
               path: /startupz

@@ -8,10 +8,10 @@ metadata:
 spec:
   serviceName: naru-coordinators
   replicas: 3
-  # The number of a pod is its node.id, which starts at 1.
+  # A pod's ordinal is its node.id. Ordinals start at 1.
   ordinals:
     start: 1
-  # A coordinator is ready when a majority runs, so none may wait for the one before.
+  # A coordinator becomes ready only when a majority is running, so the pods must start in parallel.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
@@ -25,7 +25,7 @@ spec:
     metadata:
       labels: *labels
     spec:
-      # Longer than before-stop.mjs waits, with 10 seconds for the shutdown itself.
+      # Covers the wait in before-stop.mjs, plus 10 seconds for the shutdown.
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
       enableServiceLinks: false

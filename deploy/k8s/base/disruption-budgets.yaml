@@ -1,4 +1,4 @@
-# kubectl drain and the cluster's autoscaler take one coordinator and one broker at a time.
+# kubectl drain and the cluster's autoscaler evict one coordinator and one broker at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

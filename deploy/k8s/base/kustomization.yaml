@@ -9,7 +9,7 @@ resources:
   - disruption-budgets.yaml
   - network-policies.yaml
 
-# The names of the generated ConfigMaps contain a hash of their contents: a changed file restarts the pods one by one.
+# The names of generated ConfigMaps contain a hash of their contents, so changing a file triggers a rolling restart.
 configMapGenerator:
   - name: naru-coordinator
     files:

@@ -1,4 +1,4 @@
-# The listeners have no logins: these rules decide who may use a port. The probes of the kubelet always pass.
+# Plaintext listeners have no authentication, so these rules control access. The kubelet's probes are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

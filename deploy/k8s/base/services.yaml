@@ -1,5 +1,5 @@
-# The names of single coordinators and brokers. They exist before a pod is ready: otherwise the coordinators could not
-# find each other in a cold start, and a broker that is not ready could not replicate.
+# DNS names for individual coordinators and brokers. The names resolve before a pod is ready. Otherwise coordinators
+# could not find each other in a cold start, and a broker that is not ready could not replicate.
 apiVersion: v1
 kind: Service
 metadata:
@@ -36,7 +36,7 @@ spec:
       port: 9093
       targetPort: brokers
 ---
-# bootstrap.servers=naru:9092. Clients then connect to the single brokers.
+# bootstrap.servers=naru:9092. Clients then connect to the individual brokers.
 apiVersion: v1
 kind: Service
 metadata:

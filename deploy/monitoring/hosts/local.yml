@@ -1,3 +1,3 @@
-# Hosts with node_exporter. Name the cluster as in targets/:
+# Hosts with node_exporter. Use the same cluster label as in targets/:
 # - { targets: [localhost:9100], labels: { cluster: local } }
 []

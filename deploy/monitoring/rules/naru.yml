@@ -1,6 +1,7 @@
-# Alerts for Naru. `critical`: clients are refused now, or records may be lost. `warning`: it may come to that.
-# docs/operations/monitoring.md has a section for each with what to do.
-# One Prometheus can watch several clusters: they differ in the label `cluster` or, on Kubernetes, in `namespace`.
+# Alerts for Naru. `critical`: client requests are failing, or records may be lost. `warning`: such a failure may
+# follow.
+# docs/operations/alerts.md is the runbook.
+# One Prometheus can monitor several clusters, distinguished by the label `cluster` or, on Kubernetes, `namespace`.
 
 groups:
   - name: naru-cluster
@@ -12,8 +13,8 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader"
           description: >-
-            No replica that has all acknowledged records is running, so these partitions can be neither written nor
-            read. Start the brokers that the condition partitions-without-leader names in the controller's log.
+            No running replica has all acknowledged records, so these partitions cannot be written or read. Start the
+            brokers that the condition partitions-without-leader names in the controller's log.
           runbook: docs/operations/alerts.md#narupartitionsoffline
 
       - alert: NaruWritesRefused
@@ -21,10 +22,10 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions refuse writes with acks=all"
+          summary: "{{ $value }} partitions reject writes with acks=all"
           description: >-
-            Fewer replicas than min.insync.replicas are in sync. Start the brokers that are down; if none is, look
-            for a slow disk or network at the followers.
+            Fewer than min.insync.replicas replicas are in sync. Start the brokers that are down. If all are running,
+            check the disks and the network of the followers.
           runbook: docs/operations/alerts.md#naruwritesrefused
 
       - alert: NaruRecordsMayBeLost
@@ -34,8 +35,8 @@ groups:
         annotations:
           summary: An incomplete replica became leader
           description: >-
-            An unclean election was asked for, or unclean.leader.election.enable allows it. Records that only the
-            former leader had are gone. Compare what producers sent with what the topics have.
+            An unclean election was requested, or unclean.leader.election.enable allowed it. Records that only the
+            former leader had are lost. Compare the contents of the topics with the records that producers sent.
           runbook: docs/operations/alerts.md#narurecordsmaybelost
 
       - alert: NaruCoordinatorsWithoutLeader
@@ -45,8 +46,8 @@ groups:
         annotations:
           summary: The coordinators have no leader
           description: >-
-            Fewer than a majority of the coordinators run or reach each other. Brokers keep serving, but no
-            partition gets a new leader. Start the missing coordinators, or repair the network between them.
+            Too few coordinators are running or connected to elect a leader. Brokers keep serving clients, but no
+            partition can elect a new leader. Start the missing coordinators, or repair the network between them.
           runbook: docs/operations/alerts.md#narucoordinatorswithoutleader
 
       - alert: NaruUnderReplicated
@@ -54,10 +55,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions lack a replica in sync"
+          summary: "{{ $value }} partitions are under-replicated"
           description: >-
-            A broker is down, or a follower cannot keep up with its leader. Start the broker; if all run, look at
-            the sync times and the network of the follower.
+            A broker is down, or a follower cannot keep up with its leader. Start the broker. If all brokers are
+            running, check the follower's sync times and network.
           runbook: docs/operations/alerts.md#naruunderreplicated
 
       - alert: NaruControllerMissing
@@ -67,8 +68,8 @@ groups:
         annotations:
           summary: The cluster has {{ $value }} controllers instead of one
           description: >-
-            Without a controller no partition gets a new leader and no topic is created. Brokers elect one by
-            themselves when they reach the coordinators: look at those first.
+            Without a controller, no leaders are elected and no topics are created. Brokers elect a controller
+            automatically when they can reach the coordinators, so check the coordinators first.
           runbook: docs/operations/alerts.md#narucontrollermissing
 
   - name: naru-nodes
@@ -78,10 +79,10 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} does not respond"
           description: >-
-            The process has ended or hangs, the host is down, or Prometheus cannot reach its HTTP port
-            (metrics.port, metrics.host). The last lines of its log tell the reason.
+            The process has exited or hangs, the host is down, or Prometheus cannot reach the HTTP port (metrics.port,
+            metrics.host). Check the last lines of the node's log.
           runbook: docs/operations/alerts.md#narunodedown
 
       - alert: NaruNodeBlocked
@@ -90,11 +91,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot serve clients: {{ $labels.condition }}"
-          description: The node's log has the cause and what to do. The node continues by itself when the cause is gone.
+          description: The node's log gives the cause and the fix. The node then recovers without a restart.
           runbook: docs/operations/alerts.md#narunodeblocked
 
       - alert: NaruNodeCondition
-        # The conditions that concern the whole cluster have alerts above.
+        # Cluster-wide conditions have their own alerts above.
         expr: >-
           naru_condition{
             condition!~"coordinators-unreachable|not-registered|disk-full|disk-hangs",
@@ -104,7 +105,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.condition }}"
-          description: The node continues to run. Its log has the cause and what to do.
+          description: The node is still running. Its log gives the cause and the fix.
           runbook: docs/operations/alerts.md#narunodecondition
 
       - alert: NaruDiskFillsUp
@@ -115,10 +116,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its space for logs left"
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its log space left"
           description: >-
-            When less than 1 MiB is free the broker refuses records. Lower retention.ms or retention.bytes of large
-            topics, move partitions to other brokers, or enlarge the disk.
+            The broker rejects writes when less than 1 MiB is free. Lower retention.ms or retention.bytes of large
+            topics, reassign partitions to other brokers, or enlarge the disk.
           runbook: docs/operations/alerts.md#narudiskfillsup
 
       - alert: NaruDiskSlow
@@ -128,8 +129,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its disk"
           description: >-
-            Every acknowledgement waits for a sync. Other programs use the disk, its volume type is too slow, or its
-            burst credits are used up.
+            Every acknowledgement waits for a sync. Check whether other programs use the disk, the volume type is too
+            slow, or its burst credits are exhausted.
           runbook: docs/operations/alerts.md#narudiskslow
 
       - alert: NaruBrokerBusy
@@ -139,8 +140,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is idle for only {{ $value | humanizePercentage }} of the time"
           description: >-
-            A broker uses one core for its requests. Move leaders to other brokers, add brokers (several fit on a
-            host with several cores), or let clients send larger batches.
+            A broker handles its requests on one core. Move leaders to other brokers, add brokers (a host can run one
+            per core), or make clients send larger batches.
           runbook: docs/operations/alerts.md#narubrokerbusy
 
       - alert: NaruRequestsWait
@@ -148,10 +149,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Clients of {{ $labels.instance }} wait for memory"
+          summary: "Clients of {{ $labels.instance }} are waiting for request memory"
           description: >-
-            Requests that are not answered yet reach queued.max.request.bytes, so the broker slows its clients down.
-            Look for slow syncs or slow followers; if there are none, raise the setting.
+            In-flight requests have reached queued.max.request.bytes, so the broker is delaying its clients. Check for
+            slow syncs or slow followers. If there are none, raise the setting.
           runbook: docs/operations/alerts.md#narurequestswait
 
       - alert: NaruOpenFiles
@@ -159,10 +160,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open files"
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: >-
-            At the limit a broker cannot open segments and accepts no connections. Raise LimitNOFILE of its unit, or
-            find the clients that open many connections.
+            At the limit, a node rejects new client connections and has to close and reopen files. Raise LimitNOFILE in
+            its unit, or find the clients that open many connections.
           runbook: docs/operations/alerts.md#naruopenfiles
 
       - alert: NaruLogsNotCompacted
@@ -172,8 +173,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} no longer compacts {{ $value }} logs"
           description: >-
-            Compaction of these logs failed, so they grow. The log of the broker has the reason. Restart the broker
-            when it is removed.
+            Compaction of these logs has failed, so they keep growing. The broker's log gives the cause. Fix it, then
+            restart the broker.
           runbook: docs/operations/alerts.md#narulogsnotcompacted
 
       - alert: NaruTransactionsHang
@@ -181,10 +182,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions have a transaction that does not end"
+          summary: "{{ $value }} partitions have a hanging transaction"
           description: >-
-            Consumers with read_committed wait for it, and compaction stops there. Its coordinator should have ended
-            it long ago. Find it with kafka-transactions.sh find-hanging and abort it.
+            A transaction has been open for longer than its timeout allows. It blocks read_committed consumers and
+            compaction. Find it with kafka-transactions.sh find-hanging, and abort it.
           runbook: docs/operations/alerts.md#narutransactionshang
 
   - name: naru-groups
@@ -197,10 +198,10 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.consumergroup }} does not progress in {{ $labels.topic }}"
+          summary: "Group {{ $labels.consumergroup }} makes no progress on {{ $labels.topic }}"
           description: >-
-            The group has members and records to read, but has committed nothing for 10 minutes. A consumer hangs,
-            fails at the same record again and again, or does not commit.
+            The group has members and unread records, but has committed no offsets for 10 minutes. A consumer hangs,
+            fails repeatedly on the same record, or does not commit.
           runbook: docs/operations/alerts.md#naruconsumersstuck
 
       - alert: NaruConsumersLag
@@ -210,8 +211,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.consumergroup }} falls back: {{ $value }} records of {{ $labels.topic }} wait"
+          summary: "Group {{ $labels.consumergroup }} lags by {{ $value }} records on {{ $labels.topic }}"
           description: >-
-            Records arrive faster than the group processes them, or its consumers are gone. Start more consumers, up
-            to the number of partitions, or find what slows them down.
+            Records arrive faster than the group processes them, or its consumers have stopped. Start more consumers, up
+            to the number of partitions, or find out why they are slow.
           runbook: docs/operations/alerts.md#naruconsumerslag

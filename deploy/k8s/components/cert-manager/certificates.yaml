@@ -1,4 +1,4 @@
-# An authority for this cluster alone, and a certificate of it for each node. cert-manager renews them.
+# A dedicated CA for this cluster, and one certificate per node. cert-manager renews them.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -46,7 +46,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:
@@ -70,7 +70,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:
@@ -94,7 +94,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:
@@ -118,7 +118,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:
@@ -142,7 +142,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:
@@ -166,7 +166,7 @@ spec:
     algorithm: ECDSA
     encoding: PKCS8
     rotationPolicy: Always
-  # One file with certificate and key, as brokers and coordinators read it.
+  # Nodes read the certificate and its key from a single file.
   additionalOutputFormats:
     - type: CombinedPEM
   issuerRef:

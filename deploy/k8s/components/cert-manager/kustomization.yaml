@@ -1,5 +1,5 @@
-# Certificates from cert-manager instead of the Secrets naru-coordinator-certificates and naru-broker-certificates. For
-# cert-manager 1.15 or later.
+# Replaces the Secrets naru-coordinator-certificates and naru-broker-certificates with certificates from cert-manager
+# 1.15 or later.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -16,7 +16,7 @@ patches:
       name: naru-broker
     path: broker-volume.yaml
 
-# Some names contain the namespace, which has to be known here: it is that of the overlay.
+# Some names in the certificates contain the namespace, which is taken from the overlay.
 replacements:
   - source:
       kind: StatefulSet

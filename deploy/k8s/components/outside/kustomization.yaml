@@ -1,6 +1,6 @@
-# A load balancer for each broker, for clients outside of Kubernetes. They connect to broker-N.DOMAIN:9098, or to port
-# 9094 without TLS and logins. The kustomization that uses this component names the domain, and DNS leads each name to
-# the balancer of the broker:
+# One load balancer per broker, for clients outside Kubernetes. Clients connect to broker-N.DOMAIN:9098, or to port
+# 9094 on a plaintext cluster. Each DNS name must point to its broker's load balancer. The kustomization that uses this
+# component sets the domain:
 #
 #   configMapGenerator:
 #     - name: naru-outside
@@ -12,7 +12,7 @@ resources:
   - services.yaml
   - network-policy.yaml
 
-# The first fits brokers without TLS, the second those with it, and the third those that change to it.
+# The three patches apply to plaintext brokers, to secured brokers and to migrating brokers, respectively.
 patches:
   - target:
       kind: StatefulSet

@@ -1,13 +1,13 @@
-# A broker has one of the two ports, or both while it changes to TLS. The other one leads nowhere.
+# A broker listens on one of the two ports, or on both during the migration to TLS. The other port has no endpoint.
 apiVersion: v1
 kind: Service
 metadata:
   name: naru-broker-1-outside
 spec:
   type: LoadBalancer
-  # Keeps the address of the client, and goes to the node of the broker directly.
+  # Preserves the client's address, and routes directly to the broker's node.
   externalTrafficPolicy: Local
-  # A listener without TLS has no logins either: only private addresses may connect.
+  # The plaintext listener has no authentication, so only private addresses may connect.
   loadBalancerSourceRanges: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
   publishNotReadyAddresses: true
   selector:

@@ -1,6 +1,6 @@
-# Keeps a running cluster without TLS as it is, if it gets the manifests of a secured one by mistake. Its first pods
-# would restart, speak only TLS, and never find the others. Kubernetes refuses every change of a selector, and with it
-# the whole change of the StatefulSet. docs/operations/kubernetes.md has the way from the one to the other.
+# Protects a running plaintext cluster if secured manifests are applied to it by mistake. Its first pods would restart
+# with TLS only and could never reach the others. Selectors are immutable, so changing the selector makes Kubernetes
+# reject the whole StatefulSet update. docs/operations/kubernetes.md describes the migration to TLS.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -8,7 +8,7 @@ spec:
   template:
     spec:
       initContainers:
-        # Gives the user admin the password of the Secret, before the broker serves clients. Waits for the coordinators.
+        # Waits for the coordinators and sets the password of the user admin before the broker serves clients.
         - name: admin
           image: naru
           command:
@@ -61,7 +61,7 @@ spec:
               $patch: delete
           volumeMounts: *secrets
       volumes:
-        # All pods of a StatefulSet have the same volumes, and with them the keys of each other.
+        # All pods of a StatefulSet mount the same Secret, so they can read each other's keys.
         - name: certificates
           secret:
             secretName: naru-broker-certificates

@@ -12,7 +12,7 @@ spec:
               mountPath: /run/secrets/naru-coordinator-certificates
               readOnly: true
       volumes:
-        # All pods of a StatefulSet have the same volumes, and with them the keys of each other.
+        # All pods of a StatefulSet mount the same Secret, so they can read each other's keys.
         - name: certificates
           secret:
             secretName: naru-coordinator-certificates

@@ -1,5 +1,5 @@
-# TLS between all nodes, and logins and access control for clients. Needs three Secrets: naru-coordinator-certificates,
-# naru-broker-certificates and naru-admin. docs/operations/kubernetes.md shows how to make them.
+# Enables TLS between nodes, and authentication and authorization for clients. Requires the Secrets
+# naru-coordinator-certificates, naru-broker-certificates and naru-admin; see docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,4 +1,4 @@
-# The listeners with TLS are for the same pods as those without.
+# The TLS listeners admit the same pods as the plaintext listeners.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

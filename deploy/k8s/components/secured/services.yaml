@@ -1,5 +1,5 @@
-# bootstrap.servers=naru:9096. The ports without TLS remain, because a cluster that changes to TLS needs them. They lead
-# to no pod with TLS.
+# bootstrap.servers=naru:9096. The plaintext ports remain because the migration to TLS needs them. They do not route to
+# pods that accept only TLS.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Like "staging", without TLS and logins: kubectl apply -k deploy/k8s/overlays/staging-plaintext
+# Like "staging", but in plaintext: kubectl apply -k deploy/k8s/overlays/staging-plaintext
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: naru-staging

@@ -7,7 +7,7 @@ spec:
     spec:
       containers:
         - name: broker
-          # Memory beyond 2 GiB is page cache: consumers that keep up read from it.
+          # Memory beyond 2 GiB serves as page cache for consumers that are caught up.
           resources:
             requests:
               memory: 8Gi

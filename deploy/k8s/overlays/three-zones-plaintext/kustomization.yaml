@@ -1,4 +1,4 @@
-# Like "three-zones", without TLS and logins: kubectl apply -k deploy/k8s/overlays/three-zones-plaintext
+# Like "three-zones", but in plaintext: kubectl apply -k deploy/k8s/overlays/three-zones-plaintext
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: naru
@@ -7,7 +7,7 @@ resources:
   - ../../base
 
 patches:
-  # A zone or node without a free place keeps a pod waiting. Two pods in one zone would not survive its loss.
+  # A pod stays pending if no zone or node is free. The cluster would not survive the loss of a zone with two pods.
   - target:
       kind: StatefulSet
     patch: |

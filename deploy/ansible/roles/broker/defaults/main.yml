@@ -1,15 +1,15 @@
 ---
-# Settings of docs/reference/broker-settings.md, over those of the template.
+# Overrides the settings of the template. See docs/reference/broker-settings.md.
 broker_settings: {}
-# One broker uses one core. By default as many as the host has cores and GB of memory, up to the number of data_dirs if
-# there are several, and up to 4.
+# A broker uses one core. The default is the smallest of the number of cores, the memory in GB, the number of data_dirs
+# (if there are several) and 4.
 brokers_per_host: >-
   {{ [[ansible_processor_vcpus | int, ansible_memtotal_mb | int // 1000,
        data_dirs | length if data_dirs | length > 1 else 4, 4] | min, 1] | max }}
-# Limit for JavaScript objects, and for everything including page cache.
+# Limits for the JavaScript heap, and for all memory including the page cache.
 broker_heap_mb: 400
 broker_memory_max: "{{ 80 // brokers_per_host | int }}%"
-# Replicas of new topics, each on its own host.
+# Replication factor of new topics. Each replica is on a different host.
 replication_factor: "{{ [3, groups.brokers | length] | min }}"
-# Limit for each broker while partitions move.
+# Throttle per broker while partitions are reassigned.
 move_bytes_per_second: 50000000

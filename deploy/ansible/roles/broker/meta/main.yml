@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Naru authors
-  description: The brokers of a host, and their safe restart
+  description: Configures and safely restarts the brokers of a host
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

@@ -1,7 +1,7 @@
 ---
-# Whether the data on this host belongs to its brokers. Only reads.
+# Checks that the data on this host belongs to its brokers. Changes nothing.
 
-- name: Read whose data and settings are on this host
+- name: Read the broker and cluster ids on this host
   ansible.builtin.shell:
     cmd: |
       for file in {{ data_dirs | map('regex_replace', '$', '/*/meta.properties') | join(' ') }} \
@@ -14,7 +14,7 @@
   register: broker_found
   changed_when: false
 
-- name: Note what was found
+- name: Record the ids
   ansible.builtin.set_fact:
     broker_ids: "{{ range(node_id | int, node_id | int + 100 * brokers_per_host | int, 100) | list }}"
     broker_clusters: "{{ broker_found.stdout_lines | map('split', ' ') | map(attribute=2) | select | unique }}"
@@ -23,9 +23,9 @@
   ansible.builtin.assert:
     that: item.split(' ')[1] | int in broker_ids
     fail_msg: >-
-      {{ item.split(' ')[0] }} on {{ inventory_hostname }} belongs to broker {{ item.split(' ')[1] }}, and the inventory
-      gives this host {{ broker_ids | join(', ') }}. Correct node_id or brokers_per_host. To remove a broker, see
-      "Add or remove a broker" in docs/operations/maintenance.md; then delete its directory and its settings.
+      {{ item.split(' ')[0] }} on {{ inventory_hostname }} belongs to broker {{ item.split(' ')[1] }}, but the inventory
+      assigns {{ broker_ids | join(', ') }} to this host. Correct node_id or brokers_per_host. To remove a broker,
+      follow "Add or remove a broker" in docs/operations/maintenance.md, then delete its directory and its settings.
     quiet: true
   loop: "{{ broker_found.stdout_lines }}"
 
@@ -35,15 +35,14 @@
       ansible_play_hosts | intersect(groups.brokers) | map('extract', hostvars, 'broker_clusters') | flatten | unique
       | length <= 1
     fail_msg: >-
-      The brokers have data of several clusters, {{ inventory_hostname }} of
-      {{ broker_clusters | join(' and ') or 'none' }}.
-      Take hosts of another cluster out of this inventory, or name other data_dirs for them.
+      The brokers hold data of several clusters ({{ inventory_hostname }}: {{ broker_clusters | join(' and ') or 'none'
+      }}). Remove the hosts of other clusters from this inventory, or change their data_dirs.
     quiet: true
 
 - name: Check that the coordinators know the cluster
   ansible.builtin.assert:
     that: not broker_clusters or coordinators_with_data | default(['unknown'])
     fail_msg: >-
-      {{ inventory_hostname }} has data of cluster {{ broker_clusters | join(', ') }}, and the coordinators are new.
-      Name the coordinators of that cluster in the inventory, or other data_dirs.
+      {{ inventory_hostname }} holds data of cluster {{ broker_clusters | join(', ') }}, but the coordinators have no
+      data. List the coordinators of that cluster in the inventory, or change data_dirs.
     quiet: true

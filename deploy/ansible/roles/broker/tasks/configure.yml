@@ -8,14 +8,14 @@
     mode: "0640"
   register: broker_properties
 
-- name: Copy the unit of brokers
+- name: Copy the broker unit
   ansible.builtin.copy:
     src: "{{ playbook_dir }}/../systemd/naru-broker@.service"
     dest: /etc/systemd/system/naru-broker@.service
     mode: "0644"
   register: broker_unit
 
-- name: Write the part of the unit that is particular to this host
+- name: Write the systemd drop-in
   ansible.builtin.template:
     src: service.conf.j2
     dest: /etc/systemd/system/naru-broker@{{ broker_id }}.service.d/ansible.conf

@@ -1,7 +1,7 @@
 ---
-# Brings the brokers of one host to the state that the inventory describes, one after the other.
+# Updates the brokers of one host to match the inventory, one at a time.
 
-- name: Use the release
+- name: Activate the release
   ansible.builtin.include_role:
     name: release
     tasks_from: activate

@@ -1,11 +1,11 @@
 ---
-- name: Create the directory for the part of the unit that is particular to this host
+- name: Create the directory for the systemd drop-in
   ansible.builtin.file:
     path: /etc/systemd/system/naru-broker@{{ broker_id }}.service.d
     state: directory
     mode: "0755"
 
-- name: See whether the broker runs
+- name: Check whether the broker is running
   ansible.builtin.include_role:
     name: common
     tasks_from: service-state
@@ -22,27 +22,27 @@
     - name: Compare the settings
       ansible.builtin.include_tasks: configure.yml
 
-- name: Ask for the state of the broker
+- name: Query the state of the broker
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ broker_http_port }}/{{ item }}
     return_content: true
     status_code: [200, 503, 404, -1]
-  register: broker_answers
+  register: broker_responses
   loop: [startupz, readyz, metrics]
   when: service_runs | bool
 
-# A broker that has not joined the cluster serves nobody, so it can restart at any time. The others restart in the order
-# of their rank: those that are not ready, then the rest, the controller last.
-- name: Note the state of the broker
+# A broker that has not joined the cluster serves no clients, so it can restart at any time. Other brokers restart in
+# order of rank: first those that are not ready, then the ready ones, and the controller last.
+- name: Record the state of the broker
   ansible.builtin.set_fact:
     broker_states: "{{ broker_states + [broker_state] }}"
   vars:
-    broker_statuses: "{{ broker_answers.results | map(attribute='status', default=0) }}"
+    broker_statuses: "{{ broker_responses.results | map(attribute='status', default=0) }}"
     broker_serves: >-
       {{ service_runs | bool
          and not (broker_statuses[0] == 503 or broker_statuses[0] == -1 and service_is_new | bool) }}
     broker_is_controller: >-
-      {{ broker_answers.results | map(attribute='content', default='')
+      {{ broker_responses.results | map(attribute='content', default='')
          | select('search', '(?m)^kafka_controller_kafkacontroller_activecontrollercount(\{.*\})? 1')
          | list | length > 0 }}
     broker_state:

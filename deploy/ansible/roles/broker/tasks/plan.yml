@@ -1,18 +1,18 @@
 ---
-# Finds out what has to be done on this host, without doing it. Sets broker_states, broker_plan and broker_rank.
+# Determines the required actions on this host without performing them. Sets broker_states, broker_plan and broker_rank.
 
-- name: Forget earlier states
+- name: Reset the recorded states
   ansible.builtin.set_fact:
     broker_states: []
 
-- name: Look at each broker
+- name: Inspect each broker
   ansible.builtin.include_tasks: plan-broker.yml
   loop: "{{ range(1, brokers_per_host | int + 1) }}"
   loop_control:
     loop_var: broker_number
 
-# A host changes alone if a broker has to restart that serves clients.
-- name: Decide what to do
+# Hosts on which a serving broker must restart are updated one at a time.
+- name: Choose the action
   ansible.builtin.set_fact:
     broker_plan: >-
       {{ 'restart' if broker_states | selectattr('serves') | selectattr('is_pending')

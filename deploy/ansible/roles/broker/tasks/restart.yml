@@ -1,13 +1,13 @@
 ---
-# Stops a broker only when the cluster can spare it, and ends when it has all its replicas again.
+# Restarts a broker when that is safe, and waits until all its replicas are in sync again.
 
-- name: Wait until the cluster can spare the broker
+- name: Wait until the broker is safe to stop
   ansible.builtin.include_tasks: wait-for-others.yml
 
 - name: Write the settings
   ansible.builtin.include_tasks: configure.yml
 
-# Only a secured broker has one.
+# Only a secured broker has a token.
 - name: Read the token of the broker
   ansible.builtin.slurp:
     src: "{{ broker_dir }}/admin.token"
@@ -15,7 +15,8 @@
   failed_when: false
   no_log: true
 
-# Clients find the new leaders while this broker still answers. What this leaves, the shutdown moves.
+# Clients discover the new leaders while this broker still responds. The controlled shutdown moves any remaining
+# leaders.
 - name: Move the leaders to other brokers
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ broker_http_port }}/v1/maintenance
@@ -27,7 +28,7 @@
     timeout: 120
   failed_when: false
   no_log: true
-  when: broker_spare.status != 404
+  when: broker_can_restart.status != 404
 
 - name: Restart the broker
   ansible.builtin.systemd:

@@ -1,5 +1,5 @@
 ---
-# Moves partitions with kafka-reassign-partitions.sh. The plan and the placement before it stay in `spread_dir`.
+# Reassigns partitions with kafka-reassign-partitions.sh. The plan and the previous assignment are kept in `spread_dir`.
 
 - name: Create a directory for the plan
   ansible.builtin.file:
@@ -7,7 +7,7 @@
     state: directory
     mode: "0755"
 
-- name: Plan the moves
+- name: Plan the reassignment
   ansible.builtin.shell:
     cmd: |
       set -e
@@ -23,13 +23,13 @@
       grep '^{' {{ spread_dir }}/generated.txt | tail -1 > {{ spread_dir }}/plan.json
   changed_when: true
 
-- name: Start the moves
+- name: Start the reassignment
   ansible.builtin.command: >-
     /usr/local/naru/bin/kafka-reassign-partitions.sh {{ broker_tool_options }} --execute
     --reassignment-json-file {{ spread_dir }}/plan.json --throttle {{ move_bytes_per_second }}
   changed_when: true
 
-# The last answer also removes the limit.
+# The final --verify also removes the throttle.
 - name: Wait until the partitions have moved
   ansible.builtin.command: >-
     /usr/local/naru/bin/kafka-reassign-partitions.sh {{ broker_tool_options }} --verify

@@ -1,25 +1,25 @@
 ---
-- name: Ask whether the cluster can spare broker {{ broker_id }}
+- name: Query whether it is safe to stop broker {{ broker_id }}
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ broker_http_port }}/v1/can-restart
     return_content: true
     status_code: [200, 503, 404, -1]
-  register: broker_spare
-  until: broker_spare.status in [200, 404]
+  register: broker_can_restart
+  until: broker_can_restart.status in [200, 404]
   retries: "{{ wait_seconds | int // 5 }}"
   delay: 5
   failed_when: false
 
-- name: Check that the cluster can spare broker {{ broker_id }}
+- name: Check that it is safe to stop broker {{ broker_id }}
   ansible.builtin.assert:
-    that: broker_spare.status in [200, 404]
+    that: broker_can_restart.status in [200, 404]
     fail_msg: >-
-      Broker {{ broker_id }} on {{ inventory_hostname }} was not stopped, because writes could fail without it. It says:
-      {{ broker_spare.content | default(broker_spare.msg) | default('nothing') }} Wait until its partitions are in sync,
-      or bring back the other brokers; then repeat.
+      Broker {{ broker_id }} on {{ inventory_hostname }} was not stopped, because writes could fail without it. Wait
+      until its partitions are in sync, or start the other brokers, then run the playbook again. Response: {{
+      broker_can_restart.content | default(broker_can_restart.msg) | default('none') }}
     quiet: true
 
-# Release 994ec99 does not know the question. Without a partition that misses another replica, nothing is lost.
+# Release 0.1.0 has no /v1/can-restart. Its broker is safe to stop when none of its partitions lacks another replica.
 - name: Wait until the other replicas of its partitions are in sync
   ansible.builtin.command: >-
     /usr/local/naru/bin/kafka-topics.sh {{ broker_tool_options }} --describe --under-replicated-partitions
@@ -28,4 +28,4 @@
   retries: "{{ wait_seconds | int // 5 }}"
   delay: 5
   changed_when: false
-  when: broker_spare.status == 404
+  when: broker_can_restart.status == 404

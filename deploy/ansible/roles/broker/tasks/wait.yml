@@ -1,5 +1,5 @@
 ---
-# The HTTP port opens at the beginning of a start. A broker that cannot use its settings never opens it.
+# The HTTP port opens at the beginning of startup. A broker with invalid settings never opens it.
 - name: Wait for the HTTP port of broker {{ broker_id }}
   ansible.builtin.wait_for:
     port: "{{ broker_http_port }}"
@@ -17,7 +17,7 @@
   ansible.builtin.assert:
     that: broker_port.state | default('') == 'started'
     fail_msg: >-
-      Broker {{ broker_id }} on {{ inventory_hostname }} did not start. The next ones were left as they are. It says:
+      Broker {{ broker_id }} on {{ inventory_hostname }} did not start. The remaining brokers were not changed. Journal:
       {{ broker_journal.stdout | default('') }}
     quiet: true
 
@@ -36,9 +36,9 @@
   ansible.builtin.assert:
     that: broker_ready.status == 200
     fail_msg: >-
-      Broker {{ broker_id }} on {{ inventory_hostname }} did not become ready in {{ wait_seconds }} seconds. The next
-      ones were left as they are. It says: {{ broker_ready.content | default(broker_ready.msg) | default('nothing') }}
-      See: journalctl -u {{ service_name }}
+      Broker {{ broker_id }} on {{ inventory_hostname }} did not become ready within {{ wait_seconds }} seconds. The
+      remaining brokers were not changed. See journalctl -u {{ service_name }}. Response: {{ broker_ready.content |
+      default(broker_ready.msg) | default('none') }}
     quiet: true
 
 - name: Wait until all replicas are in sync on broker {{ broker_id }}

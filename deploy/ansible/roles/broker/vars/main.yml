@@ -1,5 +1,5 @@
 ---
-# What follows for the broker with the number `broker_number` on its host, counted from 1.
+# Values derived from `broker_number`, the broker's position on its host, starting at 1.
 broker_id: "{{ node_id | int + 100 * (broker_number | int - 1) }}"
 broker_client_port: "{{ 9092 + 10 * (broker_number | int - 1) }}"
 broker_internal_port: "{{ 9093 + 10 * (broker_number | int - 1) }}"
@@ -12,11 +12,11 @@ broker_rack: >-
   {{ zone ~ '/' ~ inventory_hostname if zone is defined and brokers_per_host | int > 1
      else zone | default(inventory_hostname) }}
 broker_stop_seconds: "{{ (broker_settings['controlled.shutdown.timeout.ms'] | default(15000) | int) // 1000 + 105 }}"
-# How tools on the host reach the broker.
+# Connection options for tools that run on the host.
 broker_tool_options: >-
   --bootstrap-server {{ advertised_host ~ ':' ~ broker_client_port if security_stage | int < 4
     else advertised_host ~ ':' ~ broker_secure_internal_port ~ ' --command-config /etc/naru/tools.properties' }}
-# For lines of kafka-topics.sh --describe.
+# Patterns for the output of kafka-topics.sh --describe.
 broker_has_replica: 'Replicas: (\d+,)*{{ broker_id }}(,|\s|$)'
 broker_in_isr: 'Isr: (\d+,)*{{ broker_id }}(,|\s|$)'
 

@@ -1,12 +1,12 @@
 ---
-# What can be wrong on a host. Only reads.
+# Checks the host without changing it.
 
-- name: Check that systemd runs this host
+- name: Check that the host uses systemd
   ansible.builtin.assert:
     that: ansible_service_mgr == 'systemd'
     fail_msg: >-
-      {{ inventory_hostname }} is run by {{ ansible_service_mgr }}. Naru is installed as services of systemd, on
-      Debian 12, Ubuntu or Amazon Linux 2023.
+      {{ inventory_hostname }} uses the service manager {{ ansible_service_mgr }}, but Naru requires systemd. Use Debian
+      12, Ubuntu or Amazon Linux 2023.
     quiet: true
 
 - name: Measure the free space
@@ -23,7 +23,7 @@
   ansible.builtin.assert:
     that: item[1] | int >= disk_free_min_mb | int
     fail_msg: >-
-      {{ item[0] }} on {{ inventory_hostname }} has {{ item[1] }} MB free and needs {{ disk_free_min_mb }}. Free
-      space, name other data_dirs, or lower disk_free_min_mb.
+      {{ item[0] }} on {{ inventory_hostname }} has {{ item[1] }} MB free, but {{ disk_free_min_mb }} MB is required.
+      Free some space, change data_dirs, or lower disk_free_min_mb.
     quiet: true
   loop: "{{ common_free.results | map(attribute='item') | zip(common_free.results | map(attribute='stdout')) }}"

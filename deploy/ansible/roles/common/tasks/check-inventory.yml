@@ -1,27 +1,27 @@
 ---
-# What can be wrong in the inventory.
+# Validates the inventory.
 
 - name: Check that the inventory has its groups and variables
   ansible.builtin.assert:
     that: "{{ item.that }}"
-    fail_msg: "{{ item.cure }}"
+    fail_msg: "{{ item.fix }}"
     quiet: true
   loop:
     - that: "{{ groups.coordinators | default([]) | length > 0 and groups.brokers | default([]) | length > 0 }}"
-      cure: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
+      fix: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
     - that: "{{ naru_version is defined }}"
-      cure: Set naru_version, the release to run, in the inventory; for example naru_version=0.1.0 under [all:vars].
+      fix: Set naru_version, the release to run, in the inventory; for example naru_version=0.2.0 under [all:vars].
     - that: "{{ cluster_name is defined }}"
-      cure: Set cluster_name in the inventory; nodes and data directories of another cluster are refused.
+      fix: Set cluster_name in the inventory. It is used to reject nodes and data of another cluster.
   loop_control:
-    label: "{{ item.cure }}"
+    label: "{{ item.fix }}"
 
 - name: Check that the number of coordinators is odd
   ansible.builtin.assert:
     that: groups.coordinators | length is not divisibleby 2
     fail_msg: >-
-      [coordinators] has {{ groups.coordinators | length }} hosts. A majority of them must run, so an even number
-      survives no more failures than one less. Use 3, or 5.
+      [coordinators] has {{ groups.coordinators | length }} hosts. A majority must be running, so an even number
+      tolerates no more failures than the next lower odd number. Use 3 or 5.
     quiet: true
 
 - name: List the ids of all nodes
@@ -43,8 +43,8 @@
   ansible.builtin.assert:
     that: item.ids | unique | length == item.ids | length
     fail_msg: >-
-      The hosts of [{{ item.group }}] have the ids {{ item.ids | join(', ') }}. Give each its own node_id in the
-      inventory, from 1 to 99. Hosts without node_id have their place in the inventory.
+      The hosts in [{{ item.group }}] have the ids {{ item.ids | join(', ') }}. Give each host a unique node_id from 1
+      to 99 in the inventory. The default is the host's position in the inventory.
     quiet: true
   loop:
     - group: coordinators
@@ -57,5 +57,5 @@
 - name: Check that the ids are between 1 and 99
   ansible.builtin.assert:
     that: (coordinator_ids + first_broker_ids) | min >= 1 and (coordinator_ids + first_broker_ids) | max <= 99
-    fail_msg: node_id must be a number from 1 to 99. A second broker of host 7 is broker 107, a third one 207.
+    fail_msg: node_id must be from 1 to 99, because additional brokers on host 7 have the ids 107, 207 and so on.
     quiet: true

@@ -1,7 +1,7 @@
 ---
-# Formats `disk.device` if it is empty, and mounts it at `disk.mount`. A device with anything on it is left as it is.
+# Formats `disk.device` if it is empty, and mounts it at `disk.mount`. A device that holds data is never formatted.
 
-- name: Read what is on the device
+- name: Read the signatures on the device
   ansible.builtin.command: wipefs --noheadings --output TYPE {{ disk.device }}
   register: common_content
   changed_when: false
@@ -12,7 +12,7 @@
   changed_when: false
   failed_when: common_mounted.rc > 1
 
-# A mount would hide them.
+# Mounting the device would hide these files.
 - name: Look for files at the mount point
   ansible.builtin.command: ls -A {{ disk.mount }}
   register: common_hidden
@@ -35,11 +35,11 @@
       - common_mounted.stdout in ['', disk.mount]
     fail_msg: >-
       {{ disk.device }} on {{ inventory_hostname }} is in use: it has {{ common_content.stdout_lines | join(', ') }}{{
-      ' and is mounted at ' ~ common_mounted.stdout if common_mounted.stdout else '' }}. Only an empty device is
-      formatted, and only one with XFS or ext4 is mounted as it is. Name another one in format_disks.
+      ' and is mounted at ' ~ common_mounted.stdout if common_mounted.stdout else '' }}. A device must be
+      empty or have an XFS or ext4 filesystem, and must not be mounted elsewhere. Choose another device in format_disks.
     quiet: true
 
-- name: Look for the tools of XFS
+- name: Check whether the XFS tools are installed
   ansible.builtin.stat:
     path: /usr/sbin/mkfs.xfs
   register: common_xfs
@@ -61,14 +61,14 @@
     mode: "0755"
   when: common_mounted.stdout == ''
 
-# The services require their mount, so with nofail the host starts without the disk, and the node does not.
-- name: Mount the filesystem whenever the host starts
+# With nofail, the host boots without the disk. The node does not start then, because its service requires the mount.
+- name: Mount the filesystem at boot
   ansible.builtin.lineinfile:
     path: /etc/fstab
     regexp: "^\\S+\\s+{{ disk.mount | regex_escape }}\\s"
     line: "UUID={{ common_uuid.stdout }} {{ disk.mount }} auto noatime,nofail 0 2"
 
-# ansible-core has no module for it.
+# ansible-core has no mount module.
 - name: Mount the filesystem now # noqa: command-instead-of-module
   ansible.builtin.command: mount -o noatime {{ disk.device }} {{ disk.mount }}
   when: common_mounted.stdout == ''

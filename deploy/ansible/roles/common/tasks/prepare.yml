@@ -1,5 +1,5 @@
 ---
-# Everything that the nodes of a host share.
+# Creates the user, directories and system settings that the nodes of a host share.
 
 - name: Create the group naru
   ansible.builtin.group:
@@ -46,7 +46,7 @@
     mode: "0644"
   notify: Apply the kernel settings
 
-- name: Look for logrotate
+- name: Check whether logrotate is installed
   ansible.builtin.stat:
     path: /etc/logrotate.d
   register: common_logrotate

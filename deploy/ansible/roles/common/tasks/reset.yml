@@ -22,7 +22,7 @@
   loop_control:
     label: "{{ item.path }}"
 
-- name: Say how to go on
+- name: Report the next step
   ansible.builtin.debug:
-    msg: The data is deleted, and the nodes are stopped. site.yml starts an empty cluster.
+    msg: The nodes are stopped and their data is deleted. Run site.yml to start an empty cluster.
   run_once: true

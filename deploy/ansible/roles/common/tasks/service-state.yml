@@ -1,8 +1,8 @@
 ---
-# Sets service_runs, service_is_new (started less than a minute ago, perhaps again and again), and service_is_stale:
-# whether one of `service_files` changed after the start. The runtime directory appears and goes with the process.
+# Sets service_runs, service_is_new (started less than a minute ago, possibly in a restart loop) and service_is_stale
+# (one of `service_files` changed after the start). The runtime directory exists only while the process runs.
 
-- name: See how old the files are that the process uses, of {{ service_name }}
+- name: Check for files changed since the start of {{ service_name }}
   ansible.builtin.shell:
     cmd: |
       cd /run/naru/{{ service_runtime_directory }} || exit 0
@@ -12,7 +12,7 @@
   changed_when: false
   failed_when: false
 
-- name: Note the state of {{ service_name }}
+- name: Record the state of {{ service_name }}
   ansible.builtin.set_fact:
     service_runs: "{{ common_service.stdout != '' }}"
     service_is_new: "{{ common_service.stdout is match('new') }}"

@@ -1,9 +1,9 @@
 ---
-# Settings of docs/reference/coordinator-settings.md, over those of the template.
+# Overrides the settings of the template. See docs/reference/coordinator-settings.md.
 coordinator_settings: {}
 coordinator_dir: "{{ data_dirs | first }}/coordinator"
-# Limit for JavaScript objects, and for everything including page cache.
+# Limits for the JavaScript heap, and for all memory including the page cache.
 coordinator_heap_mb: 400
 coordinator_memory_max: 768M
-# Starts coordinators with empty directories although others have data. Only if the cluster was never in use.
+# Starts coordinators with empty directories even if others have data. Use it only for a cluster that was never used.
 coordinators_are_new: false

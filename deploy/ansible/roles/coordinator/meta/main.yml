@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Naru authors
-  description: A coordinator, and its safe restart
+  description: Configures and safely restarts a coordinator
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

@@ -1,20 +1,20 @@
 ---
-# Their HTTP ports may be open to their own hosts alone, so each is asked there. Release 994ec99 has none: an open
-# client port has to do.
+# The HTTP ports may be bound to loopback, so each coordinator is queried from its own host. Release 0.1.0 has no HTTP
+# port, so an open client port counts as ready.
 
 - name: Wait for the client ports of the other coordinators
   ansible.builtin.wait_for:
     port: 2181
     timeout: "{{ wait_seconds }}"
     msg: >-
-      The coordinator on {{ other }} does not run, so the one on {{ inventory_hostname }} was not stopped: both could be
-      needed for a majority. Start it first: systemctl start naru-coordinator
+      The coordinator on {{ inventory_hostname }} was not stopped, because the coordinator on {{ other }} is not running
+      and the majority could be lost. Start that coordinator first: systemctl start naru-coordinator
   delegate_to: "{{ other }}"
   loop: "{{ groups.coordinators | difference([inventory_hostname]) }}"
   loop_control:
     loop_var: other
 
-- name: Ask the other coordinators whether they are ready
+- name: Wait until the other coordinators are ready
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ coordinator_http_port }}/readyz
     return_content: true
@@ -31,12 +31,12 @@
 
 - name: Check that the other coordinators are ready
   ansible.builtin.assert:
-    that: answer.status != 503
+    that: response.status != 503
     fail_msg: >-
-      The coordinator on {{ answer.other }} is not ready, so the one on {{ inventory_hostname }} was not stopped: both
-      could be needed for a majority. It says: {{ answer.content | default('') }}
+      The coordinator on {{ inventory_hostname }} was not stopped, because the coordinator on {{ response.other }} is
+      not ready and the majority could be lost. Response: {{ response.content | default('') }}
     quiet: true
   loop: "{{ coordinator_others.results }}"
   loop_control:
-    loop_var: answer
-    label: "{{ answer.other }}"
+    loop_var: response
+    label: "{{ response.other }}"

@@ -8,14 +8,14 @@
     mode: "0640"
   register: coordinator_properties
 
-- name: Copy the unit of the coordinator
+- name: Copy the coordinator unit
   ansible.builtin.copy:
     src: "{{ playbook_dir }}/../systemd/naru-coordinator.service"
     dest: /etc/systemd/system/naru-coordinator.service
     mode: "0644"
   register: coordinator_unit
 
-- name: Write the part of the unit that is particular to this host
+- name: Write the systemd drop-in
   ansible.builtin.template:
     src: service.conf.j2
     dest: /etc/systemd/system/naru-coordinator.service.d/ansible.conf

@@ -1,12 +1,11 @@
 ---
-# Brings one coordinator to the state that the inventory describes, after plan.yml. Stops a running one only if the
-# others can spare it.
+# Applies the plan from plan.yml to one coordinator. A running coordinator is stopped only when that is safe.
 
-- name: Wait until the others can spare the coordinator
+- name: Wait until the coordinator is safe to stop
   ansible.builtin.include_tasks: wait-for-others.yml
   when: coordinator_plan == 'restart'
 
-- name: Use the release
+- name: Activate the release
   ansible.builtin.include_role:
     name: release
     tasks_from: activate
@@ -14,7 +13,7 @@
 - name: Write the settings
   ansible.builtin.import_tasks: configure.yml
 
-- name: Get the state of the other coordinators, if this one has none
+- name: Restore an empty coordinator from the others
   ansible.builtin.include_tasks: replace.yml
   when:
     - coordinator_meta.stdout == ''

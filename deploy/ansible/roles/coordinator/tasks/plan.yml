@@ -1,13 +1,13 @@
 ---
-# Finds out what has to be done, without doing it. Sets coordinator_plan and coordinator_rank.
+# Determines the required action without performing it. Sets coordinator_plan and coordinator_rank.
 
-- name: Create the directory for the part of the unit that is particular to this host
+- name: Create the directory for the systemd drop-in
   ansible.builtin.file:
     path: /etc/systemd/system/naru-coordinator.service.d
     state: directory
     mode: "0755"
 
-- name: See whether the coordinator runs
+- name: Check whether the coordinator is running
   ansible.builtin.include_role:
     name: common
     tasks_from: service-state
@@ -24,29 +24,29 @@
     - name: Compare the settings
       ansible.builtin.include_tasks: configure.yml
 
-- name: Ask for the state of the coordinator
+- name: Query the state of the coordinator
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ coordinator_http_port }}/{{ item }}
     return_content: true
     status_code: [200, 503, 404, -1]
-  register: coordinator_answers
+  register: coordinator_responses
   loop: [readyz, metrics]
   when: service_runs | bool and coordinator_http_port | int > 0
 
-# One without a leader serves nobody, so it can restart at any time, together with others like it: with wrong settings
-# on all of them, none would become ready alone. Of the others, the leader comes last.
-- name: Decide what to do
+# A coordinator without a leader serves no clients, so all such coordinators restart together. If all of them had wrong
+# settings, none could become ready alone. Among the other coordinators, the leader restarts last.
+- name: Choose the action
   ansible.builtin.set_fact:
     coordinator_plan: >-
       {{ 'start' if not service_runs | bool
          else 'none' if not (coordinator_is_outdated | bool or restart_all | bool and coordinator_serves | bool)
          else 'restart' if coordinator_serves | bool else 'start' }}
     coordinator_rank: >-
-      {{ 2 if coordinator_answers.results | map(attribute='content', default='') | select('search',
+      {{ 2 if coordinator_responses.results | map(attribute='content', default='') | select('search',
          '(?m)^naru_coordinator_leads(\{.*\})? 1') | list
          else 1 if coordinator_readyz.status | default(0) == 200 else 0 }}
   vars:
-    coordinator_readyz: "{{ coordinator_answers.results[0] }}"
+    coordinator_readyz: "{{ coordinator_responses.results[0] }}"
     coordinator_serves: >-
       {{ not (coordinator_readyz.status | default(0) == -1 and service_is_new | bool
               or coordinator_readyz.content | default('') is search('no-leader|^not ready\s*$')) }}

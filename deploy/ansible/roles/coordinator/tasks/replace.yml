@@ -1,5 +1,5 @@
 ---
-# A coordinator that starts with an empty directory has forgotten its votes. It must copy the state of the others.
+# A coordinator with an empty directory has lost its votes, so it must first copy the state of the others.
 
 - name: Copy the state of the other coordinators
   ansible.builtin.command:

@@ -1,29 +1,29 @@
 ---
-# A coordinator may stop only while the others have a majority without it.
+# A coordinator may stop only if the others form a majority without it.
 
-- name: Ask the coordinator whether the others can spare it
+- name: Query whether the coordinator is safe to stop
   ansible.builtin.uri:
     url: http://127.0.0.1:{{ coordinator_http_port }}/v1/can-restart
     return_content: true
     status_code: [200, 503, 404, -1]
-  register: coordinator_spare
-  until: coordinator_spare.status in [200, 404]
+  register: coordinator_can_restart
+  until: coordinator_can_restart.status in [200, 404]
   retries: "{{ wait_seconds | int // 5 }}"
   delay: 5
   failed_when: false
   when: coordinator_rank | int > 0
 
-- name: Check that the others can spare it
+- name: Check that the coordinator is safe to stop
   ansible.builtin.assert:
-    that: coordinator_spare.status in [200, 404]
+    that: coordinator_can_restart.status in [200, 404]
     fail_msg: >-
-      The coordinator on {{ inventory_hostname }} was not stopped, because the others could be without a majority. It
-      says: {{ coordinator_spare.content | default(coordinator_spare.msg) | default('nothing') }} Start the others
-      first: systemctl start naru-coordinator
+      The coordinator on {{ inventory_hostname }} was not stopped, because the majority could be lost. Start the other
+      coordinators first (systemctl start naru-coordinator). Response: {{ coordinator_can_restart.content |
+      default(coordinator_can_restart.msg) | default('none') }}
     quiet: true
   when: coordinator_rank | int > 0
 
-# One that is not ready cannot know, and release 994ec99 does not answer.
-- name: Ask each of the others
+# A coordinator that is not ready cannot judge the quorum, and release 0.1.0 has no /v1/can-restart.
+- name: Check each of the other coordinators
   ansible.builtin.include_tasks: ask-others.yml
-  when: coordinator_rank | int == 0 or coordinator_spare.status == 404
+  when: coordinator_rank | int == 0 or coordinator_can_restart.status == 404

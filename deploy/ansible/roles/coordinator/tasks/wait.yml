@@ -1,5 +1,5 @@
 ---
-# The client port opens at the end of a start, with or without a leader.
+# The client port opens at the end of startup, whether or not there is a leader.
 - name: Wait for the client port of the coordinator
   ansible.builtin.wait_for:
     port: 2181
@@ -13,11 +13,11 @@
   changed_when: false
   when: coordinator_port.state | default('') != 'started'
 
-- name: Check the start of the coordinator
+- name: Check that the coordinator has started
   ansible.builtin.assert:
     that: coordinator_port.state | default('') == 'started'
     fail_msg: >-
-      The coordinator on {{ inventory_hostname }} did not start. The others were left as they are. It says:
+      The coordinator on {{ inventory_hostname }} did not start. The remaining coordinators were not changed. Journal:
       {{ coordinator_journal.stdout | default('') }}
     quiet: true
 
@@ -37,6 +37,7 @@
   ansible.builtin.assert:
     that: coordinator_http_port | int < 0 or coordinator_ready.status == 200
     fail_msg: >-
-      The coordinator on {{ inventory_hostname }} did not become ready in {{ wait_seconds }} seconds. The others were
-      left as they are. It says: {{ coordinator_ready.content | default(coordinator_ready.msg) | default('nothing') }}
+      The coordinator on {{ inventory_hostname }} did not become ready within {{ wait_seconds }} seconds. The remaining
+      coordinators were not changed. Response: {{ coordinator_ready.content | default(coordinator_ready.msg) |
+      default('none') }}
     quiet: true

@@ -1,5 +1,5 @@
 ---
-# The shipped configuration, rules and dashboards.
+# The bundled configuration, rules and dashboards.
 monitoring_files: "{{ playbook_dir }}/../monitoring"
 monitoring_dir: /etc/prometheus
 # Hosts with node_exporter.

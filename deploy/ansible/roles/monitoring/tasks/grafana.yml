@@ -5,7 +5,7 @@
     dest: "{{ monitoring_dir }}/grafana/"
     mode: "0644"
 
-- name: Name the dashboards and the data source
+- name: Provision the dashboards and the data source
   ansible.builtin.copy:
     content: "{{ lookup('ansible.builtin.file', item.from) | replace('$NARU_MONITORING', monitoring_dir) }}\n"
     dest: /etc/grafana/provisioning/{{ item.to }}

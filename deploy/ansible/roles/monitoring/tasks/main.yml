@@ -1,12 +1,12 @@
 ---
-# Prometheus with the shipped configuration, and the dashboards if Grafana is there.
+# Installs Prometheus with the bundled configuration, and the dashboards if Grafana is installed.
 
 - name: Check that there are packages for this system
   ansible.builtin.assert:
     that: ansible_os_family == 'Debian'
     fail_msg: >-
-      {{ ansible_distribution }} has no package of Prometheus. Use a host with Debian or Ubuntu for [monitoring], or
-      install Prometheus by hand with the files of deploy/monitoring.
+      {{ ansible_distribution }} has no Prometheus package. Use a Debian or Ubuntu host in [monitoring], or install
+      Prometheus manually with the files in deploy/monitoring.
     quiet: true
 
 - name: Install Prometheus
@@ -30,14 +30,14 @@
     mode: "0644"
   notify: Reload Prometheus
 
-- name: Name the nodes and hosts of the cluster
+- name: Write the scrape targets
   ansible.builtin.template:
     src: "{{ item }}.yml.j2"
     dest: "{{ monitoring_dir }}/{{ item }}/{{ cluster_name }}.yml"
     mode: "0644"
   loop: [targets, hosts]
 
-# A configuration that was there before stays beside it.
+# An existing configuration is kept as a backup.
 - name: Copy the configuration
   ansible.builtin.copy:
     src: "{{ monitoring_files }}/prometheus.yml"
@@ -56,7 +56,7 @@
     state: started
     enabled: true
 
-- name: Look for Grafana
+- name: Check whether Grafana is installed
   ansible.builtin.stat:
     path: /etc/grafana/provisioning
   register: monitoring_grafana
@@ -65,14 +65,14 @@
   ansible.builtin.include_tasks: grafana.yml
   when: monitoring_grafana.stat.exists
 
-- name: Say what is installed
+- name: Report the installed components
   ansible.builtin.debug:
     msg:
       - "Prometheus: http://{{ advertised_host }}:9090"
       - >-
-        {{ 'Grafana: has the dashboards in the folder Naru' if monitoring_grafana.stat.exists
+        {{ 'Grafana: the dashboards are in the folder Naru' if monitoring_grafana.stat.exists
            else 'Grafana: not installed. Install it, then run this playbook again for the dashboards.' }}
       - >-
         node_exporter: on {{ monitoring_exporters | join(', ') or 'no host' }}{{
         '' if monitoring_exporters | length == naru_hosts | length
-        else '. The others have no package of it: install it by hand to see their processors and disks.' }}
+        else '. The other hosts have no package for it. Install it manually for their CPU and disk metrics.' }}

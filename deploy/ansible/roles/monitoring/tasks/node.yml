@@ -1,5 +1,5 @@
 ---
-# What Prometheus needs on the hosts of nodes.
+# Prepares the cluster's hosts for Prometheus.
 
 - name: Install node_exporter
   ansible.builtin.apt:
@@ -33,7 +33,7 @@
   ansible.builtin.assert:
     that: monitoring_ports.stdout is not search(' 127\.0\.0\.1$', multiline=true)
     fail_msg: >-
-      The nodes on {{ inventory_hostname }} have their metrics on 127.0.0.1 only. With a host in [monitoring], site.yml
-      opens the port, with one restart at a time: run it first.
+      The nodes on {{ inventory_hostname }} serve metrics only on 127.0.0.1. Run site.yml first: when [monitoring] has a
+      host, it makes the port reachable through a rolling restart.
     quiet: true
   when: inventory_hostname not in groups.monitoring

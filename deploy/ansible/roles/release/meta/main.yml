@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Naru authors
-  description: A release, next to the others on the host
+  description: Installs a release alongside the existing ones
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

@@ -11,11 +11,11 @@
   ansible.builtin.assert:
     that: release_file.stat.exists
     fail_msg: >-
-      There is no {{ naru_release }}. Build it with 'npm run release', or set naru_version, naru_releases (a folder or
-      URL) or naru_release (the file).
+      {{ naru_release }} does not exist. Build it with 'npm run release', or set naru_version, naru_releases (a
+      directory or URL) or naru_release (the archive).
     quiet: true
 
-- name: Find the checksum that it should have
+- name: Determine the expected checksum
   ansible.builtin.set_fact:
     release_expected_sha256: >-
       {{ naru_release_sha256 or
@@ -27,7 +27,7 @@
   ansible.builtin.assert:
     that: release_file.stat.checksum == release_expected_sha256
     fail_msg: >-
-      {{ naru_release }} has the SHA-256 {{ release_file.stat.checksum }} and should have
-      {{ release_expected_sha256 or 'one that is not known' }}. Copy the file again, or correct naru_release_sha256 or
-      {{ release_sums }}.
+      {{ naru_release }} has the SHA-256 {{ release_file.stat.checksum }}, but the expected checksum is {{
+      release_expected_sha256 or 'unknown' }}. Copy the file again, or correct naru_release_sha256 or {{ release_sums
+      }}.
     quiet: true

@@ -13,12 +13,13 @@
   changed_when: false
   failed_when: false
 
-- name: Check that both are the same
+- name: Check that the checksums match
   ansible.builtin.assert:
     that: >-
       not release_file.stat.exists or release_installed_sha256.stdout == ''
       or release_installed_sha256.stdout == release_file.stat.checksum
     fail_msg: >-
-      {{ release_directory }} on {{ inventory_hostname }} was installed from another file than {{ naru_release }}. Give
-      a changed release a new version, and set naru_version. Installed releases never change.
+      {{ release_directory }} on {{ inventory_hostname }} was installed from an archive that differs from {{
+      naru_release }}. Installed releases are never modified: give the changed release a new version, and set
+      naru_version.
     quiet: true

@@ -1,5 +1,5 @@
 ---
-- name: Load the release and compare its checksum
+- name: Download the release and verify its checksum
   ansible.builtin.get_url:
     url: "{{ naru_release }}"
     dest: /var/tmp/{{ naru_release | basename }}

@@ -1,7 +1,7 @@
 ---
-# Unpacks the release next to the others. Running nodes keep theirs until activate.yml.
+# Unpacks the release next to the installed ones. The active release does not change until activate.yml runs.
 
-- name: Look whether the release is installed
+- name: Check whether the release is installed
   ansible.builtin.stat:
     path: "{{ release_directory }}"
   register: release_installed
@@ -29,13 +29,13 @@
         dest: /usr/local/.naru-unpacked/naru-{{ naru_version }}/.sha256
         mode: "0644"
 
-    # A release that was only half unpacked never has its name.
-    - name: Give the release its name
+    # The rename is atomic, so a partly unpacked release never appears under its final name.
+    - name: Move the release into place
       ansible.builtin.command:
         cmd: mv /usr/local/.naru-unpacked/naru-{{ naru_version }} {{ release_directory }}
         creates: "{{ release_directory }}"
 
-    - name: Remove what is not needed any more
+    - name: Remove temporary files
       ansible.builtin.file:
         path: "{{ item }}"
         state: absent

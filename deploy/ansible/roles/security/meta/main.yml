@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Naru authors
-  description: Certificates, keys and the first user of a cluster with TLS and logins
+  description: Certificates, keys and the first user of a secured cluster
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

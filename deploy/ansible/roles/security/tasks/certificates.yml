@@ -1,15 +1,15 @@
 ---
-# New certificates would cut the nodes off from each other.
+# Certificates from a new CA would disconnect the nodes from each other.
 - name: Check that this machine has the certificates of the cluster
   ansible.builtin.assert:
     that: (security_dir ~ '/ca.pem') is exists or security_found | int < 1
     fail_msg: >-
-      The nodes have certificates, and {{ security_dir }} is not on this machine. Copy the directory from the machine
-      that set up the cluster, or name it with security_dir.
+      The nodes already have certificates, but {{ security_dir }} is not on this machine. Copy the directory from the
+      machine that installed the cluster, or set security_dir to its location.
     quiet: true
   run_once: true
 
-- name: Make or check the certificates
+- name: Create or check the certificates
   ansible.builtin.command:
     argv: "{{ [playbook_dir ~ '/../certificates.sh', security_dir] + nodes }}"
   register: security_certificates

@@ -1,37 +1,37 @@
 ---
-# What can be wrong with the security of the cluster. Makes certificates on this machine, and changes nothing on hosts.
+# Validates the security settings and creates certificates on the control machine. Changes nothing on the hosts.
 
-- name: Check that the cluster can be as 'security' says
+- name: Validate the variable 'security'
   ansible.builtin.assert:
     that: "{{ item.that }}"
-    fail_msg: "{{ item.cure }}"
+    fail_msg: "{{ item.fix }}"
     quiet: true
   run_once: true
   loop:
     - that: "{{ security in ['', 'tls', 'plaintext'] }}"
-      cure: Set security to tls or plaintext, or leave it out. It is '{{ security }}'.
+      fix: security must be tls, plaintext or unset, but it is '{{ security }}'.
     - that: "{{ security != 'tls' or security_stage | int > 0 }}"
-      cure: >-
-        This cluster runs without TLS and logins, and security=tls would cut off its clients. Change it with
-        'ansible-playbook secure.yml' while they go on.
+      fix: >-
+        This cluster runs without TLS and authentication, so security=tls would disconnect its clients. Run
+        'ansible-playbook secure.yml' to migrate it without downtime.
     - that: "{{ security != 'plaintext' or security_stage | int == 0 }}"
-      cure: This cluster uses TLS and logins. Remove security=plaintext from the inventory.
+      fix: This cluster uses TLS and authentication. Remove security=plaintext from the inventory.
     - that: "{{ security_stage | int == 0 or naru_version is version('0.2.0', '>=') }}"
-      cure: >-
-        Release {{ naru_version }} has neither TLS nor logins. Use 0.2.0 or later; for a new cluster, security=plaintext
-        works as well.
+      fix: >-
+        Release {{ naru_version }} supports neither TLS nor authentication. Use 0.2.0 or later, or set
+        security=plaintext for a new cluster.
   loop_control:
-    label: "{{ item.cure }}"
+    label: "{{ item.fix }}"
 
-- name: Check what this machine has, and make what is missing
+- name: Check the certificates and create any that are missing
   ansible.builtin.include_tasks: certificates.yml
   when: security_stage | int > 0
 
-- name: Say how clients connect
+- name: Report how clients connect
   ansible.builtin.debug:
     msg: >-
-      {{ 'Without TLS and logins, as before. secure.yml changes a running cluster while its clients go on.'
+      {{ 'Clients connect without TLS or authentication. secure.yml enables both without downtime.'
          if security_stage | int == 0 else
-         'With TLS and logins: port 9094, and the settings in ' ~ security_dir ~ '/client.properties.'
-         ~ (' Port 9092 still works without both.' if security_stage | int < 4 else '') }}
+         'Clients connect to port 9094 with the settings in ' ~ security_dir ~ '/client.properties.'
+         ~ (' Port 9092 still accepts unauthenticated clients.' if security_stage | int < 4 else '') }}
   run_once: true

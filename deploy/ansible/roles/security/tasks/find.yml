@@ -1,8 +1,8 @@
 ---
-# Finds out how the cluster is secured. Only reads. Sets `security_found`: the stage of the installed nodes, -1 if there
-# are none. secure.yml describes the stages.
+# Sets `security_found` to the security stage of the installed nodes, or to -1 if there are none. Changes nothing.
+# secure.yml describes the stages.
 
-# A line for each node: its kind, and the stage that its settings name. Those of earlier playbooks name none.
+# Prints the kind and the stage of each node. A properties file without a stage comment is in stage 0.
 - name: Read the stage of the nodes on this host
   ansible.builtin.shell:
     cmd: &read |
@@ -14,7 +14,7 @@
   register: security_stages
   changed_when: false
 
-# With --limit, a new host has to become what the others are.
+# With --limit, a new host must use the same stage as the existing hosts.
 - name: Read the stage of the nodes on hosts outside of this play
   ansible.builtin.shell:
     cmd: *read
@@ -25,9 +25,9 @@
   ignore_unreachable: true
   changed_when: false
 
-# When a stage is not complete, some brokers have the next one, and this is the goal. In the last two, coordinators
-# have the same settings.
-- name: Note the stage of the cluster
+# After an interrupted run, some brokers are already in the next stage, which is then the target. Coordinators have the
+# same settings in stages 3 and 4.
+- name: Record the stage of the cluster
   ansible.builtin.set_fact:
     security_found: >-
       {{ [brokers | min + 1, brokers | max] | min if brokers

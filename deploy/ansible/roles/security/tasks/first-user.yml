@@ -1,8 +1,9 @@
 ---
-# Gives the user admin its password, on one host: when the cluster is new or has no data any more, when it begins to use
-# logins, and when the password changed. It is in the memory of this run until the coordinators know it.
+# Sets the password of the user admin, from one host. This is necessary when the cluster is new or was reset, when
+# authentication is being enabled, and when the password has changed. A new password is written to disk only after the
+# coordinators have stored it.
 
-- name: Take the password from admin_password, from an earlier run, or make one
+- name: Use admin_password, the stored password or a new random one
   ansible.builtin.set_fact:
     security_password: >-
       {{ admin_password or existing
@@ -12,10 +13,10 @@
   vars:
     existing: "{{ lookup('ansible.builtin.file', security_password_file) if security_password_file is exists else '' }}"
 
-- name: Give it to the coordinators
+- name: Store the password in the coordinators
   when: security_password_is_new | bool or not cluster_serves | bool
   block:
-    # The tool needs to know the coordinators. The file of a running broker is not touched.
+    # naru add-user reads the coordinators' addresses from this file. The file of a running broker is not changed.
     - name: Write the settings of the first broker
       ansible.builtin.include_role:
         name: broker
@@ -43,15 +44,15 @@
       failed_when: false
       no_log: true
 
-    - name: Check that the user admin has its password
+    - name: Check that the password was stored
       ansible.builtin.assert:
         that: security_user.rc | default(1) == 0
         fail_msg: >-
-          The coordinators did not take the password of the user admin. Repeat when they are ready. naru add-user says:
-          {{ security_user.stderr | default(security_user.msg, true) }}
+          The coordinators did not store the password of the user admin. Run the playbook again when they are ready.
+          Output of naru add-user: {{ security_user.stderr | default(security_user.msg, true) }}
         quiet: true
 
-- name: Keep the password on this machine
+- name: Save the password on the control machine
   ansible.builtin.copy:
     content: "{{ security_password }}"
     dest: "{{ security_password_file }}"
@@ -62,7 +63,7 @@
   vars:
     ansible_become: false
 
-- name: Write the settings of clients on this machine
+- name: Write the client settings on the control machine
   ansible.builtin.template:
     src: client.properties.j2
     dest: "{{ security_dir }}/client.properties"

@@ -1,7 +1,7 @@
 ---
-# Copies the certificates of this host's nodes. Running nodes notice new ones and need no restart.
+# Copies the certificates of this host's nodes. Running nodes reload them without a restart.
 
-- name: Copy the certificate of the authority
+- name: Copy the CA certificate
   ansible.builtin.copy:
     src: "{{ security_dir }}/ca.pem"
     dest: /etc/naru/ca.pem
@@ -21,7 +21,7 @@
     {{ (['coordinator-' ~ node_id] if inventory_hostname in groups.coordinators else [])
        + (broker_ids | default([]) | map('regex_replace', '^', 'broker-') | list) }}
 
-# Tools on this host show the certificate of its first broker, and so need no password.
+# Tools on this host present the certificate of its first broker, so they need no password.
 - name: Write the settings for tools on this host
   ansible.builtin.template:
     src: tools.properties.j2

@@ -1,5 +1,5 @@
 ---
-# Whether certificates come from certificates.sh, and not from an authority of the operator.
+# Whether certificates.sh issues the certificates, rather than the operator's own CA.
 security_makes_certificates: >-
   {{ (security_dir ~ '/ca.key') is exists or (security_dir ~ '/ca.pem') is not exists }}
 security_password_file: "{{ security_dir }}/password"

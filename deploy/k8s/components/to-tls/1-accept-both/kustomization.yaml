@@ -1,4 +1,4 @@
-# The first step of a running cluster on its way to TLS: nodes accept it, and do not use it yet.
+# Step 1 of the migration to TLS: nodes accept TLS connections, but do not open any yet.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -17,7 +17,7 @@ patches:
       - op: add
         path: /spec/template/spec/initContainers/0/args/-
         value: --override=coordinator.security.protocol=PLAINTEXT
-      # Without TLS they would be a mistake.
+      # These two settings are invalid for a plaintext connection.
       - {op: add, path: /spec/template/spec/initContainers/0/args/-, value: --override=ssl.keystore.location=}
       - {op: add, path: /spec/template/spec/initContainers/0/args/-, value: --override=ssl.truststore.location=}
   - target:

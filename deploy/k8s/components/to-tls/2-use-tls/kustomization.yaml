@@ -1,5 +1,5 @@
-# The second step of a running cluster on its way to TLS: nodes use it, and still accept connections without. The third
-# step is the component "secured".
+# Step 2 of the migration to TLS: nodes use TLS, and still accept plaintext connections. Step 3 is the component
+# "secured".
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

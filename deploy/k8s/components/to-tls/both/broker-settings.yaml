@@ -9,7 +9,7 @@
   path: /spec/template/spec/containers/0/args/-
   value: "--override=advertised.listeners=PLAINTEXT://$(HOST):9092,INTERNAL://$(HOST):9093,\
     USERS://$(HOST):9096,BROKERS://$(HOST):9097"
-# Clients without a login may do everything, as before.
+# Unauthenticated clients keep all permissions during the migration.
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: '--override=super.users=User:admin;User:ANONYMOUS'

@@ -1,4 +1,4 @@
-# What both steps on the way to TLS have in common: all nodes accept connections with TLS and without.
+# Shared by steps 1 and 2 of the migration to TLS: all nodes accept both TLS and plaintext connections.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
