@@ -10,7 +10,7 @@
     - that: "{{ groups.coordinators | default([]) | length > 0 and groups.brokers | default([]) | length > 0 }}"
       fix: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
     - that: "{{ naru_version is defined }}"
-      fix: Set naru_version, the release to run, in the inventory; for example naru_version=0.2.0 under [all:vars].
+      fix: Set naru_version, the release to run, in the inventory; for example naru_version=0.3.0 under [all:vars].
     - that: "{{ cluster_name is defined }}"
       fix: Set cluster_name in the inventory. It is used to reject nodes and data of another cluster.
   loop_control:
