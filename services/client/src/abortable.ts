@@ -1,5 +1,5 @@
 /**
- * Settles like the promise, or rejects with the signal's reason if it aborts first. The work behind the promise
+ * Settles like the promise, or rejects with the signal's reason if the signal aborts first. The underlying work
  * continues.
  */
 export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {

@@ -32,7 +32,7 @@ import { serdeNamed } from './serialization/serde-names.ts';
 import { settingsWithoutEffect } from './unsupported-settings.ts';
 import { checkOptions, isObject, mustBe } from './usage.ts';
 
-/** Settings that all producers, consumers and admins of a `Client` share, by Kafka's names, and its logger. */
+/** The logger of a `Client`, and the settings that its producers, consumers and admins share, with Kafka's names. */
 export interface ClientOptions extends CommonConfigInput {
   /**
    * Receives the SDK's log messages. Default: warnings and errors are written to standard error, one line each. `false`
@@ -43,23 +43,28 @@ export interface ClientOptions extends CommonConfigInput {
   readonly runtime?: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'> | undefined;
 }
 
-/** A producer's settings, by Kafka's names as `linger.ms` or `lingerMs`, its serializers and its partitioner. */
+/**
+ * A producer's serializers, partitioner and settings. Settings have Kafka's names, written as `linger.ms` or
+ * `lingerMs`.
+ */
 export interface ProducerOptions<K, V> extends ProducerConfigInput {
   /** Serializer of keys, instead of `key.serializer`. Default: text is written as UTF-8 and bytes unchanged. */
   readonly key?: Serializer<K> | undefined;
   /** Serializer of values, instead of `value.serializer`. Default: text is written as UTF-8 and bytes unchanged. */
   readonly value?: Serializer<V> | undefined;
-  /** Chooses the partition of records that name none, instead of `partitioner.class`. */
+  /** Chooses the partition for records that do not specify one. Overrides `partitioner.class`. */
   readonly partitioner?: PartitionFunction | undefined;
 }
 
-/** A consumer's settings, by Kafka's names as `group.id` or `groupId`, its deserializers and its assignors. */
+/**
+ * A consumer's deserializers, assignors and settings. Settings have Kafka's names, written as `group.id` or `groupId`.
+ */
 export interface ConsumerOptions<K, V> extends ConsumerConfigInput {
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are returned as bytes. */
   readonly key?: Deserializer<K> | undefined;
   /** Deserializer of values, instead of `value.deserializer`. Default: values are returned as bytes. */
   readonly value?: Deserializer<V> | undefined;
-  /** What happens to records that cannot be deserialized; default: `fail`. */
+  /** Determines how records that cannot be deserialized are handled; default: `fail`. */
   readonly onDeserializationError?: DeserializationPolicy | DeserializationErrorHandler | undefined;
   /** Custom assignors, which `partition.assignment.strategy` can name. */
   readonly assignors?: readonly GroupAssignor[] | undefined;
@@ -84,7 +89,7 @@ export class Client {
     const { logger, runtime, ...settings }: Partial<ClientOptions> = options ?? {};
     mustBe(options === undefined || isObject(options), "Client takes settings: { bootstrapServers: 'localhost:9092' }");
     const servers = parseCommonConfig(settings)['bootstrap.servers'];
-    // Without them, each producer, consumer and admin must be given its own.
+    // If the client has no bootstrap servers, each producer, consumer and admin must specify them.
     if (servers !== undefined && servers.length > 0) parseBootstrapServers(servers);
     this.#settings = settings;
     // The SDK uses neither the disk nor the stores of a runtime.
@@ -93,7 +98,7 @@ export class Client {
     this.#logSettingsWithoutEffect(settings);
   }
 
-  /** The logger that the option stands for. @internal */
+  /** The logger that the option `logger` selects. @internal */
   get logger(): ClientLogger {
     return this.#logger;
   }
@@ -113,7 +118,7 @@ export class Client {
     return this.#opened(producer, cluster);
   }
 
-  /** Creates a consumer that may return keys and values as bytes, since `onDeserializationError` can answer `raw`. */
+  /** Creates a consumer that may return keys and values as bytes, because `onDeserializationError` can choose `raw`. */
   consumer<K = Buffer, V = Buffer>(
     options: ConsumerOptions<K, V> & { readonly onDeserializationError: 'raw' | DeserializationErrorHandler },
   ): Consumer<K | Buffer, V | Buffer>;

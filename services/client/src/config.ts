@@ -271,7 +271,7 @@ const consumerSettings = {
   },
 } as const satisfies Settings;
 
-/** The function that gets tokens is in the option `sasl`. */
+/** The function that obtains tokens is in the option `sasl`. */
 interface TokenProvider {
   readonly oauthBearerProvider?: OauthBearerProvider | undefined;
 }
@@ -292,7 +292,10 @@ type InputOf<T extends Settings> = {
     | undefined;
 } & { readonly ssl?: SslOption | undefined; readonly sasl?: SaslOption | OauthBearerOption | undefined };
 
-/** Settings of every client. Keys are written as `linger.ms` or `lingerMs`, values in their own type or as text. */
+/**
+ * Settings of every client. Keys are written as `linger.ms` or `lingerMs`. Values have their natural type or are
+ * strings.
+ */
 export type CommonConfigInput = InputOf<typeof commonSettings>;
 /** Settings of a producer, in the form of `CommonConfigInput`. */
 export type ProducerConfigInput = InputOf<typeof producerSettings>;
@@ -303,7 +306,7 @@ const common = defineConfig(commonSettings);
 const producer = defineConfig(producerSettings);
 const consumer = defineConfig(consumerSettings);
 
-/** Settings as data. The types leave the values open, because defaults and limits change between releases. */
+/** The settings as data. The types do not include the values, because defaults and limits change between releases. */
 type Published<T extends Settings> = {
   // biome-ignore lint/suspicious/noExplicitAny: it fits programs that were compiled with the values of another release.
   readonly [Key in keyof T]: { readonly [Field in keyof T[Key]]: any };
@@ -331,13 +334,15 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
     idempotenceProblem(values, isExplicit),
     transactionProblem(values),
   ]);
-  // A transaction is often a few records that the application awaits, and its end would wait for them.
+  // A transaction often consists of a few records that the application awaits, so lingering would delay its commit.
   const lingerMs = config['transactional.id'] === '' || lingers ? config['linger.ms'] : 0;
   const isIdempotent = config['enable.idempotence'] && idempotenceConflict(config) === undefined;
   return { ...config, 'linger.ms': lingerMs, 'enable.idempotence': isIdempotent };
 }
 
-/** What only the leader has, or what may be there twice, cannot be committed. */
+/**
+ * A transaction requires `acks=all` and idempotence, because unreplicated or duplicated records cannot be committed.
+ */
 function transactionProblem(config: ProducerConfig): string | undefined {
   if (config['transactional.id'] === '') return undefined;
   const reason = config['enable.idempotence'] ? idempotenceConflict(config) : 'enable.idempotence must be true';
@@ -348,8 +353,9 @@ function transactionProblem(config: ProducerConfig): string | undefined {
 const inFlightMaxWithIdempotence = 5;
 
 /**
- * Idempotence is on by default, and silently off where other settings rule it out. This is an error only when it was
- * enabled explicitly (KIP-679). More than 5 requests in flight are an error in either case, as in Kafka 4.
+ * Idempotence is enabled by default, and is silently disabled if other settings conflict with it. A conflict is an
+ * error only if idempotence was enabled explicitly (KIP-679). More than 5 requests in flight are an error in either
+ * case, as in Kafka 4.
  */
 function idempotenceProblem(config: ProducerConfig, isExplicit: boolean): string | undefined {
   if (!config['enable.idempotence']) return undefined;
@@ -365,7 +371,7 @@ function idempotenceConflict(config: ProducerConfig): string | undefined {
   return config.retries === 0 ? 'retries must not be 0' : undefined;
 }
 
-/** With `group.protocol=consumer` the coordinator determines these, as in Kafka. */
+/** With `group.protocol=consumer`, the coordinator determines these settings, as in Kafka. */
 const classicOnly = ['partition.assignment.strategy', 'session.timeout.ms', 'heartbeat.interval.ms'] as const;
 
 /** Checks a consumer's settings as `parseProducerConfig` does. */
@@ -389,12 +395,12 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
 
 /** Checks an admin's settings as `parseProducerConfig` does. */
 export function parseAdminConfig(client: CommonConfigInput, input: CommonConfigInput): CommonConfig {
-  // A setting of Java's Admin. Here calls are retried until `default.api.timeout.ms`.
+  // `retries` is a setting of Java's Admin. This client retries calls until `default.api.timeout.ms` instead.
   const { retries: _, ...settings } = merged(client, input);
   return parsed(common, settings);
 }
 
-/** Where to start reading a partition without a valid offset. */
+/** Determines where reading starts in a partition without a valid offset. */
 export type ResetPolicy =
   | { readonly kind: 'latest' }
   | { readonly kind: 'earliest' }

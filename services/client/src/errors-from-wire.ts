@@ -7,7 +7,8 @@ import * as errors from './errors.ts';
 const { ApiError } = errors;
 
 /**
- * Error names with a class of their own. All others become `RetriableError` or `ApiError`, according to Kafka's table.
+ * Error names that have their own class. All other errors become `RetriableError` or `ApiError`, according to Kafka's
+ * table.
  */
 const errorClassByName: Readonly<Partial<Record<KafkaErrorName, errors.KafkaErrorClass>>> = {
   OFFSET_OUT_OF_RANGE: errors.OffsetOutOfRangeError,
@@ -93,7 +94,9 @@ export function errorFromCode(code: number, message: string, context: errors.Err
   return new errorClass(message === '' ? describe(info.message, context) : message, { ...context, code });
 }
 
-/** How `@naru/rpc` describes a message above the receiver's limit. A busy broker returns the same status. */
+/**
+ * The text with which `@naru/rpc` reports a message above the receiver's limit. A busy broker returns the same status.
+ */
 const tooLarge = /^a message of \d+ bytes; the limit is/;
 
 /** Converts the error of a failed call or stream. After a broken connection the outcome of a write is unknown. */
@@ -116,7 +119,7 @@ export function errorFromRpc(cause: unknown, context: errors.ErrorOptions = {}):
   return new ApiError(message, options);
 }
 
-/** During an upgrade, some brokers do not know a newer call yet. */
+/** During an upgrade, some brokers may not support a newer call yet. */
 function unknownCall({ message }: RpcError, context: errors.ErrorOptions): string {
   const name = /^no such method: .*\/(\w+)$/.exec(message)?.[1];
   if (name === undefined) return describe(message, context);
@@ -124,8 +127,8 @@ function unknownCall({ message }: RpcError, context: errors.ErrorOptions): strin
 }
 
 /**
- * Same as `errorFromRpc`, for a unary call whose request may be invalid. Such a request cannot be serialized, so that a
- * retry or another broker does not help.
+ * Same as `errorFromRpc`, for a unary call whose request may be invalid. Such a request cannot be serialized, so
+ * neither a retry nor another broker would help.
  */
 export function errorFromCall(cause: unknown, context: errors.ErrorOptions = {}): errors.KafkaError {
   if (!(cause instanceof TypeError || cause instanceof RangeError || cause instanceof SyntaxError)) {

@@ -3,12 +3,12 @@ import { jsonOf } from './json.ts';
 import type { RecordMetadata } from './producer/producer-record.ts';
 
 /**
- * What an error says about a write (row 55). `definite`: the record is not in the log and never will be. `indefinite`:
- * the record may be in the log, and sending it again may write it twice.
+ * The outcome of a failed write (row 55). `definite` means that the record is not in the log and never will be.
+ * `indefinite` means that the record may be in the log, so sending it again may write it twice.
  */
 export type Outcome = 'definite' | 'indefinite';
 
-/** Where the error occurred, and what differs from the defaults of its class. */
+/** The location of an error, and overrides of the defaults of its class. */
 export interface ErrorOptions {
   readonly code?: number | undefined;
   readonly outcome?: Outcome | undefined;
@@ -49,9 +49,9 @@ export class KafkaError extends Error {
   readonly code: number;
   /** The same call may succeed later. */
   readonly retriable: boolean;
-  /** The producer or consumer cannot be used any more and should be closed. */
+  /** The producer or consumer is no longer usable and should be closed. */
   readonly fatal: boolean;
-  /** The transaction must be aborted and can then be repeated. */
+  /** The transaction must be aborted and can then be retried. */
   readonly abortable: boolean;
   /** Whether the record of a failed write may be in the log. */
   readonly outcome: Outcome;
@@ -101,13 +101,13 @@ export class ApiError extends KafkaError {
 
 // ---- errors of the client itself
 
-/** A configuration key or value is invalid; the message says what is valid. */
+/** A configuration key or value is invalid. The message describes the valid input. */
 export class ConfigError extends KafkaError {
   static override readonly traits = traits('INVALID_CONFIG');
 }
 /**
- * The state of the object does not allow the call: it is closed, another poll is waiting, or a partition is not
- * assigned.
+ * The call is not allowed in the current state, for example because the client is closed, another poll is waiting, or a
+ * partition is not assigned.
  */
 export class IllegalStateError extends KafkaError {
   static override readonly traits: Traits = { ...traits('INVALID_REQUEST'), code: -1 };
@@ -117,8 +117,8 @@ export class WakeupError extends KafkaError {
   static override readonly traits: Traits = { ...traits('INVALID_REQUEST'), code: -1, retriable: true };
 }
 /**
- * Some records of a `sendMany` failed. `produced` has the metadata of the others at their positions, and undefined for
- * the failed ones.
+ * Some records of a `sendMany` failed. `produced` contains the metadata of each successful record at its index, and
+ * undefined for each failed record.
  */
 export class SendManyError extends KafkaError {
   readonly produced: readonly (RecordMetadata | undefined)[];
@@ -148,7 +148,10 @@ export class LogTruncationError extends KafkaError {
   declare readonly partition: number;
   /** The consumer's position before the truncation was detected. */
   readonly offset: bigint;
-  /** The first offset at which the log differs from what was read. `seek` there to continue without missing records. */
+  /**
+   * The first offset at which the log differs from the records that were read. Seek to this offset to continue without
+   * missing records.
+   */
   readonly divergentOffset: bigint;
 
   constructor(message: string, options: ErrorOptions & Pick<LogTruncationError, 'offset' | 'divergentOffset'>) {
@@ -160,11 +163,11 @@ export class LogTruncationError extends KafkaError {
 
 // ---- retriable
 
-/** A temporary error. The SDK has retried for as long as its settings allow. */
+/** A transient error. The SDK has retried for as long as its settings allow. */
 export class RetriableError extends ApiError {
   static override readonly traits: Traits = { ...traits('REQUEST_TIMED_OUT'), outcome: 'definite' };
 }
-/** The time limit of a setting or call has passed. `outcome` says whether a record may have been written. */
+/** The time limit of a setting or call has expired. `outcome` indicates whether a record may have been written. */
 export class TimeoutError extends RetriableError {
   static override readonly traits = traits('REQUEST_TIMED_OUT');
 }
@@ -173,25 +176,24 @@ export class BufferExhaustedError extends TimeoutError {
   static override readonly traits: Traits = { ...traits('REQUEST_TIMED_OUT'), outcome: 'definite' };
 }
 /**
- * The broker is processing as many requests as it accepts at once (`queued.max.request.bytes`) and has refused this
- * one.
+ * The broker has reached its limit of concurrent requests (`queued.max.request.bytes`) and has rejected this request.
  */
 export class BrokerBusyError extends RetriableError {
   static override readonly traits: Traits = { ...traits('REQUEST_TIMED_OUT'), outcome: 'definite' };
 }
-/** The connection broke before the request was answered. */
+/** The connection was lost before the response arrived. */
 export class DisconnectError extends RetriableError {
   static override readonly traits = traits('NETWORK_EXCEPTION');
 }
-/** The broker is not the controller (any more). */
+/** The broker is not, or is no longer, the controller. */
 export class NotControllerError extends RetriableError {
   static override readonly traits = traits('NOT_CONTROLLER');
 }
-/** The broker is not the coordinator of the group (any more). */
+/** The broker is not, or is no longer, the coordinator of the group. */
 export class NotCoordinatorError extends RetriableError {
   static override readonly traits = traits('NOT_COORDINATOR');
 }
-/** The group has no coordinator at the moment: its partition of `__consumer_offsets` has no leader. */
+/** The group currently has no coordinator, because its partition of `__consumer_offsets` has no leader. */
 export class CoordinatorNotAvailableError extends RetriableError {
   static override readonly traits = traits('COORDINATOR_NOT_AVAILABLE');
 }
@@ -219,7 +221,7 @@ export class ConcurrentTransactionsError extends RetriableError {
 export class OffsetNotAvailableError extends RetriableError {
   static override readonly traits = traits('OFFSET_NOT_AVAILABLE');
 }
-/** The broker does not know yet of an election that the client knows of. */
+/** The client's leader epoch is newer than the broker's, because the broker has not yet learned of an election. */
 export class UnknownLeaderEpochError extends RetriableError {
   static override readonly traits = traits('UNKNOWN_LEADER_EPOCH');
 }
@@ -232,11 +234,11 @@ export class ThrottlingQuotaExceededError extends RetriableError {
   static override readonly traits = traits('THROTTLING_QUOTA_EXCEEDED');
 }
 
-/** The metadata was outdated. Retriable after a refresh. */
+/** The metadata was stale. The call can be retried after a refresh. */
 export class InvalidMetadataError extends RetriableError {
   static override readonly traits: Traits = traits('LEADER_NOT_AVAILABLE');
 }
-/** The broker is not the leader of the partition (any more). */
+/** The broker is not, or is no longer, the leader of the partition. */
 export class NotLeaderOrFollowerError extends InvalidMetadataError {
   static override readonly traits = traits('NOT_LEADER_OR_FOLLOWER');
 }
@@ -244,19 +246,19 @@ export class NotLeaderOrFollowerError extends InvalidMetadataError {
 export class LeaderNotAvailableError extends InvalidMetadataError {
   static override readonly traits = traits('LEADER_NOT_AVAILABLE');
 }
-/** The broker does not know the topic or partition: it does not exist, or the broker has not learned of it yet. */
+/** The topic or partition does not exist, or the broker has not yet learned of it. */
 export class UnknownTopicOrPartitionError extends InvalidMetadataError {
   static override readonly traits = traits('UNKNOWN_TOPIC_OR_PARTITION');
 }
-/** The broker does not know the topic id: the topic was deleted. */
+/** The broker does not know the topic id, because the topic was deleted. */
 export class UnknownTopicIdError extends InvalidMetadataError {
   static override readonly traits = traits('UNKNOWN_TOPIC_ID');
 }
-/** The topic was deleted and created again since the metadata was fetched. */
+/** The topic was deleted and re-created after the metadata was fetched. */
 export class InconsistentTopicIdError extends InvalidMetadataError {
   static override readonly traits = traits('INCONSISTENT_TOPIC_ID');
 }
-/** The client does not know yet of an election that the broker knows of. */
+/** The client's leader epoch is older than the broker's, because the client has not yet learned of an election. */
 export class FencedLeaderEpochError extends InvalidMetadataError {
   static override readonly traits = traits('FENCED_LEADER_EPOCH');
 }
@@ -291,11 +293,11 @@ export class EligibleLeadersNotAvailableError extends InvalidMetadataError {
 
 // ---- producer identity and transactions
 
-/** Another producer with the same `transactional.id` took over. Close this one. */
+/** Another producer with the same `transactional.id` has taken over. Close this producer. */
 export class ProducerFencedError extends ApiError {
   static override readonly traits = traits('PRODUCER_FENCED', { fatal: true });
 }
-/** The producer's epoch is outdated, because another producer uses its id. Close it. */
+/** The producer's epoch is outdated, because another producer uses its id. Close this producer. */
 export class InvalidProducerEpochError extends ApiError {
   static override readonly traits = traits('INVALID_PRODUCER_EPOCH', { fatal: true });
 }
@@ -303,7 +305,7 @@ export class InvalidProducerEpochError extends ApiError {
 export class OutOfOrderSequenceError extends ApiError {
   static override readonly traits = traits('OUT_OF_ORDER_SEQUENCE_NUMBER', { fatal: true });
 }
-/** The log contains no records of this producer any more, and the outcome of this record is unknown. */
+/** The log no longer contains any records of this producer, and the outcome of this record is unknown. */
 export class UnknownProducerIdError extends OutOfOrderSequenceError {
   static override readonly traits = traits('UNKNOWN_PRODUCER_ID', { fatal: true });
 }
@@ -316,24 +318,25 @@ export class InvalidTransactionStateError extends ApiError {
   static override readonly traits = traits('INVALID_TXN_STATE', { abortable: true });
 }
 /**
- * The transaction cannot be committed, because a record or an offset was not written: `cause` says why. Abort it, and
- * begin again.
+ * The transaction cannot be committed, because a record or an offset was not written. `cause` holds the reason. Abort
+ * the transaction and begin a new one.
  */
 export class TransactionAbortableError extends ApiError {
   static override readonly traits = traits('TRANSACTION_ABORTABLE', { abortable: true });
 }
-/** The transaction was aborted. No reader with `read_committed` will see this record. */
+/** The transaction was aborted. No consumer with `read_committed` will see this record. */
 export class TransactionAbortedError extends KafkaError {
   static override readonly traits: Traits = { ...traits('INVALID_TXN_STATE'), code: -1, outcome: 'definite' };
 }
 /**
- * No coordinator has answered in time whether the transaction is committed. It is committed as a whole or not at all.
- * `commitTransaction` asks again; the next transaction begins when the end is certain.
+ * The coordinator did not respond in time, so it is unknown whether the transaction was committed. The transaction is
+ * still atomic. Call `commitTransaction` again to learn the outcome. The next transaction begins only when the outcome
+ * is known.
  */
 export class UnknownTransactionEndError extends KafkaError {
   static override readonly traits: Traits = { ...traits('REQUEST_TIMED_OUT'), retriable: false, outcome: 'indefinite' };
 }
-/** The brokers have refused this producer's transactions for good. Close it, and create another one. */
+/** The brokers have permanently rejected this producer's transactions. Close the producer and create a new one. */
 export class FatalTransactionError extends ApiError {
   static override readonly traits = traits('INVALID_TXN_STATE', { fatal: true });
 }
@@ -344,21 +347,21 @@ export class FatalTransactionError extends ApiError {
 export class RebalanceInProgressError extends ApiError {
   static override readonly traits = traits('REBALANCE_IN_PROGRESS');
 }
-/** The group has rebalanced since, and the member joins again. */
+/** The group has rebalanced since the request was sent. The member rejoins. */
 export class IllegalGenerationError extends ApiError {
   static override readonly traits = traits('ILLEGAL_GENERATION');
 }
-/** The group does not know the member (any more), which joins again. */
+/** The coordinator does not know, or no longer knows, the member. The member rejoins. */
 export class UnknownMemberIdError extends ApiError {
   static override readonly traits = traits('UNKNOWN_MEMBER_ID');
 }
-/** The coordinator has assigned a member id, and the member joins again with it. */
+/** The coordinator has assigned a member id, with which the member rejoins. */
 export class MemberIdRequiredError extends ApiError {
   static override readonly traits = traits('MEMBER_ID_REQUIRED');
 }
 /**
- * The group has assigned the partitions to other members. The offsets were not committed, and the new owners will
- * process the records since the last commit again. The next poll joins the group again.
+ * The group has assigned the partitions to other members. The offsets were not committed, so the new owners will
+ * reprocess the records since the last commit. The next poll rejoins the group.
  */
 export class CommitFailedError extends KafkaError {
   static override readonly traits: Traits = { ...traits('UNKNOWN_MEMBER_ID'), outcome: 'definite' };
@@ -384,7 +387,7 @@ export class FencedInstanceIdError extends ApiError {
   static override readonly traits = traits('FENCED_INSTANCE_ID', { fatal: true });
 }
 
-/** The group has removed this member (KIP-848). Its partitions belong to others, and it joins again. */
+/** The group has removed this member (KIP-848). Its partitions belong to other members, and the member rejoins. */
 export class FencedMemberEpochError extends ApiError {
   static override readonly traits = traits('FENCED_MEMBER_EPOCH');
 }
@@ -419,11 +422,11 @@ export class RecordBatchTooLargeError extends ApiError {
 export class UnsupportedCompressionTypeError extends ApiError {
   static override readonly traits = traits('UNSUPPORTED_COMPRESSION_TYPE');
 }
-/** The broker has refused the record because of its timestamp, or because it has no key and the topic is compacted. */
+/** The broker has rejected the record because of its timestamp, or because it has no key and the topic is compacted. */
 export class InvalidRecordError extends ApiError {
   static override readonly traits = traits('INVALID_RECORD');
 }
-/** The offset is before the first or after the last one of the log. Call `seek` to continue. */
+/** The offset is outside the range of the log. Call `seek` to continue. */
 export class OffsetOutOfRangeError extends ApiError {
   static override readonly traits = traits('OFFSET_OUT_OF_RANGE');
 }
@@ -443,22 +446,22 @@ export class InvalidPartitionsError extends ApiError {
 export class InvalidReplicaAssignmentError extends ApiError {
   static override readonly traits = traits('INVALID_REPLICA_ASSIGNMENT');
 }
-/** The broker has refused a setting; the message says which. */
+/** The broker has rejected a setting, which the message names. */
 export class InvalidConfigError extends ApiError {
   static override readonly traits = traits('INVALID_CONFIG');
 }
-/** A topic with this name exists already. */
+/** A topic with this name already exists. */
 export class TopicExistsError extends ApiError {
   static override readonly traits = traits('TOPIC_ALREADY_EXISTS');
 }
-/** The brokers' policy forbids the request; the message says why. */
+/** The brokers' policy forbids the request. The message gives the reason. */
 export class PolicyViolationError extends ApiError {
   static override readonly traits = traits('POLICY_VIOLATION');
 }
 
-// ---- permissions
+// ---- authentication and authorization
 
-/** The broker has refused the client's credentials. */
+/** The broker has rejected the client's credentials. */
 export class AuthenticationError extends ApiError {
   static override readonly traits = traits('SASL_AUTHENTICATION_FAILED', { fatal: true });
 }

@@ -26,8 +26,8 @@ export const standardErrorLogger: ClientLogger = {
 };
 
 /**
- * Returns the logger for the `logger` option. The console takes the message as its first argument, so it gets whole
- * lines.
+ * Returns the logger for the `logger` option. The console expects the message as its first argument, so it receives
+ * formatted lines.
  */
 export function loggerOf(logger: ClientLogger | false | undefined, isRealWorld: boolean): ClientLogger {
   if (logger === false) return silentLogger;

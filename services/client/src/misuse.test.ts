@@ -6,7 +6,7 @@ import { silentLogger } from './logger.ts';
 import { ScriptedCluster } from './testing/scripted-cluster.ts';
 
 /**
- * Arguments that TypeScript refuses and JavaScript accepts, especially calls written for another client. The error must
+ * Arguments that TypeScript rejects and JavaScript accepts, especially calls written for another client. The error must
  * show the correct call.
  */
 const untyped = (value: unknown): never => value as never;

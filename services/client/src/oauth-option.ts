@@ -5,7 +5,7 @@ import { parseJaas } from '@naru/kafka-protocol';
 export type OauthBearerProvider = () => Token | Promise<Token>;
 type Token = string | { readonly value: string };
 
-/** Java's settings for a client that gets its tokens by itself. */
+/** Java's settings for a client that obtains its own tokens. */
 export const oauthBearerSettings = {
   'sasl.oauthbearer.token.endpoint.url': {
     type: 'string',
@@ -36,7 +36,7 @@ export interface OauthBearerSettings extends ConfigValues<typeof oauthBearerSett
   readonly oauthBearerProvider?: OauthBearerProvider | undefined;
 }
 
-/** Where a client gets its tokens. */
+/** The source of a client's tokens. */
 export type TokenOrigin =
   | { readonly kind: 'provider'; readonly provider: OauthBearerProvider }
   | { readonly kind: 'file'; readonly path: string }
@@ -47,7 +47,7 @@ export type TokenOrigin =
       readonly clientSecret: string;
       readonly scope: string | undefined;
       readonly isUrlEncoded: boolean;
-      /** Settings of TLS for this server, such as `ssl.truststore.location`. */
+      /** The TLS settings for this server, such as `ssl.truststore.location`. */
       readonly tls: Readonly<Record<string, string>>;
     };
 
@@ -61,7 +61,7 @@ const idKey = 'sasl.oauthbearer.client.credentials.client.id';
 const secretKey = 'sasl.oauthbearer.client.credentials.client.secret';
 const loginModule = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
 
-/** Throws a `ConfigError` if the client could get no tokens. */
+/** Throws a `ConfigError` if the settings provide no way to obtain tokens. */
 export function tokenCredentialsOf(values: OauthBearerSettings): TokenCredentials {
   return { mechanism: 'OAUTHBEARER', origin: originOf(values) };
 }

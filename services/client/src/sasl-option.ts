@@ -7,19 +7,21 @@ import {
   tokenCredentialsOf,
 } from './oauth-option.ts';
 
-/** How a client logs in with a password, with the names that KafkaJS uses. */
+/** Password authentication, with the option names of KafkaJS. */
 export interface SaslOption {
-  /** `plain`, `scram-sha-256` or `scram-sha-512`, in small or capital letters. */
+  /** `plain`, `scram-sha-256` or `scram-sha-512`, in lower or upper case. */
   readonly mechanism: string;
   readonly username: string;
   readonly password: string;
 }
 
-/** How a client logs in with a token, with the names that KafkaJS uses. */
+/** Token authentication, with the option names of KafkaJS. */
 export interface OauthBearerOption {
-  /** `oauthbearer`, in small or capital letters. */
+  /** `oauthbearer`, in lower or upper case. */
   readonly mechanism: string;
-  /** Called at each login, also when a connection logs in again because its token ends. */
+  /**
+   * Called for each authentication, including when a connection re-authenticates because its token is about to expire.
+   */
   readonly oauthBearerProvider: OauthBearerProvider;
 }
 
@@ -32,7 +34,7 @@ const tokenForm = "{ mechanism: 'oauthbearer', oauthBearerProvider: async () => 
 
 type Input = Readonly<Record<string, unknown>>;
 
-/** Replaces the option `sasl` by the settings with the same meaning. Throws `ConfigError`. */
+/** Replaces the option `sasl` with the equivalent settings. Throws `ConfigError`. */
 export function settingsOfSaslOption({ sasl, ...settings }: Input): Input {
   if (sasl === undefined || sasl === null || sasl === false) return settings;
   const wanted = "'sasl' must be an object, such as { mechanism: 'scram-sha-512', username: 'alice', password: '…' }";
@@ -64,12 +66,12 @@ function isTokenMechanism(mechanism: unknown): boolean {
   return typeof mechanism === 'string' && mechanism.toUpperCase() === 'OAUTHBEARER';
 }
 
-/** The function in the option `sasl`, which is no setting. */
+/** Returns the function in the option `sasl`, which has no equivalent setting. */
 export function providerIn({ sasl }: Input): OauthBearerProvider | undefined {
   return (sasl as Partial<OauthBearerOption> | undefined)?.oauthBearerProvider;
 }
 
-/** What a client logs in with. */
+/** The credentials with which a client authenticates. */
 export type Credentials = PasswordCredentials | TokenCredentials;
 
 export interface PasswordCredentials {
@@ -86,7 +88,7 @@ interface SaslValues extends OauthBearerSettings {
   readonly 'sasl.jaas.config': string | undefined;
 }
 
-/** Undefined when the client does not log in. Throws `ConfigError`. */
+/** Returns undefined if the client does not use SASL. Throws `ConfigError`. */
 export function credentialsOf(values: SaslValues): Credentials | undefined {
   if (!values['security.protocol'].startsWith('SASL_')) return undefined;
   const mechanism = saslMechanisms.find((name) => name === values['sasl.mechanism']);

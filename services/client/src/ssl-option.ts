@@ -4,7 +4,7 @@ type Text = string | Uint8Array;
 
 /** Certificates and keys as text (PEM), with the names that Node and KafkaJS use. */
 export interface SslFiles {
-  /** The authorities that are trusted. Default: the public ones. */
+  /** The trusted CAs. Default: the public CAs. */
   readonly ca?: Text | readonly Text[] | undefined;
   /** The client's certificate, for brokers that require one. */
   readonly cert?: Text | undefined;
@@ -13,10 +13,10 @@ export interface SslFiles {
   readonly passphrase?: string | undefined;
 }
 
-/** `true`: connections are encrypted, and brokers have certificates of public authorities. */
+/** With `true`, connections use TLS, and the brokers' certificates must be issued by a public CA. */
 export type SslOption = boolean | SslFiles;
 
-/** The settings of Kafka that have the same meaning. */
+/** The equivalent Kafka settings. */
 const settingNames: Readonly<Record<keyof SslFiles, string>> = {
   ca: 'ssl.truststore.certificates',
   cert: 'ssl.keystore.certificate.chain',
@@ -33,7 +33,7 @@ const otherOptions: Readonly<Record<string, string>> = {
 
 type Input = Readonly<Record<string, unknown>>;
 
-/** Replaces the option `ssl` by the settings with the same meaning. Throws `ConfigError`. */
+/** Replaces the option `ssl` with the equivalent settings. Throws `ConfigError`. */
 export function settingsOfSslOption({ ssl, ...settings }: Input): Input {
   if (ssl === undefined || ssl === null || ssl === false) return settings;
   const { securityProtocol, 'security.protocol': written = securityProtocol, ...others } = settings;

@@ -3,8 +3,8 @@ import { ConfigError, camelCase, cannotBeUsed, type ProblemCollector } from '@na
 type Input = Readonly<Record<string, unknown>>;
 
 /**
- * Settings of Kafka's clients that have no effect here. Properties files often contain them, and ignoring them does no
- * harm. A name that ends in `*` stands for all names with this prefix.
+ * Settings of Kafka's clients that have no effect here. Properties files often contain them, and ignoring them is
+ * harmless. A name that ends in `*` matches all names with that prefix.
  */
 const withoutEffect = `
   allow.auto.create.topics auto.include.jmx.reporter client.dns.lookup compression.lz4.level connections.max.idle.ms
@@ -19,8 +19,8 @@ const withoutEffect = `
   .map((name) => (name.endsWith('*') ? { beginning: name.slice(0, -1) } : { name }));
 
 /**
- * Settings that request unsupported features. They are refused, because ignoring them would change the program's
- * meaning.
+ * Settings that request unsupported features. They are rejected, because ignoring them would change the behaviour of
+ * the application.
  */
 const refused: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^(ssl\.engine\.factory|sasl\.client\.callback\.handler)\.class$/, 'Java classes cannot be loaded'],
@@ -65,7 +65,7 @@ const kafkaJsNames: Readonly<Record<string, string>> = {
   transactionTimeout: "use 'transaction.timeout.ms'",
 };
 
-/** Names in Java's configurations. */
+/** The names that Java configurations use. */
 const partitioners: Readonly<Record<string, string>> = {
   'org.apache.kafka.clients.producer.internals.DefaultPartitioner': 'default',
   'org.apache.kafka.clients.producer.UniformStickyPartitioner': 'uniform-sticky',
@@ -91,7 +91,7 @@ export function supportedSettings(input: Input, problems: ProblemCollector): Inp
     }
     const name = dotted(key);
     if (isInert(name)) return false;
-    // As in Kafka, the settings of TLS and logins are ignored when neither is enabled.
+    // As in Kafka, the TLS and SASL settings are ignored if neither is enabled.
     if (isPlaintext && /^(ssl|sasl)\./.test(name)) return false;
     const [, reason] = refused.find(([pattern]) => pattern.test(name)) ?? [];
     if (reason === undefined) return true;
@@ -111,7 +111,10 @@ export function supportedSettings(input: Input, problems: ProblemCollector): Inp
   );
 }
 
-/** Only producers have transactions. Others ignore their timeout, which is often in a file for all clients. */
+/**
+ * Only producers have transactions. Other clients ignore the transaction timeout, which often appears in a file that
+ * all clients share.
+ */
 export function withoutTransactions(input: Input, problems: ProblemCollector): Input {
   const others = Object.entries(input).filter(([key, value]) => {
     const name = dotted(key);
@@ -125,9 +128,7 @@ export function withoutTransactions(input: Input, problems: ProblemCollector): I
   return Object.fromEntries(others);
 }
 
-/**
- * Settings that ask for TLS, or for a login. Without `security.protocol`, Kafka's clients ignore them.
- */
+/** Settings that request TLS or SASL. Kafka's clients ignore them unless `security.protocol` is set. */
 const askingForLogin = /^sasl\.(mechanism|username|password|jaas\.config)$/;
 const askingForTls = /^ssl\.((keystore|truststore)\.(location|certificates|certificate\.chain|key))$/;
 

@@ -2,12 +2,12 @@
 // correct call, and not later as a request that cannot be serialized.
 import type { TopicPartition } from './topic-partition.ts';
 
-/** Throws a `TypeError` with this message unless `isRight`. */
+/** Throws a `TypeError` with this message unless the condition holds. */
 export function mustBe(isRight: boolean, usage: string): void {
   if (!isRight) throw new TypeError(usage);
 }
 
-/** Accepts empty text as well: the brokers decide which names are valid. */
+/** Also accepts the empty string, because the brokers decide which names are valid. */
 export function isText(value: unknown): value is string {
   return typeof value === 'string';
 }
@@ -16,7 +16,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Whether the value is a list in which every item is right. */
+/** Whether the value is a list in which every item is valid. */
 export function isListOf(isRight: (item: never) => boolean, value: unknown): boolean {
   return Array.isArray(value) && value.every((item) => isRight(item as never));
 }
@@ -29,7 +29,7 @@ export function isPartition(value: unknown): value is TopicPartition {
   return isObject(value) && isText(value.topic) && isCount(value.partition);
 }
 
-/** `call`: the call as it appears in the message, for instance `consumer.pause`. */
+/** `call` is the call as it appears in the message, for example `consumer.pause`. */
 export function checkPartitions(call: string, partitions: unknown, more = ''): void {
   mustBe(
     isListOf(isPartition, partitions),

@@ -14,10 +14,10 @@ import { checkAclFilters, checkAcls } from './admin-usage.ts';
 import { sendToAnyBroker, type TimeLimit } from './call-runner.ts';
 import { toError } from './conversions.ts';
 
-/** Share of the time that brokers have, so that their answer arrives before the call ends. */
+/** The share of the timeout that is passed to the broker, so that its response arrives before the call times out. */
 const brokerShare = 0.8;
 
-/** Admin calls about ACLs. Any broker answers them. */
+/** Admin calls for ACLs. Any broker can handle them. */
 export class AclAdmin {
   readonly #cluster: Cluster;
 

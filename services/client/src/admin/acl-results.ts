@@ -3,10 +3,16 @@ import type { KafkaError } from '../errors.ts';
 /** A type of resource that ACLs protect. */
 export type AclResourceType = 'topic' | 'group' | 'cluster' | 'transactional-id';
 
-/** `literal`: one name, or `*` for all. `prefixed`: all names that begin with the given one. */
+/**
+ * A `literal` pattern matches one name, or all names with `*`. A `prefixed` pattern matches all names with the given
+ * prefix.
+ */
 export type AclPatternType = 'literal' | 'prefixed';
 
-/** What an ACL allows or denies. Read, write, delete and alter include describe; `all` includes everything. */
+/**
+ * The operation that an ACL allows or denies. Read, write, delete and alter imply describe, and `all` includes every
+ * operation.
+ */
 export type AclOperation =
   | 'all'
   | 'read'
@@ -20,10 +26,10 @@ export type AclOperation =
   | 'alter-configs'
   | 'idempotent-write';
 
-/** Whether an ACL allows or denies. A matching `deny` wins. */
+/** Whether an ACL allows or denies the operation. A matching `deny` takes precedence. */
 export type AclPermissionType = 'allow' | 'deny';
 
-/** The resources that an ACL is about. */
+/** The resources to which an ACL applies. */
 export interface ResourcePattern {
   readonly type: AclResourceType;
   /** `kafka-cluster` for the type `cluster`. */
@@ -31,7 +37,7 @@ export interface ResourcePattern {
   readonly patternType: AclPatternType;
 }
 
-/** Who may, or may not, do what. */
+/** The principal, host and operation that an ACL allows or denies. */
 export interface AccessControlEntry {
   /** `User:alice`, or `User:*` for all. */
   readonly principal: string;
@@ -47,7 +53,7 @@ export interface AclBinding {
   readonly entry: AccessControlEntry;
 }
 
-/** An ACL to create. Without the optional fields, it allows, for one literal name, from every host. */
+/** An ACL to create. By default, the ACL allows the operation on one literal name from every host. */
 export interface NewAcl {
   readonly pattern: Pick<ResourcePattern, 'type' | 'name'> & { readonly patternType?: AclPatternType | undefined };
   readonly entry: Pick<AccessControlEntry, 'principal' | 'operation'> & {
@@ -59,17 +65,17 @@ export interface NewAcl {
 /** The result for one ACL. */
 export interface AclOutcome {
   readonly acl: NewAcl;
-  /** Undefined when the ACL exists now. */
+  /** Undefined if the ACL was created or already existed. */
   readonly error: KafkaError | undefined;
 }
 
-/** Finds ACLs. Fields that are left out match everything. */
+/** Selects ACLs. An omitted field matches every value. */
 export interface AclBindingFilter {
   readonly pattern?:
     | {
         readonly type?: AclResourceType | undefined;
         readonly name?: string | undefined;
-        /** `match`: all ACLs that apply to the resource `name`, also those for `*` and for prefixes. */
+        /** `match` selects all ACLs that apply to the resource `name`, including wildcard and prefixed ACLs. */
         readonly patternType?: AclPatternType | 'match' | undefined;
       }
     | undefined;
@@ -86,7 +92,10 @@ export interface AclBindingFilter {
 /** The ACLs that a filter has deleted. */
 export interface DeletedAcls {
   readonly filter: AclBindingFilter;
-  /** A `TimeoutError` with `acls`: they were deleted, but the named brokers may still decide by them. */
+  /**
+   * A `TimeoutError` together with `acls` means that the ACLs were deleted, but the named brokers may still enforce
+   * them.
+   */
   readonly error: KafkaError | undefined;
   readonly acls: readonly AclBinding[];
 }

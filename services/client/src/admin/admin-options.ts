@@ -10,7 +10,7 @@ export interface AdminCallOptions {
 
 /** Options of `createTopics`. */
 export interface CreateTopicsOptions extends AdminCallOptions {
-  /** Treats a topic that exists already as success, regardless of its number of partitions; default: false. */
+  /** Treats an existing topic as a success, regardless of its number of partitions; default: false. */
   readonly ifNotExists?: boolean | undefined;
 }
 

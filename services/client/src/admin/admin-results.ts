@@ -17,7 +17,7 @@ export interface NewTopic {
   readonly configs?: Readonly<Record<string, string | number | boolean>> | undefined;
 }
 
-/** A topic that gets more partitions. */
+/** A topic to which partitions are added. */
 export interface NewPartitions {
   readonly topic: string;
   /** The new total number of partitions; must be larger than the current one. */
@@ -78,9 +78,9 @@ export interface ClusterDescription {
 }
 
 /**
- * The offset to look up: `latest` is the end offset, `earliest` that of the first record, `max-timestamp` that of the
- * record with the largest timestamp, and `timestamp` that of the first record at or after this time, in milliseconds
- * since the epoch.
+ * The offset to look up. `latest` is the end offset, and `earliest` is the offset of the first record. `max-timestamp`
+ * selects the record with the largest timestamp. `timestamp` selects the first record at or after the given time, in
+ * milliseconds since the epoch.
  */
 export type OffsetSpec = 'latest' | 'earliest' | 'max-timestamp' | { readonly timestamp: number };
 
@@ -95,7 +95,7 @@ export interface ListedOffset extends TopicPartition {
 /** A topic or broker whose settings are read or changed. */
 export interface ConfigResource {
   readonly type: 'topic' | 'broker';
-  /** Topic name, or broker id as text; an empty name stands for the default of all brokers. */
+  /** The topic name, or the broker id as a string. An empty name denotes the defaults of all brokers. */
   readonly name: string;
 }
 
@@ -173,7 +173,7 @@ export interface PartitionAt {
 
 /** The first and the end offset of a partition. `offset` equals `high`. */
 export interface PartitionRange extends PartitionAt {
-  /** End offset: that of the next record to be written. */
+  /** The end offset, which the next record will receive. */
   readonly high: bigint;
   /** Offset of the first record. */
   readonly low: bigint;

@@ -14,7 +14,7 @@ export function checkNewTopics(topics: unknown): void {
   const isNumber = (value: unknown): boolean => Number.isSafeInteger(value ?? 0);
   const isRight = (topic: unknown): boolean => {
     if (!isObject(topic) || !isText(topic.name) || !isObject(topic.configs ?? {})) return false;
-    // KafkaJS's names would be ignored, and the topic created with other partitions and settings than requested.
+    // KafkaJS's field names would be ignored, so the topic would be created with the wrong partitions and settings.
     const isKafkaJs = ['numPartitions', 'replicaAssignment', 'configEntries'].some((name) =>
       Object.hasOwn(topic, name),
     );

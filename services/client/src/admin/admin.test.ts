@@ -12,8 +12,8 @@ import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { orThrow } from './outcomes.ts';
 
 /**
- * Brokers that answer administration requests with these codes by topic name, and refuse them unless they are the
- * controller.
+ * Starts brokers that respond to admin requests with these error codes by topic name. Only the controller accepts the
+ * requests.
  */
 async function setUp(codes: Readonly<Record<string, number>> = {}) {
   const requests: { brokerId: number; request: unknown }[] = [];

@@ -65,9 +65,10 @@ import { UserAdmin } from './user-admin.ts';
 import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } from './user-results.ts';
 
 /**
- * Administration calls. A call for several topics or resources resolves with one outcome for each: check every `error`,
- * or let `await admin.createTopics(topics).orThrow()` throw the first one. Errors of changes that the application does
- * not check are logged. An error of the whole call, such as an unreachable cluster or a timeout, is thrown.
+ * The administration client. A call for several topics or resources resolves with one outcome for each of them. Check
+ * every `error`, or use `await admin.createTopics(topics).orThrow()` to throw the first error. If a change fails and
+ * the application does not check the error, the error is logged. An error that affects the whole call, such as an
+ * unreachable cluster or a timeout, is thrown.
  */
 export class Admin {
   readonly #cluster: Cluster;
@@ -116,8 +117,8 @@ export class Admin {
   }
 
   /**
-   * Adds partitions to topics. Afterwards a key may belong to another partition than before. Errors per topic:
-   * `InvalidPartitionsError` when the topic has that many partitions already, `UnknownTopicOrPartitionError`.
+   * Adds partitions to topics. A key may then map to a different partition. Errors per topic: `InvalidPartitionsError`
+   * if the topic already has that many partitions, `UnknownTopicOrPartitionError`.
    */
   createPartitions(topics: readonly NewPartitions[], options: AdminCallOptions = {}): Outcomes<TopicOutcome> {
     return this.#calls.change('createPartitions', options, (limit) =>
@@ -131,8 +132,8 @@ export class Admin {
   }
 
   /**
-   * Describes topics in the order of `names`; a topic that cannot be described has an `error`. Without `names`: all
-   * topics sorted by name, internal ones included.
+   * Describes topics in the order of `names`. A topic that cannot be described has an `error`. Without `names`,
+   * describes all topics, including internal topics, sorted by name.
    */
   describeTopics(
     names?: readonly string[],
@@ -165,8 +166,8 @@ export class Admin {
   }
 
   /**
-   * Removes a broker that will not return, so that new partitions get no replicas on it. Throws `ApiError` while the
-   * broker is running, or if it is unknown.
+   * Unregisters a broker that is permanently gone, so that it receives no replicas of new partitions. Throws `ApiError`
+   * if the broker is running or unknown.
    */
   unregisterBroker(brokerId: number, options: AdminCallOptions = {}): Promise<void> {
     return this.#calls.run('unregisterBroker', options, (limit) => this.#brokers.unregisterBroker(brokerId, limit));
@@ -188,7 +189,7 @@ export class Admin {
     ) as Outcomes<never>;
   }
 
-  /** Sets and resets single settings; settings that are not named keep their values (KIP-339). */
+  /** Sets and resets individual settings. All other settings keep their values (KIP-339). */
   incrementalAlterConfigs(
     alterations: readonly ConfigAlteration[],
     options?: AdminCallOptions,
@@ -209,7 +210,7 @@ export class Admin {
 
   // ---- Groups
 
-  /** Lists the groups of all brokers, sorted by id. `states` and `types` filter them. */
+  /** Lists the groups of all brokers, sorted by id. `states` and `types` filter the list. */
   listGroups(
     options: AdminCallOptions & {
       readonly states?: readonly string[] | undefined;
@@ -224,7 +225,10 @@ export class Admin {
     return this.#calls.each('describeGroups', options, (limit) => this.#groups.describe(groupIds, limit));
   }
 
-  /** Describes streams groups with their topologies and tasks, in the order of the ids. Other ids have an `error`. */
+  /**
+   * Describes streams groups with their topologies and tasks, in the order of the ids. An id that is not a streams
+   * group has an `error`.
+   */
   describeStreamsGroups(
     groupIds: readonly string[],
     options: AdminCallOptions = {},
@@ -232,7 +236,10 @@ export class Admin {
     return this.#calls.each('describeStreamsGroups', options, (limit) => this.#groups.describeStreams(groupIds, limit));
   }
 
-  /** Returns a group's committed offsets: of `partitions` in their order, or of every partition that has one. */
+  /**
+   * Returns a group's committed offsets for `partitions`, in that order. Without `partitions`, returns all committed
+   * offsets.
+   */
   listGroupOffsets(
     groupId: string,
     options: AdminCallOptions & { readonly partitions?: readonly TopicPartition[] | undefined } = {},
@@ -242,7 +249,7 @@ export class Admin {
 
   /**
    * Commits offsets for a group, and creates the group if it does not exist. Fails while the group has members, because
-   * these would continue from their own positions.
+   * the members would continue from their own positions.
    */
   alterGroupOffsets(
     groupId: string,
@@ -270,7 +277,9 @@ export class Admin {
     return this.#calls.change('deleteGroups', options, (limit) => this.#groups.delete(groupIds, limit));
   }
 
-  /** Removes members from a group, such as static members that will not return; without `members`, all of them. */
+  /**
+   * Removes members from a group, such as static members that will not return. Without `members`, removes all members.
+   */
   removeMembersFromConsumerGroup(
     groupId: string,
     members?: readonly MemberToRemove[],
@@ -284,9 +293,9 @@ export class Admin {
   // ---- Replicas and logs
 
   /**
-   * Elects leaders. `preferred` makes a partition's first replica the leader. `unclean` lets any live replica lead
-   * where there is no leader, which may lose acknowledged records. Without `partitions`: all partitions, and those that
-   * need no election have no outcome.
+   * Elects leaders. `preferred` elects the first replica of a partition. `unclean` elects any live replica of a
+   * partition without a leader, which may lose acknowledged records. Without `partitions`, the call applies to all
+   * partitions, and partitions that need no election have no outcome.
    */
   electLeaders(
     type: ElectionType,
@@ -297,13 +306,13 @@ export class Admin {
   }
 
   /**
-   * Starts to move partitions to other brokers, or cancels it. Resolves when the moves have started;
-   * `listPartitionReassignments` shows which are not complete yet.
+   * Starts or cancels the reassignment of partitions to other brokers. Resolves when the reassignments have started.
+   * `listPartitionReassignments` shows the reassignments that are still in progress.
    */
   alterPartitionReassignments(
     targets: readonly PartitionReassignmentTarget[],
     options: AdminCallOptions & {
-      /** Default: true. With false, a target with another number of replicas is refused. */
+      /** Default: true. If false, a target with a different number of replicas is rejected. */
       readonly allowReplicationFactorChange?: boolean | undefined;
     } = {},
   ): Outcomes<PartitionOutcome> {
@@ -312,7 +321,7 @@ export class Admin {
     );
   }
 
-  /** Lists the reassignments in progress, of `partitions` or of all partitions. */
+  /** Lists the reassignments in progress for `partitions`, or for all partitions. */
   listPartitionReassignments(
     partitions?: readonly TopicPartition[],
     options: AdminCallOptions = {},
@@ -328,7 +337,7 @@ export class Admin {
     return this.#calls.change('deleteRecords', options, (limit) => this.#logs.deleteRecords(targets, limit));
   }
 
-  /** Describes the log directories of brokers, by broker id; without `brokerIds`, of all live brokers. */
+  /** Describes the log directories of brokers, by broker id. Without `brokerIds`, describes all live brokers. */
   describeLogDirs(
     brokerIds?: readonly number[],
     options: AdminCallOptions = {},
@@ -337,8 +346,8 @@ export class Admin {
   }
 
   /**
-   * Reads committed batches from the disk of one replica, also of a follower, to compare it with others. Needs Read on
-   * the topic and Describe on the cluster.
+   * Reads committed batches from the disk of one replica, which may be a follower, so that replicas can be compared.
+   * Requires the Read permission on the topic and the Describe permission on the cluster.
    */
   readReplica(read: ReplicaRead, options: AdminCallOptions = {}): Promise<ReplicaBatches> {
     return this.#calls.run('readReplica', options, (limit) => this.#logs.readReplica(read, limit));
@@ -346,22 +355,22 @@ export class Admin {
 
   // ---- ACLs, users and quotas
 
-  /** Returns the ACLs that match the filter; without one, all. Fails if the brokers have no authorizer. */
+  /** Returns the ACLs that match the filter, or all ACLs without a filter. Fails if the brokers have no authorizer. */
   describeAcls(filter: AclBindingFilter = {}, options: AdminCallOptions = {}): Promise<AclBinding[]> {
     return this.#calls.run('describeAcls', options, (limit) => this.#acls.describe(filter, limit));
   }
 
-  /** Creates ACLs. One that exists already is a success. */
+  /** Creates ACLs. Creating an ACL that already exists succeeds. */
   createAcls(acls: readonly NewAcl[], options: AdminCallOptions = {}): Outcomes<AclOutcome> {
     return this.#calls.change('createAcls', options, (limit) => this.#acls.create(acls, limit));
   }
 
-  /** Deletes the ACLs that match the filters. Resolves when all live brokers have stopped to decide by them. */
+  /** Deletes the ACLs that match the filters. Resolves when no live broker enforces them any longer. */
   deleteAcls(filters: readonly AclBindingFilter[], options: AdminCallOptions = {}): Outcomes<DeletedAcls> {
     return this.#calls.change('deleteAcls', options, (limit) => this.#acls.delete(filters, limit));
   }
 
-  /** Sets and removes the passwords with which users log in. */
+  /** Sets and removes the SCRAM passwords of users. */
   alterUserScramCredentials(
     changes: readonly ScramCredentialAlteration[],
     options: AdminCallOptions = {},
@@ -369,7 +378,7 @@ export class Admin {
     return this.#calls.change('alterUserScramCredentials', options, (limit) => this.#users.alter(changes, limit));
   }
 
-  /** Returns with which mechanisms users can log in; without names, of all users. */
+  /** Returns the SCRAM mechanisms with which users can authenticate. Without `users`, describes all users. */
   describeUserScramCredentials(
     users: readonly string[] = [],
     options: AdminCallOptions = {},
@@ -377,12 +386,15 @@ export class Admin {
     return this.#calls.run('describeUserScramCredentials', options, (limit) => this.#users.describe(users, limit));
   }
 
-  /** Lists the quotas of users, client ids and addresses; without a filter, all. */
+  /** Lists the quotas of users, client ids and IP addresses that match the filter, or all quotas without a filter. */
   describeClientQuotas(filter: ClientQuotaFilter = {}, options: AdminCallOptions = {}): Promise<ClientQuota[]> {
     return this.#calls.run('describeClientQuotas', options, (limit) => this.#quotas.describe(filter, limit));
   }
 
-  /** Changes quotas, each entity by itself. Every broker holds back clients that exceed them. */
+  /**
+   * Changes quotas. Each entity succeeds or fails independently. Every broker throttles clients that exceed their
+   * quotas.
+   */
   alterClientQuotas(
     alterations: readonly ClientQuotaAlteration[],
     options: AdminCallOptions = {},
@@ -392,7 +404,7 @@ export class Admin {
 
   // ---- Transactions
 
-  /** Lists the transactional ids that the brokers know, or those that match the filters, sorted. */
+  /** Lists the transactional ids that match the filters, or all transactional ids without filters, sorted by id. */
   listTransactions(options: AdminCallOptions & TransactionFilter = {}): Promise<TransactionListing[]> {
     return this.#calls.run('listTransactions', options, (limit) => this.#transactions.list(options, limit));
   }
@@ -408,8 +420,8 @@ export class Admin {
   }
 
   /**
-   * Describes the idempotent and transactional producers that write to partitions, as their leaders know them, or
-   * another broker that has replicas of them.
+   * Describes the idempotent and transactional producers that write to partitions. The request goes to the leader of
+   * each partition, or to the replica on `brokerId`.
    */
   describeProducers(
     partitions: readonly TopicPartition[],
@@ -421,14 +433,14 @@ export class Admin {
   }
 
   /**
-   * Aborts a transaction in one partition. Only for a transaction that no coordinator knows: of any other, the rest
-   * could still be committed.
+   * Aborts a transaction in one partition. Use this call only for a hanging transaction that no coordinator knows. Any
+   * other transaction could still be committed in its remaining partitions.
    */
   abortTransaction(transaction: TransactionToAbort, options: AdminCallOptions = {}): Promise<void> {
     return this.#calls.run('abortTransaction', options, (limit) => this.#transactions.abort(transaction, limit));
   }
 
-  /** Aborts the open transaction of a transactional id. Its producer can send nothing more. */
+  /** Aborts the open transaction of a transactional id and fences its producer. */
   forceTerminateTransaction(transactionalId: string, options: AdminCallOptions = {}): Promise<void> {
     return this.#calls.run('forceTerminateTransaction', options, (limit) =>
       this.#transactions.fence(transactionalId, limit),
@@ -443,12 +455,12 @@ export class Admin {
     return groups.filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '');
   }
 
-  /** `describeGroups` by the name of Java's Admin. */
+  /** An alias of `describeGroups`, as in Java's Admin. */
   describeConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupDescription> {
     return this.describeGroups(groupIds, options);
   }
 
-  /** `listGroupOffsets` by the name of Java's Admin. */
+  /** An alias of `listGroupOffsets`, as in Java's Admin. */
   listConsumerGroupOffsets(
     groupId: string,
     options?: Parameters<Admin['listGroupOffsets']>[1],
@@ -456,7 +468,7 @@ export class Admin {
     return this.listGroupOffsets(groupId, options);
   }
 
-  /** `alterGroupOffsets` by the name of Java's Admin. */
+  /** An alias of `alterGroupOffsets`, as in Java's Admin. */
   alterConsumerGroupOffsets(
     groupId: string,
     offsets: readonly GroupOffsetChange[],
@@ -465,7 +477,7 @@ export class Admin {
     return this.alterGroupOffsets(groupId, offsets, options);
   }
 
-  /** `deleteGroupOffsets` by the name of Java's Admin. */
+  /** An alias of `deleteGroupOffsets`, as in Java's Admin. */
   deleteConsumerGroupOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
@@ -474,14 +486,14 @@ export class Admin {
     return this.deleteGroupOffsets(groupId, partitions, options);
   }
 
-  /** `deleteGroups` by the name of Java's Admin. */
+  /** An alias of `deleteGroups`, as in Java's Admin. */
   deleteConsumerGroups(groupIds: readonly string[], options?: AdminCallOptions): Outcomes<GroupOutcome> {
     return this.deleteGroups(groupIds, options);
   }
 
   // ---- The names of KafkaJS. These calls throw the first error, and their offsets are bigints.
 
-  /** Describes topics with their partitions; without `topics`, all but the internal ones. */
+  /** Describes topics with their partitions. Without `topics`, describes all topics except internal topics. */
   fetchTopicMetadata(
     request: { readonly topics?: readonly string[] | undefined } = {},
     options: AdminCallOptions = {},
@@ -507,8 +519,8 @@ export class Admin {
   }
 
   /**
-   * Returns a group's committed offsets by topic: of all partitions of `topics`, or without `topics` of every partition
-   * that has one.
+   * Returns a group's committed offsets by topic, for all partitions of `topics`. Without `topics`, returns every
+   * partition that has a committed offset.
    */
   fetchOffsets(
     request: { readonly groupId: string; readonly topics?: readonly string[] | undefined },
@@ -530,8 +542,8 @@ export class Admin {
   }
 
   /**
-   * Resets a group's committed offsets of a topic to the end offsets, or with `earliest` to the first ones. The group
-   * must have no members.
+   * Resets a group's committed offsets of a topic to the end offsets, or with `earliest` to the start offsets. The
+   * group must have no members.
    */
   resetOffsets(
     request: { readonly groupId: string; readonly topic: string; readonly earliest?: boolean | undefined },

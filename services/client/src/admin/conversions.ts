@@ -41,7 +41,7 @@ export function asText(configs: Readonly<Record<string, string | number | boolea
   return Object.fromEntries(Object.entries(configs).map(([name, value]) => [name, String(value)]));
 }
 
-/** Treats the expected error as success: the requested state exists already. */
+/** Treats the expected error as a success, because the requested state already exists. */
 export function withoutError(outcome: TopicOutcome, expected: KafkaErrorClass): TopicOutcome {
   return outcome.error instanceof expected ? { ...outcome, error: undefined } : outcome;
 }

@@ -36,7 +36,7 @@ interface GroupAnswer extends Answer {
   readonly groupId: string;
 }
 
-/** An answer about a group, with the coordinator that gave it. */
+/** The response for a group, with the coordinator that sent it. */
 interface Placed<Result> {
   readonly answer: Result;
   readonly place: GroupDescription['coordinator'];
@@ -83,7 +83,10 @@ export class GroupAdmin {
     return answer;
   }
 
-  /** The classic API reports groups of other types as dead, so dead groups are looked up with their APIs as well. */
+  /**
+   * The classic API reports groups of other types as dead, so dead groups are also looked up with the APIs of those
+   * types.
+   */
   async describe(groupIds: readonly string[], limit: TimeLimit): Promise<GroupDescription[]> {
     checkNames("describeGroups(['billing'])", groupIds);
     const deadlineMs = limit.deadlineMs();
@@ -117,7 +120,7 @@ export class GroupAdmin {
 
   async #streamsGroupsAmong(groupIds: readonly string[], deadlineMs: number): Promise<GroupDescription[]> {
     const described = await this.#describeStreams(groupIds, deadlineMs).catch((error: unknown) => {
-      // Brokers of earlier releases have none.
+      // Brokers of release 0.1.0 do not support streams groups.
       if (error instanceof UnsupportedVersionError) return [];
       throw error;
     });
@@ -132,7 +135,7 @@ export class GroupAdmin {
     return found.map((group) => withPartitions(group, counts));
   }
 
-  /** `partitions` undefined: all that have a committed offset. */
+  /** Without `partitions`, returns all partitions that have a committed offset. */
   async listOffsets(
     groupId: string,
     options: { readonly partitions?: readonly TopicPartition[] | undefined },
@@ -222,8 +225,8 @@ export class GroupAdmin {
   }
 
   /**
-   * `outcomeOf` returns the answer's own error. The call is retried when this error says that the coordinator has moved
-   * or is not available.
+   * `outcomeOf` returns the top-level error of the response. The call is retried if this error indicates that the
+   * coordinator has moved or is unavailable.
    */
   #atCoordinator<Request, Response>(
     groupId: string,
@@ -246,8 +249,8 @@ export class GroupAdmin {
   }
 
   /**
-   * Returns the coordinators' answers by group id. Each coordinator gets one request for all of its groups; groups that
-   * have moved are requested again.
+   * Returns the responses of the coordinators by group id. Each coordinator receives one request for all of its groups.
+   * Groups that have moved are requested again.
    */
   async #atCoordinators<Result extends GroupAnswer>(
     groupIds: readonly string[],

@@ -31,9 +31,9 @@ export interface GroupDescription {
   /** Name of the assignor; empty unless the group is stable. */
   readonly protocol: string;
   readonly generation: number;
-  /** Only of groups whose coordinator computes the assignment (KIP-848). */
+  /** Set only if the coordinator computes the assignment (KIP-848). */
   readonly groupEpoch?: number | undefined;
-  /** Only of groups whose coordinator computes the assignment (KIP-848). */
+  /** Set only if the coordinator computes the assignment (KIP-848). */
   readonly targetAssignmentEpoch?: number | undefined;
   readonly coordinator: { readonly id: number; readonly host: string; readonly port: number };
   readonly members: readonly GroupMemberDescription[];
@@ -48,9 +48,11 @@ export interface GroupMemberDescription {
   readonly clientHost: string;
   /** Empty unless the group is stable, and for members that do not use the consumer protocol. */
   readonly assignment: readonly TopicPartition[];
-  /** The member's current epoch. Only when the coordinator computes the assignment (KIP-848). */
+  /** The member's current epoch. Set only if the coordinator computes the assignment (KIP-848). */
   readonly memberEpoch?: number | undefined;
-  /** The assignment that the member is moving to. Only when the coordinator computes the assignment (KIP-848). */
+  /**
+   * The assignment to which the member is converging. Set only if the coordinator computes the assignment (KIP-848).
+   */
   readonly targetAssignment?: readonly TopicPartition[] | undefined;
   /** The subscription, in the format of the member's protocol. */
   readonly memberMetadata: Uint8Array;
@@ -85,7 +87,7 @@ export interface GroupOutcome {
   readonly error: KafkaError | undefined;
 }
 
-/** The member to remove: a static member by its `groupInstanceId`, any member by its `memberId`. */
+/** The member to remove. `groupInstanceId` identifies a static member, and `memberId` identifies any member. */
 export interface MemberToRemove {
   readonly memberId?: string | undefined;
   readonly groupInstanceId?: string | undefined;
@@ -131,7 +133,7 @@ export interface StreamsMemberDescription {
   readonly clientHost: string;
   /** The same for all threads of an instance. */
   readonly processId: string;
-  /** Where the instance answers queries. */
+  /** The endpoint at which the instance serves queries. */
   readonly userEndpoint: { readonly host: string; readonly port: number } | undefined;
   readonly assignment: StreamsGroupTasks;
   /** The assignment that the member is moving to. */

@@ -11,7 +11,7 @@ import type { DeletedRecords, LogDirDescription, RecordsToDelete, ReplicaBatches
 
 const replicaBytesMax = 1_048_576;
 
-/** Admin calls about the brokers' logs. */
+/** Admin calls for the logs of brokers. */
 export class LogAdmin {
   readonly #cluster: Cluster;
 
@@ -19,7 +19,7 @@ export class LogAdmin {
     this.#cluster = cluster;
   }
 
-  /** Each partition gets a request of its own to its leader, so that one without a leader does not delay the others. */
+  /** Sends a separate request for each partition, so that a partition without a leader does not delay the others. */
   async deleteRecords(targets: readonly RecordsToDelete[], limit: TimeLimit): Promise<DeletedRecords[]> {
     checkRecordsToDelete(targets);
     const deadlineMs = limit.deadlineMs();
@@ -45,7 +45,7 @@ export class LogAdmin {
       path,
       error: errorCode === 0 ? undefined : errorFromCode(errorCode, '', { broker: brokerId }),
       replicas,
-      // Brokers of earlier releases report neither.
+      // A broker that does not know the size of its disk reports neither value.
       ...(totalBytes > 0 ? { totalBytes, usableBytes } : {}),
     }));
   }

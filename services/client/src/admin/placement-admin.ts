@@ -94,7 +94,7 @@ function toNames(partitions: readonly TopicPartition[]): broker.PartitionName[] 
   return partitions.map(({ topic, partition }) => ({ topic, partition }));
 }
 
-/** `doneCode`: the error that a retry gets when an earlier attempt, whose answer was lost, succeeded. */
+/** `doneCode` is the error that a retry receives if an earlier attempt succeeded but its response was lost. */
 function toOutcome(result: broker.PartitionResult, doneCode: number): PartitionOutcome {
   const { topic, partition, errorCode, errorMessage } = result;
   const error =

@@ -9,7 +9,7 @@ export interface PartitionOutcome extends TopicPartition {
 
 /** The brokers that will hold a partition. The first one is the preferred leader. */
 export interface PartitionReassignmentTarget extends TopicPartition {
-  /** Broker ids; left out or null: cancels the reassignment in progress. */
+  /** Broker ids. Omit the list or pass null to cancel the reassignment in progress. */
   readonly replicas?: readonly number[] | null | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface OngoingReassignment extends TopicPartition {
 }
 
 /**
- * `preferred`: the partition's first replica. `unclean`: any live replica where there is no leader, which may lose
- * acknowledged records.
+ * `preferred` elects the first replica of a partition. `unclean` elects any live replica of a partition without a
+ * leader, which may lose acknowledged records.
  */
 export type ElectionType = 'preferred' | 'unclean';

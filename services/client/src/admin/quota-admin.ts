@@ -17,7 +17,7 @@ const types = { user: 'user', clientId: 'client-id', ip: 'ip' } as const;
 const parts = Object.keys(types) as readonly (keyof typeof types)[];
 const matches = { exact: 0, default: 1, any: 2 } as const;
 
-/** Admin calls about the quotas of clients. */
+/** Admin calls for client quotas. */
 export class QuotaAdmin {
   readonly #cluster: Cluster;
 

@@ -1,8 +1,8 @@
 import type { KafkaError } from '../errors.ts';
 
 /**
- * What a quota applies to: a user, a client id, a client id of a user, or an IP address. Null stands for all that have
- * no quota of their own; each of them gets the full quota.
+ * The entity to which a quota applies: a user, a client id, a client id of a user, or an IP address. Null denotes the
+ * default, which applies separately to each entity that has no quota of its own.
  */
 export interface QuotaEntity {
   readonly user?: string | null | undefined;
@@ -10,17 +10,17 @@ export interface QuotaEntity {
   readonly ip?: string | null | undefined;
 }
 
-/** Limits by Kafka's names. Rates are per second. Each broker applies them by itself. */
+/** Limits with Kafka's names. Rates are per second. Each broker enforces them independently. */
 export interface QuotaLimits {
   /** Bytes that producers send. */
   readonly producer_byte_rate?: number | undefined;
-  /** Bytes that consumers get. */
+  /** Bytes that consumers receive. */
   readonly consumer_byte_rate?: number | undefined;
-  /** Time in which requests keep the broker busy, in percent. */
+  /** The percentage of time that the broker spends on requests. */
   readonly request_percentage?: number | undefined;
   /** Partitions that are created or deleted. */
   readonly controller_mutation_rate?: number | undefined;
-  /** New connections; only for an address. */
+  /** New connections. Applies only to IP addresses. */
   readonly connection_creation_rate?: number | undefined;
 }
 
@@ -30,14 +30,14 @@ export interface ClientQuota {
   readonly limits: QuotaLimits;
 }
 
-/** A change of the quotas of one entity. Other limits stay as they are. */
+/** A change to the quotas of one entity. All other limits keep their values. */
 export interface ClientQuotaAlteration {
   readonly entity: QuotaEntity;
   readonly set?: QuotaLimits | undefined;
   readonly remove?: readonly (keyof QuotaLimits)[] | undefined;
 }
 
-/** Which quotas are listed: those whose entity has all of these parts. */
+/** Selects the quotas whose entity has all of the given parts. */
 export interface ClientQuotaFilter {
   /** A name, null for the default, or true for any. */
   readonly user?: string | null | true | undefined;
@@ -45,7 +45,7 @@ export interface ClientQuotaFilter {
   readonly clientId?: string | null | true | undefined;
   /** An address, null for the default, or true for any. */
   readonly ip?: string | null | true | undefined;
-  /** Only entities that have no other parts; default: false. */
+  /** Excludes entities that have additional parts; default: false. */
   readonly strict?: boolean | undefined;
 }
 

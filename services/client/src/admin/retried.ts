@@ -2,7 +2,7 @@ import { sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { errorFromRpc } from '../errors-from-wire.ts';
 
-/** Repeats the attempt after errors that pass, until the deadline. */
+/** Retries the attempt after transient errors, until the deadline. */
 export async function retried<Result>(
   cluster: Cluster,
   deadlineMs: number,

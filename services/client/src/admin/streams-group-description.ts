@@ -54,12 +54,14 @@ export function inputsOf({ sourceTopics, repartitionSourceTopics }: StreamsSubto
   return [...sourceTopics, ...repartitionSourceTopics];
 }
 
-/** Programs that handle each `GroupState` must not meet another one. */
+/** Maps the state to a `GroupState`, because applications may handle these states exhaustively. */
 export function commonState(state: string): GroupState {
   return state === 'NotReady' ? 'Assigning' : (state as GroupState);
 }
 
-/** A streams group in the form of all groups: its members have the partitions that their active tasks read. */
+/**
+ * Describes a streams group like any other group. Each member is assigned the partitions that its active tasks read.
+ */
 export function withPartitions(
   group: StreamsGroupDescription,
   partitionCounts: ReadonlyMap<string, number>,

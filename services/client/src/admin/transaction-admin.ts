@@ -30,10 +30,10 @@ interface Answer {
 }
 
 const transactionKeyType = 1;
-/** The brokers need one. It has no effect, because no transaction is begun. */
+/** Brokers require a transaction timeout. The value has no effect, because no transaction is started. */
 const timeoutOfFencingMs = 1_000;
 
-/** Admin calls about transactions. Each is retried until the deadline. */
+/** Admin calls for transactions. Each call is retried until the deadline. */
 export class TransactionAdmin {
   readonly #cluster: Cluster;
 
@@ -82,7 +82,7 @@ export class TransactionAdmin {
     return Promise.all(described);
   }
 
-  /** Without a broker id, the leaders are asked. */
+  /** Without a broker id, the requests go to the leaders. */
   async describeProducers(
     partitions: readonly TopicPartition[],
     options: { readonly brokerId?: number | undefined },
@@ -99,7 +99,7 @@ export class TransactionAdmin {
           deadlineMs,
           check: ({ partitions: [found] }) => {
             const error = toError(found?.errorCode ?? 0, '', { topic, partition });
-            // A replica that was named does not move.
+            // A retry cannot reach a different replica if the caller has named the broker.
             return error?.retriable && brokerId === undefined ? error : undefined;
           },
         });
@@ -136,7 +136,7 @@ export class TransactionAdmin {
     if (error !== undefined) throw error;
   }
 
-  /** A new epoch for the transactional id shuts out its producers and aborts their transaction. */
+  /** A new epoch for the transactional id fences its producers and aborts their transaction. */
   async fence(transactionalId: string, limit: TimeLimit): Promise<void> {
     const usage = "forceTerminateTransaction takes a transactional id: forceTerminateTransaction('shop-1')";
     mustBe(isText(transactionalId) && transactionalId !== '', usage);

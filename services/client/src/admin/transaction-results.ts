@@ -1,7 +1,7 @@
 import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 
-/** With `Prepare…` the end is decided, and with `Complete…` all partitions have it. */
+/** In the `Prepare…` states the outcome is decided. In the `Complete…` states all partitions have the marker. */
 export type TransactionState =
   | 'Empty'
   | 'Ongoing'
@@ -10,13 +10,13 @@ export type TransactionState =
   | 'CompleteCommit'
   | 'CompleteAbort';
 
-/** Which transactions to list. All filters must match. */
+/** Selects the transactions to list. All filters must match. */
 export interface TransactionFilter {
   readonly states?: readonly TransactionState[] | undefined;
   readonly producerIds?: readonly number[] | undefined;
-  /** Only those that have been open for longer than this time in milliseconds. */
+  /** Selects transactions that have been open for longer than this number of milliseconds. */
   readonly durationMs?: number | undefined;
-  /** Only transactional ids that match the whole regular expression, in RE2's syntax. */
+  /** Selects transactional ids that fully match this regular expression, in RE2 syntax. */
   readonly pattern?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface TransactionListing {
   readonly state: TransactionState;
 }
 
-/** The fields besides the id have no meaning when there is an `error`. */
+/** The state of a transactional id. If `error` is set, only `transactionalId` is meaningful. */
 export interface TransactionDescription extends TransactionListing {
   /** `ApiError` with the code TRANSACTIONAL_ID_NOT_FOUND if the id is unknown. */
   readonly error: KafkaError | undefined;
@@ -42,16 +42,16 @@ export interface TransactionDescription extends TransactionListing {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** What a broker knows about a producer that writes to a partition. */
+/** The state that a broker keeps for a producer that writes to a partition. */
 export interface ActiveProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** -1 when it has written nothing with this epoch. */
+  /** -1 if the producer has written nothing in this epoch. */
   readonly lastSequence: number;
   readonly lastActiveAt: Date;
-  /** Epoch of the coordinator that ended its last transaction here. */
+  /** The epoch of the coordinator that ended the producer's last transaction in this partition. */
   readonly coordinatorEpoch: number | undefined;
-  /** The first offset of its open transaction. */
+  /** The first offset of the producer's open transaction. */
   readonly transactionStart: bigint | undefined;
 }
 
@@ -64,6 +64,6 @@ export interface PartitionProducers extends TopicPartition {
 export interface TransactionToAbort extends TopicPartition {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** Default: 0, for a producer whose transactions have never ended here. */
+  /** Default: 0, for a producer that has never ended a transaction in this partition. */
   readonly coordinatorEpoch?: number | undefined;
 }

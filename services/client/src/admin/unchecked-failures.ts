@@ -14,9 +14,8 @@ interface Unchecked {
 }
 
 /**
- * A call for several subjects resolves even if it failed for all of them, and an application that does not check the
- * outcomes would continue as if it had succeeded. So reading the `error` of an outcome is detected, and errors that
- * were not read are logged.
+ * Logs the errors of outcomes whose `error` the application never reads. A call for several resources resolves even if
+ * it failed for all of them, so an application that ignores the outcomes would continue as if the call had succeeded.
  */
 export class UncheckedFailures {
   readonly #runtime: Pick<Runtime, 'timers'>;
@@ -60,7 +59,7 @@ export class UncheckedFailures {
     return outcomes;
   }
 
-  /** Logs the remaining errors now: nothing can check them any more. */
+  /** Logs the remaining unchecked errors immediately. */
   close(): void {
     for (const unchecked of [...this.#unchecked]) this.#log(unchecked);
   }
@@ -77,7 +76,7 @@ export class UncheckedFailures {
   }
 }
 
-/** The requested state exists already: many programs create their topics at each start. */
+/** Whether the requested state already exists. Many applications create their topics at every start. */
 function isAlreadyDone(error: KafkaError): boolean {
   return error instanceof TopicExistsError || error instanceof ElectionNotNeededError;
 }

@@ -16,7 +16,7 @@ import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } fro
 
 const form = "[{ user: 'alice', mechanism: 'SCRAM-SHA-256', password: '…' }]";
 
-/** Admin calls about users. Any broker answers them. */
+/** Admin calls for users. Any broker can handle them. */
 export class UserAdmin {
   readonly #cluster: Cluster;
 
@@ -24,7 +24,7 @@ export class UserAdmin {
     this.#cluster = cluster;
   }
 
-  /** Passwords are hashed here: they do not leave this process. */
+  /** Passwords are hashed here and never leave this process. */
   async alter(changes: readonly ScramCredentialAlteration[], limit: TimeLimit): Promise<UserOutcome[]> {
     const isRight = isListOf(isObject, changes) && changes.every(isAlteration);
     mustBe(isRight, `alterUserScramCredentials takes a list of changes: ${form}`);
@@ -61,7 +61,7 @@ export class UserAdmin {
       return { user, mechanism: type, remove: true, iterations: 0, salt: none, saltedPassword: none };
     }
     const salt = this.#cluster.runtime.random.nextBytes(scramSaltBytes);
-    // The broker refuses other numbers; hashing that often could take minutes.
+    // The broker rejects iteration counts outside this range, and hashing with a very large count could take minutes.
     const isAllowed = iterations >= scramIterations.min && iterations <= scramIterations.max;
     const saltedPassword = isAllowed ? saltPassword(mechanism, password, { salt, iterations }) : none;
     return { user, mechanism: type, remove: false, iterations, salt, saltedPassword };

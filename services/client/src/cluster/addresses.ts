@@ -10,7 +10,7 @@ export function parseBootstrapServers(entries: readonly string[] | undefined): r
 }
 
 function parseEntry(entry: string): Address {
-  // As in Kafka, the name of a listener may come first; many Compose files have it.
+  // As in Kafka, a listener name may precede the address. Many Compose files use this form.
   const [, listener = '', text = ''] = /^(?:([\w.-]+):\/\/)?(.*)$/.exec(entry.trim()) ?? [];
   const match = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:[\]/]+)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);

@@ -25,7 +25,7 @@ export function toBroker(id: number): Target {
 export interface CallOptions<Response> {
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
-  /** Returns the error that an answer contains, if any. */
+  /** Returns the error that a response contains, if any. */
   readonly check?: (answer: Response) => KafkaError | undefined;
   /** Called before a retry when the failed attempt may have been carried out. */
   readonly onUnknownOutcome?: () => void;
@@ -164,7 +164,7 @@ export class BrokerCalls {
   }
 }
 
-/** A timeout in the last of several attempts says less than the error before it, so the message includes both. */
+/** Adds the previous error to a timeout, because the previous error is usually the more informative of the two. */
 function withCause(timeout: KafkaError, previous: KafkaError | undefined): KafkaError {
   if (previous === undefined || !(timeout instanceof TimeoutError)) return timeout;
   const { broker, outcome } = timeout;

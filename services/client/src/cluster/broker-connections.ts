@@ -14,19 +14,21 @@ import { tlsFailureOf } from './tls-failure.ts';
 import type { Connector, Protocol } from './transport.ts';
 import { type KnownProtocols, Transport } from './transport.ts';
 
-/** Time limit for one broker to answer a request that any broker can answer. Then the next one is asked. */
+/**
+ * Time limit for one broker to respond to a request that any broker can handle. The next broker is tried afterwards.
+ */
 const metadataAttemptMs = 2_000;
 
-/** Key of the problem that no broker answers. */
+/** The key in `OngoingProblems` that is used when no broker responds. */
 const unreachable = 'brokers';
 
-/** A broker that stops, or one behind a proxy, closes new connections only for a short time. */
+/** A broker that is shutting down, or its proxy, closes new connections for less than this time. */
 const closingPatienceMs = 5_000;
 
-/** A request that has been open for less than this time is not a problem. */
+/** A request that has been in flight for less than this time is not reported as a problem. */
 const usualAnswerMs = 500;
 
-/** A broker that does not answer delays a request for less than this time before another one answers. */
+/** An unresponsive broker delays a request by less than this time before another broker responds. */
 const frozenMs = 4_000;
 
 /** The connections of one producer, consumer or admin to the brokers, by address. */
@@ -40,9 +42,9 @@ export class BrokerConnections {
   /** Links that use Kafka's protocol even if the cluster is a Naru cluster. */
   readonly #kafkaLinks = new Map<string, BrokerLink<KafkaChannel>>();
   #rotation = 0;
-  /** The result for each address when all were last tried without success. */
+  /** The failure of each address during the last round in which no broker responded. */
   #unreachableReason: string | undefined;
-  /** Since when brokers have only closed connections at their start. */
+  /** The time since which brokers have closed every connection immediately after accepting it. */
   #closedSinceMs: number | undefined;
 
   /** `image` returns the current metadata. Throws `ConfigError` for invalid bootstrap servers. */
@@ -87,14 +89,17 @@ export class BrokerConnections {
     return new BrokerLink(this.#context.runtime, this.#transport, address, this.#settings);
   }
 
-  /** Sends a call to one broker after the other until one answers. Fails with a `NetworkError` that names them all. */
+  /**
+   * Sends a request to each broker in turn until one responds. Fails with a `NetworkError` that lists all addresses.
+   */
   async callAny<Request, Response>(method: UnaryMethod<Request, Response>, request: Request): Promise<Response> {
     const failures: string[] = [];
     let refusals = 0;
     for (const link of this.#candidates()) {
       const asked = `${formatAddress(link.address)} (no answer yet)`;
       const askedMs = this.#context.nowMs();
-      // If brokers have answered before, one may be frozen: the next one is asked before this is worth a log message.
+      // If brokers have responded before, only this broker may be frozen. The next broker is tried before anything is
+      // logged.
       const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
       const describe = (): string | undefined => {
         if (this.#unreachableReason !== undefined) return this.#unreachableReason;
@@ -156,9 +161,9 @@ export class BrokerConnections {
   }
 
   /**
-   * The brokers to ask for metadata: open connections first, then the known brokers and the bootstrap servers in their
-   * order, and those that failed recently last. The first broker rotates, because a broker that is disconnected from
-   * the coordinator keeps answering with the last state it knows.
+   * Returns the brokers to ask for metadata. Open connections come first, then the known brokers and the bootstrap
+   * servers in order, and brokers that failed recently come last. The first broker rotates, because a broker that is
+   * disconnected from the coordinators keeps responding with stale metadata.
    */
   #candidates(): readonly BrokerLink[] {
     const known = [...this.#image().brokers.values()].map((info) => this.linkTo(info));
@@ -174,8 +179,8 @@ export class BrokerConnections {
   }
 
   /**
-   * Whether a broker refuses this client. A connection that is closed at its start is taken for a refusal after some
-   * seconds, and only if no broker has ever answered.
+   * Whether the broker rejects this client. Connections that are closed immediately count as a rejection only after
+   * several seconds, and only if no broker has ever responded.
    */
   #isRefusal(error: unknown): boolean {
     const isFinal = tlsFailureOf(error)?.isFinal;

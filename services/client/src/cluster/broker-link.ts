@@ -11,13 +11,13 @@ export interface LinkSettings {
   readonly connectTimeoutMs: number;
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
-  /** Undefined: brokers do not ask who the client is. */
+  /** Undefined if the client does not authenticate with SASL. */
   readonly logIn: LogIn | undefined;
 }
 
 /**
- * The connection to one address. It is opened when it is needed. After a failure it is opened again, after a pause that
- * grows with each failure. Pending calls on a broken connection fail; the link stays usable.
+ * The connection to one address, which is opened on demand. After a failure, the link reconnects with exponential
+ * backoff. Pending calls on a broken connection fail, but the link remains usable.
  */
 export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   readonly address: Address;
@@ -27,7 +27,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   readonly #random: Random;
   #channel: Channel | undefined;
   #connecting: Promise<Channel> | undefined;
-  /** The broker has not answered in time recently. Other brokers are asked first until it answers. */
+  /** True if the broker recently failed to respond in time. Other brokers are preferred until it responds. */
   isSuspect = false;
   #failuresCount = 0;
   #notBeforeMs = 0;
@@ -54,7 +54,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
 
   /** Returns the open connection or a new one. Concurrent callers share one attempt. Waits for `pauseMs` first. */
   connect(): Promise<Channel> {
-    // The connection may be closed already while its callback is still pending.
+    // The connection may already be closed while its close callback is still pending.
     if (this.#channel?.closed) this.#onClose(this.#channel);
     if (this.#channel !== undefined) return Promise.resolve(this.#channel);
     if (this.#closing.signal.aborted) return Promise.reject(closedError(this.address));
@@ -84,7 +84,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
     return channel;
   }
 
-  /** Logs in, and again on the same connection before the login expires. */
+  /** Authenticates, and re-authenticates on the same connection before the session expires. */
   async #logIn(channel: Channel): Promise<void> {
     const { logIn, connectTimeoutMs } = this.#settings;
     if (logIn === undefined || this.#connector.protocol === 'kafka') return;
@@ -99,30 +99,30 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
       throw error;
     }
     if (validMs === 0 || channel.closed) return;
-    // As Kafka's clients do: not all connections at the same moment.
+    // As in Kafka's clients, jitter prevents all connections from re-authenticating at the same time.
     const part = 0.85 + 0.1 * this.#random.nextFloat();
     this.#loginTimer = this.#runtime.timers.after(part * validMs, () => {
-      // The connection is closed then, and the next one shows the reason.
+      // A failure closes the connection, and the next connection attempt reports the reason.
       if (!channel.closed) this.#logIn(channel).catch(() => {});
     });
   }
 
   /**
-   * Most hosts that do not answer are down, and another broker has become leader by then. After an outage, a new
-   * attempt succeeds sooner than the pending one. So a short attempt is followed by longer ones, which a slow network
-   * needs.
+   * The timeout of the next connection attempt. An unresponsive host is usually down, and another broker soon takes
+   * over its partitions. After an outage, a new attempt also succeeds sooner than a pending attempt. The first attempt
+   * is therefore short, and is followed by the longer attempts that a slow network needs.
    */
   get #attemptMs(): number {
     return Math.min(this.#settings.connectTimeoutMs, firstAttemptMs * 2 ** (this.#failuresCount % 3));
   }
 
-  /** A request was answered: the next failure starts again with the shortest pause. */
+  /** Records that the broker has responded, which resets the backoff. */
   confirm(): void {
     this.#failuresCount = 0;
     this.isSuspect = false;
   }
 
-  /** Drops a connection that does not answer. Everything pending on it fails. */
+  /** Closes an unresponsive connection. All pending calls on the connection fail. */
   reset(): void {
     const channel = this.#channel;
     if (channel === undefined) return;

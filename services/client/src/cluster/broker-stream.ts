@@ -4,15 +4,15 @@ import { errorFromRpc } from '../errors-from-wire.ts';
 import type { BrokerLink } from './broker-link.ts';
 
 export interface BrokerStreamEvents<Response> {
-  /** An answer arrived. */
+  /** Called for each response. */
   onAnswer(answer: Response): void;
-  /** The stream accepts requests (again). */
+  /** Called whenever the stream becomes writable. */
   onWritable(): void;
   /** The stream has ended, or the connection could not be opened. Requests that were sent on it may have arrived. */
   onBroken(error: KafkaError): void;
 }
 
-/** The stream of one method to one broker. It is opened when it is needed, and again after it broke. */
+/** The stream of one method to one broker. The stream is opened on demand, and reopened after a failure. */
 export class BrokerStream<Request, Response> {
   readonly #brokerId: number;
   readonly #link: BrokerLink;
@@ -76,12 +76,12 @@ export class BrokerStream<Request, Response> {
     if (this.#stream?.send(request) === false) this.#isBlocked = true;
   }
 
-  /** Sends nothing more. Pending requests are still answered. */
+  /** Ends the request side of the stream. Pending requests still receive responses. */
   end(): void {
     this.#stream?.end();
   }
 
-  /** Drops the connection: a request was not answered in time, and later requests must not overtake it. */
+  /** Closes the connection after a request has timed out, so that later requests cannot overtake that request. */
   reset(): void {
     this.#link.reset();
     this.#stream?.fail();

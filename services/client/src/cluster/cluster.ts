@@ -20,7 +20,7 @@ export class Cluster implements ClusterContext {
   readonly connections: BrokerConnections;
   readonly metadata: MetadataCache;
   readonly calls: BrokerCalls;
-  /** Called once when it is closed. */
+  /** Called once, when the cluster is closed. */
   onClosed: (() => void) | undefined;
   readonly #closing = new AbortController();
 

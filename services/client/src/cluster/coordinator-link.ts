@@ -7,14 +7,14 @@ import type { BrokerLink } from './broker-link.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
- * While a call is open for longer than this, the client checks whether the broker is still the coordinator. With a
- * short session timeout it checks more often.
+ * While a call is in flight, the client checks at this interval whether the broker is still the coordinator. The
+ * interval is shorter with a short session timeout.
  */
 const probeIntervalMs = 3_000;
-/** Time limit for the answer to such a check. */
+/** Time limit for the response to such a check. */
 const probeTimeoutMs = 5_000;
 
-/** What a broker coordinates, as FindCoordinator names it. */
+/** The group or transactional id whose coordinator FindCoordinator looks up. */
 export interface Coordinated {
   readonly kind: 'group' | 'transaction';
   /** The group id or the transactional id. */
@@ -26,9 +26,12 @@ const keyTypes = { group: 0, transaction: 1 } as const;
 export interface CoordinatorCallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** With false, the coordinator is not checked during the call; default: true. */
+  /** If false, the coordinator is not checked during the call; default: true. */
   readonly isProbed?: boolean;
-  /** Called when the coordinator has answered a check during the call, with the monotonic time at which it was sent. */
+  /**
+   * Called when the coordinator responds to a check during the call, with the monotonic time at which the check was
+   * sent.
+   */
   readonly onAlive?: ((askedAtMs: number) => void) | undefined;
 }
 
@@ -38,12 +41,12 @@ interface CoordinatorAnswer {
 }
 
 /**
- * The connection to the coordinator of a group or a transactional id. The coordinator is looked up when it is needed,
- * and again when it has moved or does not answer. The connection is separate from those for records: a heartbeat must
- * neither wait behind megabytes of records nor fail because a fetch was cancelled.
+ * The connection to the coordinator of a group or a transactional id. The coordinator is looked up on demand, and again
+ * when it has moved or does not respond. The connection is separate from the connections for records, because a
+ * heartbeat must neither queue behind megabytes of records nor fail when a fetch is cancelled.
  *
- * A JoinGroup may be open for minutes. The coordinator is checked meanwhile, so that one that is frozen or disconnected
- * does not delay the client for this time.
+ * A JoinGroup may be in flight for minutes. The coordinator is checked in the meantime, so that a frozen or
+ * disconnected coordinator does not block the client for that long.
  */
 export class CoordinatorLink {
   readonly #cluster: Cluster;
@@ -67,8 +70,8 @@ export class CoordinatorLink {
   }
 
   /**
-   * Sends one attempt. Throws a `KafkaError`, which is retriable when the coordinator could not be reached, has moved
-   * or is loading. Answers with any other error code are returned, because only the caller can interpret them.
+   * Sends one attempt. Throws a `KafkaError`, which is retriable if the coordinator is unreachable, has moved or is
+   * loading. Responses with any other error code are returned, because only the caller can interpret them.
    */
   async call<Request, Response extends CoordinatorAnswer>(
     method: UnaryMethod<Request, Response>,
@@ -90,7 +93,7 @@ export class CoordinatorLink {
     } catch (cause) {
       if (options.signal?.aborted) throw options.signal.reason;
       const error = errorFromCall(cause, { broker: this.#nodeId });
-      // A coordinator that does not answer may have been replaced.
+      // An unresponsive coordinator may have been replaced.
       if (error.retriable && error.code !== errorCodes.COORDINATOR_LOAD_IN_PROGRESS) this.#forget(link);
       throw error;
     }
@@ -135,7 +138,7 @@ export class CoordinatorLink {
     return { keyType: keyTypes[this.#of.kind], keys: [this.#of.id] };
   }
 
-  /** An answer says that another broker is the coordinator: it is looked up again. */
+  /** Called when a response indicates that the coordinator has moved. The next call looks up the coordinator again. */
   moved(): void {
     this.#forget(this.#link);
   }
@@ -144,7 +147,7 @@ export class CoordinatorLink {
     if (link === undefined || link === this.#link) this.#isKnown = false;
   }
 
-  /** Ends the call when the coordinator does not answer a check, or answers that another broker has taken over. */
+  /** Cancels the call if the coordinator does not respond to a check, or reports that another broker has taken over. */
   async #probed<Response>(
     channel: RpcChannel,
     options: CoordinatorCallOptions,

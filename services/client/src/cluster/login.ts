@@ -24,14 +24,17 @@ import type { TokenOrigin } from '../oauth-option.ts';
 import type { Credentials, PasswordCredentials } from '../sasl-option.ts';
 import { describeToken, Tokens } from './tokens.ts';
 
-/** Kafka's brokers allow 16,384. Many more would stop this process for seconds. */
+/** Kafka's brokers allow up to 16,384 iterations. A much larger count would block this process for seconds. */
 const iterationsMax = 1_000_000;
 const nonceBytes = 24;
 
-/** Logs the client in on a new connection, and again later. Returns for how many milliseconds; 0: without a limit. */
+/**
+ * Authenticates or re-authenticates a connection. Returns the session lifetime in milliseconds, or 0 if it is
+ * unlimited.
+ */
 export type LogIn = (peer: LoginPeer) => Promise<number>;
 
-/** The broker's end of a login, in either protocol. */
+/** The broker's side of a SASL exchange, in either protocol. */
 export interface LoginPeer {
   readonly remote: Address;
   authenticate(request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse>;
@@ -39,7 +42,7 @@ export interface LoginPeer {
 
 type LoginRuntime = Pick<Runtime, 'clock' | 'timers' | 'random'>;
 
-/** Throws an `AuthenticationError` that says what to change. */
+/** The returned function throws an `AuthenticationError` that explains how to fix the problem. */
 export function loginWith(credentials: Credentials, runtime: LoginRuntime, logger: ClientLogger): LogIn {
   if (credentials.mechanism === 'OAUTHBEARER') return tokenLogin(credentials.origin, runtime, logger);
   return passwordLogin(credentials, runtime.random);
@@ -52,7 +55,7 @@ function tokenLogin(origin: TokenOrigin, runtime: LoginRuntime, logger: ClientLo
     const first = { mechanism: 'OAUTHBEARER', token: formatBearer(token) };
     const answer = await callTo(peer, first);
     if (answer.authenticated) return answer.sessionLifetimeMs;
-    // The broker says first that the token is invalid, and then fails the login.
+    // The broker first reports the invalid token in a challenge, and then fails the authentication.
     const isChallenge = answer.errorCode === errorCodes.NONE;
     const acknowledgement = { mechanism: '', token: bearerAcknowledgement };
     const refusal = isChallenge ? await callTo(peer, acknowledgement) : answer;
@@ -106,7 +109,7 @@ function refusalText({ errorCode, errorMessage }: broker.AuthenticateResponse, u
 
 type Send = (token: Uint8Array, mechanism?: string) => Promise<broker.AuthenticateResponse>;
 
-/** The client's side of SCRAM. It keeps the keys, because hashing the password takes milliseconds. */
+/** The client side of SCRAM. The keys are cached, because hashing the password takes milliseconds. */
 class ScramClient {
   readonly #mechanism: ScramMechanism;
   readonly #credentials: PasswordCredentials;

@@ -15,8 +15,9 @@ import {
 import { Waiters, type WaitOptions } from './waiters.ts';
 
 /**
- * While metadata brings nothing new, as when a partition has no leader, this many refreshes use the shortest pause;
- * only after that the pauses grow. An election takes about a second, and writes should resume right after it.
+ * While the metadata does not change, for example because a partition has no leader, this number of refreshes uses the
+ * shortest backoff before the backoff starts to grow. An election takes about a second, and writes should resume
+ * immediately after it.
  */
 const quickRefreshesMax = 30;
 
@@ -60,8 +61,8 @@ export class MetadataCache {
   }
 
   /**
-   * Why the partition cannot be written or read, according to the metadata. Undefined when the topic is unknown or the
-   * partition has a leader.
+   * Returns the reason why the partition is unavailable according to the metadata. Returns undefined if the topic is
+   * unknown or the partition has a leader.
    */
   unavailableReason(topic: string, partition: number): string | undefined {
     const info = this.#image.topics.get(topic);
@@ -85,12 +86,14 @@ export class MetadataCache {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Calls the listener with every metadata response, before anybody else can use the new image. */
+  /** Calls the listener after every metadata response, before any other code can use the new image. */
   onImage(listener: () => void): void {
     this.#imageListeners.push(listener);
   }
 
-  /** Fetches metadata soon, because it was proved wrong or incomplete. Calls until then share one request. */
+  /**
+   * Schedules a refresh, because the metadata is stale or incomplete. All calls before the refresh share one request.
+   */
   requestRefresh(): void {
     this.#refreshWanted = true;
     if (this.#isRefreshing || this.#context.isClosed) return;
@@ -99,8 +102,8 @@ export class MetadataCache {
   }
 
   /**
-   * A broker has not answered a request in time. The new state is requested from other brokers first, because this one
-   * may not answer that request either.
+   * Reports that a broker has not responded in time. Metadata is requested from other brokers first, because this
+   * broker may not respond to that request either.
    */
   suspect(brokerId: number): void {
     const info = this.#image.brokers.get(brokerId);
@@ -108,7 +111,7 @@ export class MetadataCache {
     this.requestRefresh();
   }
 
-  /** Applies the leader that a broker named when it refused a request (KIP-951). Returns true if that was new. */
+  /** Applies the leader that a broker named in an error response (KIP-951). Returns true if the image has changed. */
   applyLeaderHint(hint: { topic: string; partition: number; leaderId: number; leaderEpoch: number }): boolean {
     const next = applyLeaderHint(this.#image, hint);
     const isNew = next !== this.#image;
@@ -129,8 +132,8 @@ export class MetadataCache {
     const timeoutError = (): KafkaError => this.topicError(name, partitionsMin);
     const problem = `topic ${name}`;
     const describe = (): string | undefined => {
-      // Before the first answer the topic's state is unknown, and the missing answer is reported as a problem of its
-      // own.
+      // The state of the topic is unknown before the first response. A missing response is reported as a separate
+      // problem.
       const isAnswered = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
       return isAnswered ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
     };
@@ -206,8 +209,8 @@ export class MetadataCache {
       for (const listener of [...this.#listeners]) listener();
       if (this.#waiters.size > 0) this.#refreshWanted = true;
     }
-    // Set in the same turn in which no further refresh was wanted: a caller that just got its answer may request the
-    // next refresh before any promise could report the end of this loop.
+    // The flag is cleared in the same turn as the last check of the loop. A caller that has just received its result
+    // may request the next refresh before a promise could report the end of the loop.
     this.#isRefreshing = false;
   }
 
@@ -260,7 +263,7 @@ export class MetadataCache {
     let isFirst = true;
     const found = this.#waiters.waitUntil(() => {
       const result = check();
-      // No retry mends a certificate or a password. What an earlier call was told does not count.
+      // A retry does not fix a certificate or a password. An error from before this call is ignored.
       if (result === undefined && !isFirst && this.#lastError instanceof AuthenticationError) throw this.#lastError;
       isFirst = false;
       return result;

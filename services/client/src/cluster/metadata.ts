@@ -46,9 +46,9 @@ export const emptyImage: MetadataImage = {
 };
 
 /**
- * Returns the image after a metadata answer. A partition never returns to an older leader epoch: brokers learn of an
- * election at different times, and the answer may come from one that is behind (KIP-320). A topic with another id is a
- * new topic and starts with fresh partitions (row 18).
+ * Returns the image after a metadata response. A partition never returns to an older leader epoch, because brokers
+ * learn of an election at different times and the response may come from a lagging broker (KIP-320). A topic with a
+ * different id is a new topic and starts with fresh partitions (row 18).
  */
 export function applyMetadata(image: MetadataImage, answer: broker.MetadataResponse): MetadataImage {
   const topics = new Map(image.topics);
@@ -74,8 +74,8 @@ export function applyMetadata(image: MetadataImage, answer: broker.MetadataRespo
 }
 
 /**
- * Returns the image after a broker named the leader in an error answer (KIP-951); the same image if the hint is not
- * newer.
+ * Returns the image after a broker named the leader in an error response (KIP-951). Returns the same image if the hint
+ * is not newer.
  */
 export function applyLeaderHint(
   image: MetadataImage,
@@ -99,7 +99,7 @@ function mergeTopic(known: TopicInfo | undefined, answer: broker.TopicMetadata):
       old !== undefined && old.leaderEpoch > partition.leaderEpoch ? old : partitionInfo(answer.name, partition),
     );
   }
-  // A broker that is behind may not know of added partitions yet. The number of partitions never decreases.
+  // A lagging broker may not know about added partitions yet. The number of partitions never decreases.
   for (const old of before?.partitions.slice(partitions.length) ?? []) partitions.push(old);
   return { name: answer.name, topicId: answer.topicId, internal: answer.internal, partitions };
 }

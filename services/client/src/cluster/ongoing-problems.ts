@@ -5,7 +5,7 @@ import type { ClientLogger } from '../logger.ts';
 const defaultLogAfterMs = 1_500;
 /** Interval at which a problem is logged again while it lasts. */
 const logIntervalMs = 30_000;
-/** A problem that was not reported again for this time has ended: its caller no longer waits. */
+/** A problem that has not been reported again for this time has ended, because its caller is no longer waiting. */
 const defaultExpiryMs = 15_000;
 /** Number of problems that one log message names; the others are only counted. */
 const namedMax = 3;
@@ -19,7 +19,7 @@ interface Problem {
   describe: () => string | undefined;
 }
 
-/** How long a problem lasts, and when it is logged. */
+/** Determines when a problem expires and when it is logged. */
 export interface ProblemOptions {
   /** Time after which a problem that was not reported again has ended, in milliseconds; default: 15 s. */
   readonly expiryMs?: number;
@@ -28,22 +28,23 @@ export interface ProblemOptions {
 }
 
 /**
- * The messages of each log with their times. Several producers and consumers of a program may have the same problem,
- * and one log message is enough.
+ * The messages of each logger, with their times. Several producers and consumers of an application may have the same
+ * problem, which is logged only once.
  */
 const loggedIn = new WeakMap<ClientLogger, Map<string, number>>();
 
 /**
- * The current problems of a client: no broker answers, a topic does not exist, a leader refuses writes. All of these
- * are retried, so that no call fails for a long time. Meanwhile the log and `health()` report them.
+ * The current problems of a client, such as unreachable brokers, a missing topic or a leader that rejects writes. These
+ * problems are retried, so a call may wait for a long time before it fails. In the meantime, the log and `health()`
+ * report them.
  */
 export class OngoingProblems {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #logger: ClientLogger;
   readonly #open = new Map<string, Problem>();
   /**
-   * Time of the last log message about each problem. Kept when a problem ends, so that one that keeps returning is not
-   * logged each time.
+   * The time of the last log message for each problem. The entry outlives the problem, so that a recurring problem is
+   * not logged every time.
    */
   readonly #loggedAtMs = new Map<string, number>();
   #isClosed = false;
@@ -59,7 +60,7 @@ export class OngoingProblems {
     return this.#open.size === 0;
   }
 
-  /** Describes the oldest problem that still lasts. */
+  /** Describes the oldest ongoing problem. */
   get reason(): string | undefined {
     this.#removeExpired();
     for (const { describe } of this.#open.values()) {
@@ -69,7 +70,7 @@ export class OngoingProblems {
     return undefined;
   }
 
-  /** Reports a problem, or that it still lasts. It ends with `clear`, or when it is no longer reported. */
+  /** Reports a new or ongoing problem. The problem ends with `clear`, or when it is no longer reported. */
   report(key: string, describe: () => string | undefined, options: ProblemOptions = {}): void {
     // After closing, a timer would keep the process alive.
     if (this.#isClosed) return;

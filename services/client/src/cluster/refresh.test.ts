@@ -16,7 +16,7 @@ test('a caller that gets one topic and requests the next in the same turn gets a
   );
   for (const name of ['a', 'b']) scripted.addTopic(name, 1);
   const deadlineMs = cluster.nowMs() + 10_000;
-  // Without an await between the answer and the next request.
+  // There is no await between the response and the next request.
   const both = cluster.metadata.topic('a', deadlineMs).then(() => cluster.metadata.topic('b', deadlineMs));
   expect((await scripted.run(both, 1_000)).name).toBe('b');
   await scripted.run(cluster.close());

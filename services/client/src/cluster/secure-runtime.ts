@@ -5,8 +5,8 @@ import { ConfigError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 
 /**
- * The runtime with a network whose connections are encrypted if the settings say so. Files of certificates are read
- * again when they have changed. Throws `ConfigError`.
+ * Returns the runtime with a network that uses TLS if the settings require it. Certificate files are reloaded when they
+ * change. Throws `ConfigError`.
  */
 export function secureRuntime(runtime: Runtime, config: CommonConfig, logger: ClientLogger): Runtime {
   if (!config['security.protocol'].endsWith('SSL')) return runtime;

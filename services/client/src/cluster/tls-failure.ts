@@ -1,6 +1,6 @@
 import { NetworkError } from '@naru/runtime';
 
-/** What to change, by the code that Node or OpenSSL gives to the failure. */
+/** The suggested fix for each error code of Node or OpenSSL. */
 const cures: readonly (readonly [code: RegExp, cure: string])[] = [
   [
     /SELF_SIGNED|UNABLE_TO|UNTRUSTED|INVALID_CA|SIGNATURE_FAILURE/,
@@ -21,16 +21,16 @@ const cures: readonly (readonly [code: RegExp, cure: string])[] = [
 ];
 
 export interface TlsFailure {
-  /** The reason with its cure. */
+  /** The reason and the suggested fix. */
   readonly text: string;
   /**
-   * `yes`: no retry mends it. `perhaps`: the connection was closed, which a refused client sees as well as one whose
-   * broker stops.
+   * `yes` means that a retry cannot succeed. `perhaps` means that the connection was closed, which happens both when
+   * the broker rejects the client and when the broker shuts down.
    */
   readonly isFinal: 'yes' | 'perhaps';
 }
 
-/** Why a connection attempt failed in its TLS handshake; undefined for any other failure. */
+/** Returns the reason why a TLS handshake failed, or undefined for any other failure. */
 export function tlsFailureOf(error: unknown): TlsFailure | undefined {
   const { cause } = error as { readonly cause?: unknown };
   if (!(cause instanceof NetworkError) || cause.code !== 'tls') return undefined;

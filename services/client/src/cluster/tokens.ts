@@ -9,18 +9,18 @@ type Server = Extract<TokenOrigin, { kind: 'server' }>;
 
 interface Received {
   readonly value: string;
-  /** Undefined if the issuer does not say it. */
+  /** Undefined if the issuer does not specify a lifetime. */
   readonly validMs?: number | undefined;
 }
 
 const timeoutMs = 8_000;
 const answerBytesMax = 1_048_576;
-/** A token of a server is renewed after this part of its time, as in Kafka. */
+/** A token from a token endpoint is renewed after this fraction of its lifetime, as in Kafka. */
 const renewedPart = 0.8;
 
 /**
- * The tokens with which a client logs in. Connections that log in at the same time share one request. While there is no
- * new token, the last one serves until its end.
+ * Provides the tokens with which a client authenticates. Connections that authenticate concurrently share one token
+ * request. If no new token is available, the previous token is used until it expires.
  */
 export class Tokens {
   readonly #origin: TokenOrigin;
@@ -38,7 +38,7 @@ export class Tokens {
     this.#get = getterOf(origin, logger);
   }
 
-  /** Fails with `AuthenticationError` if another attempt would not help, else with `NetworkError`. */
+  /** Fails with `AuthenticationError` if a retry cannot succeed, and with `NetworkError` otherwise. */
   current(): Promise<string> {
     if (this.#last !== undefined && this.#runtime.clock.wallMs() < this.#last.renewMs) {
       return Promise.resolve(this.#last.value);
@@ -49,7 +49,7 @@ export class Tokens {
     return this.#running;
   }
 
-  /** A broker has refused the token: the next login needs another one. */
+  /** Discards a token that a broker has rejected, so that the next authentication obtains a new token. */
   forget(): void {
     this.#last = undefined;
   }
@@ -111,13 +111,16 @@ function checkedToken(value: unknown, who: string): string {
   throw new AuthenticationError(`${who} a signed token (JWT) as text, such as eyJ….eyJ….…`);
 }
 
-/** When a token ends, in milliseconds since 1970; 0 if it does not say so. Brokers check it, not the client. */
+/**
+ * Returns the expiry time of a token in milliseconds since the epoch, or 0 if the token has none. Only brokers enforce
+ * it.
+ */
 function endOf(token: string): number {
   const { exp } = claimsOf(token);
   return typeof exp === 'number' ? exp * 1_000 : 0;
 }
 
-/** What the token says of itself, for errors. */
+/** Describes the claims of the token, for error messages. */
 export function describeToken(token: string): string {
   const { sub, iss, aud, exp } = claimsOf(token);
   const end = new Date(Number(exp) * 1_000);

@@ -8,7 +8,7 @@ import type { LogIn } from './login.ts';
 
 export type Protocol = 'naru' | 'kafka';
 
-/** The protocols that the parts of one client have recognized, by their `bootstrap.servers`. */
+/** The protocols that the producers, consumers and admins of one client have detected, by `bootstrap.servers`. */
 export type KnownProtocols = Map<string, Protocol>;
 
 /** Opens channels in one protocol. */
@@ -44,13 +44,13 @@ export class Transport implements Connector<RpcChannel> {
     else if (runtime.network.kind === 'simulated') this.#protocol = 'naru';
   }
 
-  /** Undefined until a broker has answered. It never changes afterwards. */
+  /** Undefined until a broker has responded. The protocol never changes afterwards. */
   get protocol(): Protocol | undefined {
     this.#protocol ??= this.#known.get(this.#servers);
     return this.#protocol;
   }
 
-  /** A channel in Kafka's protocol has several connections, and logs in on each of them by itself. */
+  /** A channel in Kafka's protocol has several connections, and authenticates each of them itself. */
   connect(address: Address, timeoutMs: number): Promise<RpcChannel> {
     if (this.protocol === 'naru') return this.#rpc.connect(address, { timeoutMs });
     return this.protocol === 'kafka' ? this.#connectKafka(address, timeoutMs) : this.#recognize(address, timeoutMs);
@@ -67,8 +67,9 @@ export class Transport implements Connector<RpcChannel> {
   }
 
   /**
-   * gRPC comes first, so that Naru's clients pay nothing. Kafka closes such a connection. So does a Naru broker that
-   * restarts, which speaks Kafka's protocol as well. So gRPC gets a second attempt once the broker has answered.
+   * Detects the protocol. gRPC is tried first, so that detection is free with a Naru cluster. Kafka closes a gRPC
+   * connection, but so does a restarting Naru broker, which also speaks Kafka's protocol. gRPC is therefore tried a
+   * second time after the broker has responded.
    */
   async #recognize(address: Address, timeoutMs: number): Promise<RpcChannel> {
     let attempt = await this.#tryGrpc(address, timeoutMs);
@@ -79,12 +80,14 @@ export class Transport implements Connector<RpcChannel> {
     if (this.protocol === undefined) this.#known.set(this.#servers, attempt instanceof RpcError ? 'kafka' : 'naru');
     if (attempt instanceof RpcError) return this.connect(address, timeoutMs);
     if (this.protocol === 'naru') return attempt;
-    // An attempt at the same time has decided otherwise.
+    // A concurrent attempt has detected the other protocol.
     void attempt.close();
     return this.connect(address, timeoutMs);
   }
 
-  /** Returns the error if the server accepted the connection and closed it without an answer. Throws all others. */
+  /**
+   * Returns the error if the server accepted the connection and closed it without a response. Throws all other errors.
+   */
   async #tryGrpc(address: Address, timeoutMs: number): Promise<RpcChannel | RpcError> {
     const { clock } = this.#settings.runtime;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -109,7 +112,7 @@ export class Transport implements Connector<RpcChannel> {
   }
 }
 
-/** TCP and TLS have not failed. */
+/** Whether the TCP connection and the TLS handshake succeeded. */
 function wasAccepted({ cause }: RpcError): boolean {
   if (!(cause instanceof NetworkError)) return true;
   return (cause.cause as { readonly code?: unknown } | undefined)?.code === 'CLOSED_AFTER_HANDSHAKE';

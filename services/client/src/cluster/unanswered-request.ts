@@ -3,7 +3,7 @@ import { DisconnectError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import type { MetadataCache } from './metadata-cache.ts';
 
-/** The functions of a `Cluster` that are needed here. */
+/** The parts of a `Cluster` that this module needs. */
 interface LeaderLookup {
   readonly runtime: Pick<Runtime, 'timers'>;
   nowMs(): number;
@@ -11,18 +11,18 @@ interface LeaderLookup {
 }
 
 /**
- * When an answer is late by this time, the client asks other brokers whether this one still leads. A broker that is
- * frozen or disconnected does not answer, and waiting for `request.timeout.ms` would cost half a minute.
+ * When a response is overdue by this time, the client asks other brokers whether the broker is still the leader. A
+ * frozen or disconnected broker does not respond, and waiting for `request.timeout.ms` would take half a minute.
  */
 const lateAfterMs = 2_000;
 const checkIntervalMs = 500;
 
-/** A request that was not answered yet. Tells whether it still makes sense to wait for the answer. */
+/** A request in flight. Determines whether waiting for the response is still useful. */
 export class UnansweredRequest {
   #nextCheckMs: number;
   #isLate = false;
 
-  /** `dueMs`: monotonic time by which an answer normally arrives. */
+  /** `dueMs` is the monotonic time by which the response normally arrives. */
   constructor(dueMs: number) {
     this.#nextCheckMs = dueMs + lateAfterMs;
   }
@@ -32,14 +32,14 @@ export class UnansweredRequest {
     return this.#nextCheckMs;
   }
 
-  /** Whether the answer is late. */
+  /** Whether the response is overdue. */
   get isLate(): boolean {
     return this.#isLate;
   }
 
   /**
-   * Returns true when every partition of the request has another leader by now, so that waiting makes no sense.
-   * Requests fresh metadata when a check is due.
+   * Returns true if every partition of the request now has a different leader, so that waiting is pointless. Requests
+   * fresh metadata when a check is due.
    */
   isReplaced(cluster: LeaderLookup, brokerId: number, partitions: readonly TopicPartition[]): boolean {
     if (cluster.nowMs() >= this.#nextCheckMs) {
@@ -56,9 +56,9 @@ export class UnansweredRequest {
 }
 
 /**
- * Ends an attempt whose answer is late as soon as the metadata names another broker for it. A frozen controller does
- * not answer, and its successor is elected long before `request.timeout.ms` has passed. `responsible` returns the id of
- * the broker that should answer now, or undefined if it is unknown.
+ * Cancels an overdue attempt as soon as the metadata names a different broker for it. A frozen controller does not
+ * respond, and its successor is elected long before `request.timeout.ms` elapses. `responsible` returns the id of the
+ * broker that is now responsible, or undefined if that broker is unknown.
  */
 export async function unlessReplaced<Response>(
   cluster: Pick<LeaderLookup, 'runtime' | 'metadata'>,

@@ -9,7 +9,7 @@ interface Waiter {
 export interface WaitOptions {
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
-  /** Makes the error for a passed deadline. */
+  /** Creates the error that is thrown at the deadline. */
   readonly timeoutError: () => Error;
   readonly signal?: AbortSignal | undefined;
 }

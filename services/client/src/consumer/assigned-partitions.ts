@@ -12,14 +12,17 @@ export interface UnprocessedRecord {
 }
 
 export interface AssignedPartitionsParts<K, V> {
-  /** Sets the start position of a partition that has no committed offset, or has lost its position for `reason`. */
+  /**
+   * Sets the start position of a partition that has no committed offset, or that has lost its position because of
+   * `reason`.
+   */
   readonly begin: (state: PartitionState<K, V>, reason?: string) => void;
   readonly firstUnprocessed: (topic: string, partition: number) => UnprocessedRecord | undefined;
   /** Discards polled records of the partition that were not delivered yet. */
   readonly drop: (topic: string, partition: number) => void;
-  /** A partition needs the group's committed offset again. */
+  /** Called when a partition needs the group's committed offset again. */
   readonly loadCommitted: () => void;
-  /** The assignment or a position changed: there may be something to fetch. */
+  /** Called when the assignment or a position has changed, so that a fetch may be needed. */
   readonly onChange: () => void;
 }
 
@@ -28,7 +31,7 @@ export class AssignedPartitions<K, V> {
   readonly #cluster: Cluster;
   readonly #parts: AssignedPartitionsParts<K, V>;
   #states = new Map<string, PartitionState<K, V>>();
-  /** Paused partitions that a rebalance revoked. If the next assignment returns them, they stay paused. */
+  /** Paused partitions that a rebalance has revoked. They remain paused if the next assignment contains them. */
   #pausedBefore: ReadonlySet<string> = new Set();
 
   constructor(cluster: Cluster, parts: AssignedPartitionsParts<K, V>) {
@@ -52,7 +55,9 @@ export class AssignedPartitions<K, V> {
     return this.#states.get(partitionKey(topic, partition));
   }
 
-  /** Moves to an offset that the application has chosen, in whichever topic has the name now. */
+  /**
+   * Moves to an offset that the application has chosen. The offset refers to the topic that currently has this name.
+   */
   seek(partition: TopicPartition, offset: number): void {
     const state = this.get(partition);
     state.seek(offset);
@@ -71,8 +76,8 @@ export class AssignedPartitions<K, V> {
   }
 
   /**
-   * Partitions that stay keep their state. Added ones start at the group's committed offset (`awaitCommitted`), or
-   * where `begin` says.
+   * Retained partitions keep their state. Added partitions start at the group's committed offset (`awaitCommitted`), or
+   * at the position that `begin` sets.
    */
   replace(partitions: readonly TopicPartition[], awaitCommitted: boolean): void {
     const next = new Map<string, PartitionState<K, V>>();
@@ -95,7 +100,9 @@ export class AssignedPartitions<K, V> {
     this.#parts.onChange();
   }
 
-  /** Partitions that are paused now stay paused if the next assignment contains them. Later assignments forget it. */
+  /**
+   * Currently paused partitions remain paused if the next assignment contains them. Later assignments are not affected.
+   */
   rememberPaused(): void {
     this.#pausedBefore = new Set([...this.#states].filter(([, state]) => state.isPaused).map(([key]) => key));
   }
@@ -104,9 +111,7 @@ export class AssignedPartitions<K, V> {
     this.#pausedBefore = new Set();
   }
 
-  /**
-   * Marks everything that was delivered so far as processed, except from the record that `firstUnprocessed` returns.
-   */
+  /** Marks all delivered records as processed, up to the record that `firstUnprocessed` returns. */
   markProcessed(firstUnprocessed = this.#parts.firstUnprocessed): void {
     for (const state of this.#states.values()) {
       if (!state.hasPosition) continue;
@@ -117,8 +122,7 @@ export class AssignedPartitions<K, V> {
   }
 
   /**
-   * The offsets of these partitions up to which the application has processed records, where the group does not have
-   * them yet.
+   * Returns the offsets up to which the application has processed these partitions, unless they are already committed.
    */
   processed(partitions: readonly TopicPartition[]): OffsetToCommit[] {
     const offsets: OffsetToCommit[] = [];
@@ -131,7 +135,7 @@ export class AssignedPartitions<K, V> {
     return offsets;
   }
 
-  /** The offsets after all records that were delivered so far, of all partitions. */
+  /** Returns, for every partition, the offset after the last delivered record. */
   positions(): OffsetToCommit[] {
     const offsets: OffsetToCommit[] = [];
     for (const { topic, partition, hasPosition, position, positionEpoch } of this.#states.values()) {
@@ -148,8 +152,8 @@ export class AssignedPartitions<K, V> {
       const state = this.find(topic, partition);
       if (state === undefined || state.isOfFormerTopic(Number(offset))) continue;
       state.committed = Number(offset);
-      // Committing an offset says that the application has processed the records before it: an automatic commit must
-      // not commit an earlier one.
+      // Committing an offset declares the records before it processed, so an automatic commit must not commit an
+      // earlier offset.
       if (state.committed <= state.processed) continue;
       state.processed = state.committed;
       state.processedEpoch = leaderEpoch ?? -1;
@@ -157,7 +161,7 @@ export class AssignedPartitions<K, V> {
   }
 
   /**
-   * Returns these partitions to their committed offsets; those without one to the offset that is given here.
+   * Rewinds these partitions to their committed offsets. A partition without a committed offset uses the given offset.
    */
   restart(partitions: ReadonlyMap<string, number>): void {
     for (const [key, offset] of partitions) {

@@ -7,7 +7,7 @@ import type { PartitionState } from './partition-state.ts';
 export class BufferedRecords<K, V> {
   readonly #partitions: () => Iterable<PartitionState<K, V>>;
   #turn = 0;
-  /** The last `take` returned early because it had skipped too many records: there are more. */
+  /** True if the last `take` returned early after skipping too many records, so that more records are available. */
   isInterrupted = false;
 
   constructor(partitions: () => Iterable<PartitionState<K, V>>) {
@@ -31,8 +31,8 @@ export class BufferedRecords<K, V> {
       if (records.length > before) readPartitions++;
       if (state.failure !== undefined && failure === undefined && records.length === 0) {
         failure = state.failure;
-        // Errors of the reset policy `none` and non-retriable errors of the broker stay until the application seeks.
-        // All others are retried.
+        // Errors of the reset policy `none` and non-retriable broker errors persist until the application seeks. All
+        // other errors are retried.
         if (state.reset === undefined) state.failure = undefined;
       }
     }
@@ -42,7 +42,7 @@ export class BufferedRecords<K, V> {
   }
 }
 
-/** Returns true when it stopped early. */
+/** Returns true if reading stopped early. */
 function read<K, V>(
   state: PartitionState<K, V>,
   into: ConsumerRecord<K, V>[],

@@ -1,8 +1,8 @@
 import { IllegalStateError, InvalidTopicError } from '../errors.ts';
 
 /**
- * Throws for arguments that cannot be subscribed to: a single string would be taken as a list of letters, and the
- * consumer would wait forever for a topic with an invalid name.
+ * Throws for an invalid subscription. A single string would be treated as a list of letters, and the consumer would
+ * wait forever for a topic with an invalid name.
  */
 export function checkTopics(topics: readonly string[] | RegExp): void {
   if (topics instanceof RegExp) return;

@@ -5,7 +5,7 @@ import type { ConsumerGroup } from './groups/consumer-group.ts';
 import { until } from './groups/processed-commits.ts';
 
 export const closeTimeoutMs = 30_000;
-/** How long `close` waits for a loop to commit its current records. Afterwards their commit would be refused. */
+/** How long `close` waits for a loop to commit its current records. A later commit would be rejected. */
 const loopFinishMs = 5_000;
 
 /** The steps of closing that other parts of the consumer perform. */
@@ -24,7 +24,9 @@ export class ConsumerLifecycle {
   readonly #config: ConsumerConfig;
   readonly #steps: ClosingSteps;
   #isClosed = false;
-  /** The consumer has left its group. Between `close` and this, the rebalance listener is called and may commit. */
+  /**
+   * True once the consumer has left its group. Until then, `close` may call the rebalance listener, which may commit.
+   */
   #hasLeft = false;
   #closed: Promise<void> | undefined;
 

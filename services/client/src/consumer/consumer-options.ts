@@ -35,7 +35,7 @@ export interface ConsumerCloseOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Called when a commit has ended. `error` is undefined when the offsets were committed. */
+/** Called when a commit completes. `error` is undefined if the offsets were committed. */
 export type CommitCallback = (error: KafkaError | undefined, offsets: readonly OffsetToCommit[]) => void;
 
 /** The parts of a consumer that are not settings. */

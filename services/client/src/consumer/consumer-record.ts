@@ -5,9 +5,9 @@ import type { TopicPartition } from '../topic-partition.ts';
 export type ConsumedHeader = readonly [name: string, value: Buffer | null];
 
 /**
- * A consumed record. Without deserializers, `key` and `value` are views of the fetched bytes, not copies: a retained
- * record keeps the whole fetch answer in memory (about `max.partition.fetch.bytes`). Copy what lives long:
- * `Buffer.from(record.value)`.
+ * A consumed record. Without deserializers, `key` and `value` are views of the fetched bytes rather than copies, so a
+ * retained record keeps the whole fetch response in memory (about `max.partition.fetch.bytes`). Copy long-lived data
+ * with `Buffer.from(record.value)`.
  */
 export interface ConsumerRecord<K = Buffer, V = Buffer> extends TopicPartition {
   readonly offset: bigint;
@@ -16,13 +16,13 @@ export interface ConsumerRecord<K = Buffer, V = Buffer> extends TopicPartition {
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
   readonly key: K | null;
   readonly value: V | null;
-  /** In the order in which they were written; names may repeat. */
+  /** The headers in the order in which they were written. Names may repeat. */
   readonly headers: readonly ConsumedHeader[];
   /** Epoch of the leader that wrote the record. */
   readonly leaderEpoch: number;
   /**
-   * Set when `onDeserializationError` is `raw` and the record could not be deserialized: `key` and `value` are bytes
-   * then.
+   * Set if `onDeserializationError` is `raw` and the record could not be deserialized. `key` and `value` are then
+   * bytes.
    */
   readonly error?: RecordDeserializationError;
 }
@@ -32,7 +32,7 @@ export class RecordDeserializationError extends SerializationError {
   declare readonly topic: string;
   declare readonly partition: number;
   readonly offset: bigint;
-  /** The part that the deserializer failed for; undefined when the record itself could not be read. */
+  /** The part that could not be deserialized; undefined if the record itself could not be read. */
   readonly origin: 'key' | 'value' | undefined;
   /** The record with key and value as bytes; undefined when it could not be read. */
   readonly record: ConsumerRecord | undefined;
@@ -51,14 +51,14 @@ export class RecordDeserializationError extends SerializationError {
 /** Records of one partition, in order. */
 export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {
   readonly records: readonly ConsumerRecord<K, V>[];
-  /** End of the readable records, as of the fetch answer that returned the last record. */
+  /** The end of the readable records, as of the fetch response that returned the last record. */
   readonly highWatermark: bigint;
   /** Commits the offset after the batch's last record. Throws the errors of `commitSync`. */
   commit(): Promise<void>;
 }
 
 /**
- * Creates the application's record from the fetched one; undefined skips the record. Throws
+ * Converts a fetched record to the application's record, or returns undefined to skip it. Throws
  * `RecordDeserializationError`.
  */
 export interface Deserializers<K, V> {

@@ -165,7 +165,7 @@ describe('fetch-ahead', () => {
     consumer.assign([tp()]);
     await cluster.run(consumer.poll(1_000));
     await cluster.simulation.runFor(2_000);
-    // One answer is being processed and one is buffered. Nothing more is fetched until the application continues.
+    // One response is being processed and one is buffered. Nothing more is fetched until the application continues.
     expect(cluster.fetched).toHaveLength(2);
     expect(valuesOf(await readCount(cluster, consumer, 999))).toEqual(numbers(1, 1_000));
   });
@@ -216,7 +216,7 @@ describe('seek', () => {
     consumer.seek(tp(), from);
     await cluster.simulation.runUntil(() => cluster.fetched.length === 1);
     consumer.seek(tp(), to);
-    // The answer for the old position arrives first in one case, and last in the other.
+    // The response for the old position arrives first in one case, and last in the other.
     if (to < from) cluster.onFetch = () => ({ kind: 'answer', delayMs: 400 });
     expect(valuesOf(await readCount(cluster, consumer, 100 - to))).toEqual(numbers(to, 100));
     await cluster.simulation.runFor(1_000);

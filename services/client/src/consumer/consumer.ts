@@ -32,14 +32,14 @@ import { RecordDelivery } from './record-delivery.ts';
 import type { ExactlyOnceOptions, RecordHandler, RunOptions, TransactionalHandler } from './record-runner.ts';
 
 /**
- * Reads records, either of the partitions that its group assigns (`subscribe`) or of given partitions (`assign`).
- * Connects at the first call that needs the cluster. Concurrent polls are not allowed: a second `poll` throws
- * `IllegalStateError` while one is waiting.
+ * Reads records from the partitions that its group assigns (`subscribe`) or from explicitly assigned partitions
+ * (`assign`). The consumer connects on the first call that needs the cluster. Concurrent polls are not allowed, so a
+ * second `poll` throws `IllegalStateError` while the first is waiting.
  *
- * The path of a record: a `Fetcher` keeps fetches open at the leaders; the bytes of an answer wait in the partition's
- * buffer; `poll` decodes them batch by batch into records and moves the position.
+ * A `Fetcher` keeps fetch requests in flight at the leaders and buffers the responses by partition. `poll` decodes the
+ * buffered bytes batch by batch and advances the position.
  *
- * A record counts as processed when the application asks for more records after receiving it. Automatic commits include
+ * A record counts as processed when the application requests more records after receiving it. Automatic commits include
  * only processed records.
  */
 export class Consumer<K = Buffer, V = Buffer> {
@@ -88,9 +88,9 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Joins the group `group.id`, which shares the partitions of these topics, or of all topics that match the pattern,
-   * among its members. Replaces an earlier subscription. Takes effect with the next poll or iteration. Throws
-   * `IllegalStateError` while partitions are assigned with `assign`.
+   * Joins the group `group.id` and subscribes to these topics, or to all topics that match the pattern. The group
+   * distributes the partitions among its members. The call replaces an earlier subscription and takes effect with the
+   * next poll or iteration. Throws `IllegalStateError` while partitions are assigned with `assign`.
    */
   subscribe(topics: readonly string[] | RegExp, listener?: RebalanceListener): void {
     this.#lifecycle.checkOpen();
@@ -108,8 +108,8 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Joins a classic group again. The group rebalances if this member is the leader or the user data of its assignor has
-   * changed. With `group.protocol=consumer` only a heartbeat is sent. Does nothing without a subscription.
+   * Rejoins a classic group. The group rebalances if this member is the leader or if the user data of its assignor has
+   * changed. With `group.protocol=consumer`, only a heartbeat is sent. Has no effect without a subscription.
    */
   enforceRebalance(reason = 'the application asked for a rebalance'): void {
     this.#needGroup('enforceRebalance').enforceRebalance(reason);
@@ -127,9 +127,9 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Assigns these partitions, without group management. Replaces the earlier assignment. Partitions that stay keep
-   * their position. Added ones start at the group's committed offset if there is a `group.id`, otherwise where
-   * `auto.offset.reset` says, unless `seek` is called first.
+   * Assigns these partitions without group management, replacing the earlier assignment. Retained partitions keep their
+   * position. Unless `seek` is called first, added partitions start at the group's committed offset if there is a
+   * `group.id`, and otherwise according to `auto.offset.reset`.
    */
   assign(partitions: readonly TopicPartition[]): void {
     this.#lifecycle.checkOpen();
@@ -142,7 +142,7 @@ export class Consumer<K = Buffer, V = Buffer> {
     return this.#partitions.list();
   }
 
-  /** Returns the subscribed topics; for a pattern, the topics that match it now. */
+  /** Returns the subscribed topics. For a pattern, returns the topics that currently match it. */
   subscription(): readonly string[] {
     return this.#group?.subscription ?? [];
   }
@@ -153,24 +153,24 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Sets the position: the next record is the one at `offset`, or the first one after it. Records that were fetched
-   * ahead are discarded.
+   * Sets the position, so that the next record is the first record at or after `offset`. Prefetched records are
+   * discarded.
    */
   seek(partition: TopicPartition, offset: bigint | number): void {
     this.#positions.seek(partition, offset);
   }
 
   /**
-   * Moves to the first record of these partitions; without partitions, or with an empty list, of all assigned ones. The
-   * offset is looked up when it is needed.
+   * Moves to the first record of these partitions, or of all assigned partitions if the list is empty or omitted. The
+   * offset is looked up lazily.
    */
   seekToBeginning(partitions: readonly TopicPartition[] = []): void {
     this.#positions.reset('seekToBeginning', partitions, 'earliest');
   }
 
   /**
-   * Moves to the end of these partitions, so that the next record is one that is written from now on; without
-   * partitions, or with an empty list, of all assigned ones.
+   * Moves to the end of these partitions, or of all assigned partitions if the list is empty or omitted. The consumer
+   * then reads only new records.
    */
   seekToEnd(partitions: readonly TopicPartition[] = []): void {
     this.#positions.reset('seekToEnd', partitions, 'latest');
@@ -185,14 +185,14 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Stops returning records of these partitions; without an argument, of all assigned ones. Records that were fetched
-   * already are kept. Partitions stay paused when a rebalance leaves them with this consumer.
+   * Stops returning records from these partitions, or from all assigned partitions by default. Records that were
+   * already fetched are kept. A partition remains paused if the consumer retains it in a rebalance.
    */
   pause(partitions: readonly TopicPartition[] = this.assignment()): void {
     this.#positions.pause(partitions);
   }
 
-  /** Resumes these partitions; without an argument, all assigned ones. */
+  /** Resumes these partitions, or all assigned partitions by default. */
   resume(partitions: readonly TopicPartition[] = this.assignment()): void {
     this.#positions.resume(partitions);
   }
@@ -252,19 +252,21 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Returns up to `max.poll.records` records, in order within each partition. Waits up to `timeoutMs` milliseconds for
-   * the first one, then returns an empty array. Rebalances happen during this call, and a slow rebalance listener
-   * extends it. Throws the error of a partition after all records before it were returned (`OffsetOutOfRangeError`,
-   * `NoOffsetForPartitionError`, `RecordDeserializationError`, …), errors that end the group membership, `WakeupError`
-   * or the signal's reason.
+   * Returns up to `max.poll.records` records, in order within each partition. Returns an empty array if no record
+   * arrives within `timeoutMs` milliseconds. Rebalances take place during this call, and a slow rebalance listener
+   * prolongs it.
+   *
+   * The error of a partition (`OffsetOutOfRangeError`, `NoOffsetForPartitionError`, `RecordDeserializationError`, …) is
+   * thrown after all preceding records have been returned. Also throws errors that end the group membership,
+   * `WakeupError`, and the signal's reason.
    */
   poll(timeoutMs: number, options: DecodingPollOptions = {}): Promise<ConsumerRecord<K, V>[]> {
     return this.#delivery.poll(timeoutMs, options);
   }
 
   /**
-   * Iterates over the records until the consumer is closed. Leaving the loop loses no record: the next iteration or
-   * poll continues with the next one.
+   * Iterates over the records until the consumer is closed. Leaving the loop loses no records, because the next
+   * iteration or poll continues with the next record.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord<K, V>> {
     return this.records();
@@ -275,24 +277,24 @@ export class Consumer<K = Buffer, V = Buffer> {
     return this.#delivery.records(options);
   }
 
-  /** Iterates over batches of records, each of one partition, until the consumer is closed. */
+  /** Iterates over batches of records until the consumer is closed. Each batch belongs to one partition. */
   batches(options: BatchesOptions = {}): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
     this.#lifecycle.checkOpen();
     return this.#delivery.batches(options, (offsets) => this.commitSync(offsets));
   }
 
   /**
-   * Calls the handler for every record, and commits its results and the offset of the record in one transaction of the
-   * producer. So results are written exactly once for readers with `read_committed`, whatever fails. A transaction
-   * contains the records of about 100 ms. It is repeated after errors that pass; the handler may get a record again
-   * then. Needs `enable.auto.commit=false`.
+   * Calls the handler for every record, and commits the handler's output and the record's offset in one transaction of
+   * the producer. Consumers with `read_committed` therefore see the output exactly once, despite any failure. A
+   * transaction covers about 100 ms of processing. It is retried after transient errors, in which case the handler may
+   * receive a record again. Requires `enable.auto.commit=false`.
    */
   run<PK, PV>(options: ExactlyOnceOptions<PK, PV>, handler: TransactionalHandler<K, V, PK, PV>): Promise<void>;
   /**
-   * Calls the handler for every record, up to `concurrency` at once, until the signal aborts or the consumer is closed.
-   * Order is kept within a partition or a key. A record is processed when its handler has resolved. With
-   * `enable.auto.commit` the offsets of processed records are committed, at the latest when `run` ends. Throws a
-   * handler's error when no attempts are left and there is no `deadLetter`, and the errors of `poll`.
+   * Calls the handler for every record until the signal aborts or the consumer is closed. Up to `concurrency` calls run
+   * concurrently, and order is preserved within a partition or a key. A record is processed when its handler has
+   * resolved. With `enable.auto.commit`, the offsets of processed records are committed no later than when `run` ends.
+   * Throws the errors of `poll`, and the handler's error if no attempts remain and there is no `deadLetter`.
    */
   run(options: RunOptions<K, V>, handler: RecordHandler<K, V>): Promise<void>;
   run(
@@ -307,7 +309,7 @@ export class Consumer<K = Buffer, V = Buffer> {
     this.#delivery.polling.interrupt();
   }
 
-  /** Numbers of records that could not be deserialized and did not end the poll. */
+  /** The numbers of records that could not be deserialized and were skipped or returned as bytes. */
   get counters(): Readonly<DeserializationCounters> {
     return this.#parts.deserializers.counters;
   }
@@ -363,10 +365,11 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   /**
    * Ends a waiting poll and all loops over this consumer. With `enable.auto.commit`, the offsets of processed records
-   * are committed. Without it, a loop may first finish and commit its current records, for up to 5 s. Then the
-   * rebalance listener is called, and the consumer leaves the group and closes its connections. The records of the last
-   * poll do not count as processed, because an error may be the reason for closing: call `commitSync()` first if they
-   * are.
+   * are committed. Without it, a loop has up to 5 s to finish and commit its current records. Then the rebalance
+   * listener is called, and the consumer leaves the group and closes its connections.
+   *
+   * The records of the last poll do not count as processed, because the application may be closing after an error. If
+   * they were processed, call `commitSync()` first.
    */
   async close(options: ConsumerCloseOptions = {}): Promise<void> {
     checkOptions('close', options);

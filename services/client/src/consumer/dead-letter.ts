@@ -5,7 +5,7 @@ import type { RecordBytes } from './deserialization.ts';
 import { type DeadLetterWriter, describeError } from './record-runner.ts';
 
 /**
- * Writes a record as it was consumed, with headers for its origin and the error. `bytesOf` returns the bytes of a
+ * Writes a record unchanged, with additional headers for its origin and the error. `bytesOf` returns the bytes of a
  * deserialized record.
  */
 export function deadLetterWriter<K, V>(

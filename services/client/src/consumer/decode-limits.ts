@@ -3,20 +3,20 @@ import type { PollOptions } from './consumer-options.ts';
 
 /** Options of `poll`. */
 export interface DecodingPollOptions extends PollOptions {
-  /** For topics whose producers are not trusted: a small compressed batch can decode to 128 MiB. */
+  /** Protects against untrusted producers. A small compressed batch can decode to 128 MiB. */
   readonly decodeLimits?: DecodeLimits | undefined;
 }
 
-/** Limits for the decoded size of batches: their decompressed bytes, plus 64 bytes for each record and header. */
+/** Limits on the decoded size of batches, which is their decompressed size plus 64 bytes for each record and header. */
 export interface DecodeLimits {
   /**
-   * Decoding a larger batch is stopped, and its records fail with a `RecordDeserializationError`. Twelve times the size
-   * of a batch is always allowed.
+   * The records of a larger batch fail with a `RecordDeserializationError`. A decoded size of up to twelve times the
+   * size of the batch is always allowed.
    */
   readonly batchBytes: number;
-  /** When it has decoded this much, the poll begins no further batch and returns, possibly without records. */
+  /** After decoding this many bytes, the poll starts no further batch and returns, possibly without records. */
   readonly pollBytes: number;
-  /** Called when the poll ends, also with an error, with the bytes that it has decompressed. */
+  /** Called with the number of decompressed bytes when the poll returns or throws. */
   readonly onDecompressed?: ((bytes: number) => void) | undefined;
 }
 

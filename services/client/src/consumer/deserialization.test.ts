@@ -90,7 +90,7 @@ test('skip: many consecutive records are skipped in steps, so that heartbeats ar
   await cluster.run(consumer.poll(5_000));
   let before = 0;
   cluster.simulation.afterEvent(() => {
-    // An answer that arrives may wake the poll once more in the same event.
+    // An arriving response may wake the poll once more in the same event.
     expect(consumer.counters.skippedRecords - before).toBeLessThanOrEqual(2 * skippedRecordsMax);
     before = consumer.counters.skippedRecords;
   });

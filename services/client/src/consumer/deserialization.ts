@@ -4,15 +4,15 @@ import type { Deserializer } from '../serialization/serde.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 
 /**
- * What happens to a record whose key or value cannot be deserialized:
- * - `fail`: `poll` or the iteration throws `RecordDeserializationError`. The position stays at the record; `seek` can
- *   move past it.
+ * Determines how a record is handled if its key or value cannot be deserialized:
+ * - `fail`: `poll` or the iteration throws `RecordDeserializationError`. The position stays at the record, and `seek`
+ *   can move past it.
  * - `skip`: the record is skipped and counted.
- * - `raw`: the record is returned with key and value as bytes, and the error in `error`.
+ * - `raw`: the record is returned with its key and value as bytes, and with the error in `error`.
  */
 export type DeserializationPolicy = 'fail' | 'skip' | 'raw';
 
-/** Called for each record that cannot be deserialized; returns what happens to it. Must not throw. */
+/** Called for each record that cannot be deserialized. Returns the policy for that record, and must not throw. */
 export type DeserializationErrorHandler = (error: RecordDeserializationError) => DeserializationPolicy;
 
 /** Counters since the consumer was created. */
@@ -24,8 +24,8 @@ export interface DeserializationCounters {
 }
 
 /**
- * The first skipped records are logged one by one, later ones only occasionally: a topic full of them must not flood
- * the log.
+ * The first skipped records are logged individually and later records only occasionally, so that they cannot flood the
+ * log.
  */
 const skipsLogged = 10;
 const skipsLoggedEvery = 1_000;
@@ -44,7 +44,8 @@ export class PolicedDeserializers<K, V> implements Deserializers<K, V> {
   readonly #name: { readonly clientId: string; readonly groupId: string };
   readonly counters: DeserializationCounters = { skippedRecords: 0, rawRecords: 0 };
   /**
-   * Bytes of the records that were returned since `keepBytes`, for as long as the application references these records.
+   * The bytes of the records returned since `keepBytes`. They are kept as long as the application references the
+   * records.
    */
   #bytes: WeakMap<object, RecordBytes> | undefined;
 

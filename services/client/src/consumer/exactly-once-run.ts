@@ -19,19 +19,19 @@ import type { HandlerRunsParts } from './handler-runs-parts.ts';
 import { iterationPollMs } from './poll-loop.ts';
 import { type ExactlyOnceOptions, RecordRunner, type TransactionalHandler } from './record-runner.ts';
 
-/** What the consumer must know of the records that are being processed. */
+/** Keeps the consumer informed about the records that are being processed. */
 export interface RunnerHost<K, V> {
   readonly begin: (runner: RecordRunner<K, V>) => void;
-  /** Unprocessed records are read again. */
+  /** Rewinds the consumer, so that unprocessed records are read again. */
   readonly end: () => void;
 }
 
-/** The records of a transaction are handled in about this time, unless the commit takes longer. */
+/** The target time for handling the records of one transaction, unless the commit takes longer. */
 const targetMs = 100;
-/** No handler starts when this part of `transaction.timeout.ms` is over. */
+/** No handler starts after this fraction of `transaction.timeout.ms` has elapsed. */
 const timeoutShare = 0.5;
 
-/** Errors that a repetition of the same work can avoid, although they are not retriable by themselves. */
+/** Errors that are not retriable themselves, but that may not recur when the whole transaction is repeated. */
 const passing: ReadonlySet<number> = new Set([
   errorCodes.ILLEGAL_GENERATION,
   errorCodes.UNKNOWN_MEMBER_ID,
@@ -46,9 +46,9 @@ const passing: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Reads, processes and writes in transactions: the results of some records and the offsets behind them are committed
- * together. After an abort, the consumer continues at the committed offsets. Between two transactions it polls, so that
- * partitions never move while their records are being processed.
+ * Reads, processes and writes in transactions. The output for a set of records is committed together with the offsets
+ * after those records. After an abort, the consumer resumes at the committed offsets. The run polls only between
+ * transactions, so partitions never move while their records are being processed.
  */
 export class ExactlyOnceRun<K, V> {
   readonly #parts: HandlerRunsParts<K, V>;
@@ -56,7 +56,7 @@ export class ExactlyOnceRun<K, V> {
   readonly #handler: TransactionalHandler<K, V>;
   readonly #host: RunnerHost<K, V>;
   readonly #group: ConsumerGroup;
-  /** Grows and shrinks, so that results are visible soon, and commits take a small part of the time. */
+  /** Adapts to the load, so that results become visible quickly and commits take only a small share of the time. */
   #recordsMax = 1;
   #attempt = 1;
 
@@ -81,7 +81,8 @@ export class ExactlyOnceRun<K, V> {
   async run(): Promise<void> {
     const { signal, exactlyOnce } = this.#options;
     while (!signal?.aborted && !this.#parts.isClosed()) {
-      // At the start and after an unknown end, a transaction may be open. The committed offsets are known when it ends.
+      // At the start and after an unknown outcome, a transaction may be open. The committed offsets are known only once
+      // it ends.
       if (!(await this.#tryAgain(() => exactlyOnce.initTransactions()))) continue;
       const records = await this.#poll();
       if (records === undefined) return;
@@ -101,7 +102,7 @@ export class ExactlyOnceRun<K, V> {
     }
   }
 
-  /** Returns false after an error that the next attempt may not have. */
+  /** Returns false after a transient error. */
   async #tryAgain(work: () => Promise<void>): Promise<boolean> {
     const { cluster, isClosed } = this.#parts;
     const { retry, signal } = this.#options;
@@ -109,7 +110,7 @@ export class ExactlyOnceRun<K, V> {
       await work();
       return true;
     } catch (error) {
-      // Closing the client ends the producer as well.
+      // Closing the client closes the producer as well.
       if (isClosed() && error instanceof KafkaError) return false;
       const attempt = this.#attempt++;
       if (!isPassing(error) && attempt >= (retry?.attempts ?? 1)) throw error;
@@ -134,7 +135,7 @@ export class ExactlyOnceRun<K, V> {
         const { identity } = this.#group;
         const isSameMember = identity.memberId === memberId && identity.life === life;
         if (!isSameMember) throw new CommitFailedError('the group has removed this member meanwhile');
-        // The commit waits for it together with the records.
+        // The commit waits for the offsets together with the records.
         const group = { groupId: this.#parts.config['group.id'], ...identity };
         void transaction.sendOffsets(this.#offsetsAfter(records), group);
       });
@@ -150,13 +151,13 @@ export class ExactlyOnceRun<K, V> {
     this.#adapt(records.length, handledMs - beganMs, cluster.nowMs() - handledMs);
   }
 
-  /** The more time a commit takes, the more records share it. */
+  /** The longer a commit takes, the more records a transaction contains. */
   #adapt(count: number, handlingMs: number, commitMs: number): void {
     const fitting = Math.ceil((count * Math.max(targetMs, commitMs)) / Math.max(1, handlingMs));
     this.#recordsMax = Math.min(2 * this.#recordsMax, fitting, this.#parts.config['max.poll.records']);
   }
 
-  /** Resolves when the handlers have ended. If their time is over, the next transaction gets the other records. */
+  /** Resolves when the handlers have finished. If time runs out, the remaining records move to the next transaction. */
   async #handle(records: readonly ConsumerRecord<K, V>[], transaction: Transaction<unknown, unknown>): Promise<void> {
     const { cluster, isClosed } = this.#parts;
     const { concurrency, orderBy, signal: ownSignal } = this.#options;

@@ -6,14 +6,14 @@ import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { FetchSession, PartitionState } from './partition-state.ts';
 
-/** A fetch that was not answered yet. */
+/** A fetch request in flight. */
 export interface OpenFetch {
-  /** Monotonic milliseconds by which the answer must arrive. */
+  /** The monotonic time by which the response must arrive. */
   readonly deadlineMs: number;
   readonly unanswered: UnansweredRequest;
 }
 
-/** The fields of a fetch request that do not concern single partitions. */
+/** The fields of a fetch request that are not specific to a partition. */
 export type FetchTerms = Pick<broker.FetchRequest, 'maxWaitMs' | 'minBytes' | 'maxBytes' | 'isolationLevel'>;
 
 export interface FetchLaneEvents<K, V> {
@@ -24,16 +24,16 @@ export interface FetchLaneEvents<K, V> {
 }
 
 /**
- * The Fetch stream to one broker. The stream is the fetch session: a partition stays in it until an answer returns
- * records or an error for it, so a request contains only changes. One fetch is open at a time; partitions that are
- * added meanwhile are announced in a request that expects no answer.
+ * The Fetch stream to one broker. The stream is the fetch session. A partition stays in the session until a response
+ * returns records or an error for it, so a request contains only changes. One fetch is in flight at a time. Partitions
+ * that are added in the meantime are announced in a request that has no response.
  */
 export class FetchLane<K, V> implements FetchSession<K, V> {
   readonly brokerId: number;
   readonly link: BrokerLink;
   readonly #events: FetchLaneEvents<K, V>;
   readonly #partitions = new Map<string, PartitionState<K, V>>();
-  /** Partitions in the session that the broker does not know of yet. */
+  /** Partitions that were added to the session but not yet sent to the broker. */
   readonly #added = new Set<PartitionState<K, V>>();
   readonly #forgotten = new Map<string, broker.ForgottenPartition>();
   readonly #stream: BrokerStream<broker.FetchRequest, broker.FetchResponse>;
@@ -58,7 +58,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     return this.#stream.isOpen;
   }
 
-  /** A fetch is due: the session has partitions, and no fetch is open. */
+  /** Whether a fetch is due, because the session has partitions and no fetch is in flight. */
   get isIdle(): boolean {
     return this.isOpen && this.#open === undefined && this.#partitions.size > 0;
   }
@@ -71,23 +71,20 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     return this.#partitions.get(partitionKey(topic, partition));
   }
 
-  /** Adds a partition, from its fetch offset on. The broker learns of it with the next `fetch` or `sendChanges`. */
+  /** Adds a partition, starting at its fetch offset. The next `fetch` or `sendChanges` notifies the broker. */
   add(state: PartitionState<K, V>): void {
     this.#partitions.set(partitionKey(state.topic, state.partition), state);
     this.#added.add(state);
     state.session = this;
   }
 
-  /** An answer has removed the partition from the session. */
+  /** Called when a response has removed the partition from the session. */
   remove(state: PartitionState<K, V>): void {
     this.#partitions.delete(partitionKey(state.topic, state.partition));
     state.session = undefined;
   }
 
-  /**
-   * Removes a partition that is not to be fetched from this broker any more. The broker learns of it with the next
-   * request.
-   */
+  /** Removes a partition that is no longer fetched from this broker. The next request notifies the broker. */
   forget(state: PartitionState<K, V>): void {
     const { topic, partition } = state;
     this.remove(state);
@@ -105,12 +102,12 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     this.#send(true, terms, position);
   }
 
-  /** Sends added and removed partitions while a fetch is open. */
+  /** Sends the added and removed partitions while a fetch is in flight. */
   sendChanges(terms: FetchTerms, position: (state: PartitionState<K, V>) => broker.PartitionFetch): void {
     if (this.#added.size > 0 || this.#forgotten.size > 0) this.#send(false, terms, position);
   }
 
-  /** Drops a connection that does not answer. */
+  /** Closes an unresponsive connection. */
   reset(): void {
     this.#stream.reset();
   }

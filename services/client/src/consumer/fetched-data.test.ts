@@ -51,7 +51,7 @@ test('records of aborted transactions and markers are skipped, and the position 
   const committed = new CommittedBatches([{ producerId: 1, firstOffset: 0 }]);
   const options = { deserializers: { apply: (record: ConsumerRecord) => record }, checkCrcs: true, committed };
   const read: ConsumerRecord[] = [];
-  // An answer can have several parts.
+  // A response can have several parts.
   const parts = [
     [data(1, 0), data(2, 1), data(1, 2)],
     [end(1, 'abort', 3), data(1, 4), end(2, 'commit', 5), end(1, 'commit', 6)],

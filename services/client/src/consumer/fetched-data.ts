@@ -36,8 +36,8 @@ export function lastBatch(bytes: Uint8Array): BatchHeader | undefined {
 }
 
 /**
- * Consecutive batches of one partition from a fetch answer. They are decoded one by one as the application asks for
- * records: batches that are never read are never decompressed or checked.
+ * Consecutive batches of one partition from a fetch response. The batches are decoded as the application requests
+ * records, so a batch that is never read is never decompressed or validated.
  */
 export class FetchedData<K, V> {
   readonly #partition: ReadPosition;
@@ -56,7 +56,10 @@ export class FetchedData<K, V> {
     options: {
       readonly deserializers: Deserializers<K, V>;
       readonly checkCrcs: boolean;
-      /** Only if the answer names aborted transactions. All parts of an answer share it, and are read in order. */
+      /**
+       * Set only if the response lists aborted transactions. All parts of a response share this object and are read in
+       * order.
+       */
       readonly committed?: CommittedBatches | undefined;
     },
   ) {
@@ -67,15 +70,15 @@ export class FetchedData<K, V> {
     this.#committed = options.committed;
   }
 
-  /** Bytes of the batches that were not started. */
+  /** The size of the batches that have not been opened yet. */
   get remainingBytes(): number {
     return this.#bytes.length - this.#bytesRead;
   }
 
   /**
-   * Appends up to `max` records to `into` and advances the partition's position. Returns `more` (also when it skipped
-   * many records, or has spent the budget), `done`, or the error of the next record or batch; the position is then
-   * before it.
+   * Appends up to `max` records to `into` and advances the partition's position. Returns `more` or `done`, or the error
+   * of the next record or batch, in which case the position stays before it. `more` is also returned after many skipped
+   * records or when the budget is exhausted.
    */
   read(into: ConsumerRecord<K, V>[], max: number, budget?: DecodeBudget): 'more' | 'done' | KafkaError {
     const partition = this.#partition;

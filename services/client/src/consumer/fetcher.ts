@@ -23,22 +23,23 @@ export interface FetcherParts<K, V> {
   readonly deserializers: Deserializers<K, V>;
   /** The assigned partitions. */
   readonly partitions: () => Iterable<PartitionState<K, V>>;
-  /** Records, an error or a position arrived for the application. */
+  /** Called when records, an error or a position become available to the application. */
   readonly onArrival: () => void;
 }
 
 /**
- * Reads ahead of the application. A partition is fetched again as soon as less than `max.partition.fetch.bytes` of it
- * are buffered, so that the next answer is on its way while the application processes the last one. The buffer is
- * bounded: no fetch is sent while `fetch.max.bytes` are buffered, and the open fetches can return at most about as much
- * again.
+ * Prefetches records for the application. A partition is fetched again as soon as less than `max.partition.fetch.bytes`
+ * of it are buffered, so that the next response is in flight while the application processes the previous one. The
+ * buffer is bounded. No fetch is sent while `fetch.max.bytes` are buffered, and the fetches in flight can return at
+ * most about the same amount again.
  *
- * Each leader has a fetch session, which is its stream (`FetchLane`): a partition is named when its position moves, and
- * answered when there is something to return. An answer that crosses a seek is recognized by its offset: an answer for
- * another offset than the partition's fetch offset is dropped, regardless of its content.
+ * Each leader has one fetch session, which is its stream (`FetchLane`). A request names a partition when its position
+ * moves, and a response contains the partition when there is something to return. A response for an offset other than
+ * the partition's fetch offset predates a seek and is discarded, regardless of its content.
  *
- * Each fetch names the leader epoch of the record before the position (KIP-320). A log with another epoch there was
- * truncated. So the current leader validates every position, also one that another consumer committed.
+ * Each fetch carries the leader epoch of the record before the position (KIP-320). If the log has a different epoch at
+ * that offset, it was truncated. The current leader therefore validates every position, including a position that
+ * another consumer committed.
  */
 export class Fetcher<K, V> {
   readonly #cluster: Cluster;
@@ -76,7 +77,7 @@ export class Fetcher<K, V> {
     return this.#isolationLevel;
   }
 
-  /** Starts a partition without a position where `auto.offset.reset` says. */
+  /** Sets the start of a partition without a position according to `auto.offset.reset`. */
   begin(state: PartitionState<K, V>, reason?: string): void {
     const policy = this.#resetPolicy;
     state.resetTo(policy);
@@ -87,7 +88,7 @@ export class Fetcher<K, V> {
     if (reason !== undefined) this.#parts.onArrival();
   }
 
-  /** Looks for work after the code of the current turn. */
+  /** Schedules a pass after the code of the current turn. */
   wake(): void {
     this.#wakeups.wake();
   }
@@ -130,7 +131,7 @@ export class Fetcher<K, V> {
     else states.push(state);
   }
 
-  /** Waits for a leader, unless the topic can never be read: its name is invalid, or access is denied. */
+  /** Waits for a leader, unless the topic can never be read because its name is invalid or access is denied. */
   #onNoLeader(state: PartitionState<K, V>): void {
     const { topic } = state;
     const code = this.#cluster.metadata.image.topicErrors.get(topic);
@@ -271,7 +272,7 @@ export class Fetcher<K, V> {
     return state.fetchOffset > before;
   }
 
-  /** Returns true when the error concerns the application. */
+  /** Returns true if the error must be reported to the application. */
   #refuse(state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
     const { topic, partition } = state;
     const error = errorFromCode(result.errorCode, result.errorMessage, { topic, partition });
@@ -285,16 +286,16 @@ export class Fetcher<K, V> {
   }
 
   /**
-   * The records that were read before the fetch offset are not those in the log (KIP-320, rows 22, 54): the log was
+   * Handles a log that differs from the records read before the fetch offset (KIP-320, rows 22, 54), because it was
    * truncated by an unclean election or lost with a disk. As in Kafka, reading continues at the first divergent offset,
-   * so that no new record is skipped, or fails when the reset policy is `none`.
+   * so that no new record is skipped. With the reset policy `none`, reading fails instead.
    */
   #onDiverging(state: PartitionState<K, V>, end: broker.EpochEnd): boolean {
     const { topic, partition, position, positionEpoch } = state;
-    // A broker that identifies topics only by name gives the same response for a topic that was created again.
+    // A broker that identifies topics only by name sends the same response for a re-created topic.
     this.#cluster.metadata.requestRefresh();
-    // Records that were fetched ahead are discarded and fetched again. The next answer shows whether the application
-    // has read records that no longer exist.
+    // Prefetched records are discarded and fetched again. The next response shows whether the application has read
+    // records that no longer exist.
     if (state.fetchOffset !== position) {
       state.seek(position, positionEpoch);
       return false;
@@ -311,9 +312,9 @@ export class Fetcher<K, V> {
   }
 
   /**
-   * The position is before the log start, whose records retention has deleted. Or it is beyond the end: its origin is
-   * unknown, or a leader that is behind has answered. The latter ends with fresh metadata, so the policy is applied
-   * only when the offset is out of range a second time (row 54).
+   * Handles a position outside the log. Retention may have deleted the records before the log start offset. A position
+   * beyond the end either has an unknown origin or was reported by a stale leader. Fresh metadata resolves the latter
+   * case, so the reset policy is applied only when the offset is out of range a second time (row 54).
    */
   #onOutOfRange(state: PartitionState<K, V>, result: broker.PartitionFetched, error: KafkaError): boolean {
     const wasDeleted = state.fetchOffset < result.logStartOffset;
@@ -324,7 +325,7 @@ export class Fetcher<K, V> {
       return false;
     }
     const { topic, partition, fetchOffset } = state;
-    // The records before the position are still valid: the application reads them first.
+    // The records before the position are still valid, and the application reads them first.
     if (state.buffered.length > 0) {
       state.retryAtMs = this.#cluster.nowMs() + this.#cluster.retryPauseMs(1);
       return false;

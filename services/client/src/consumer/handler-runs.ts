@@ -15,7 +15,7 @@ import {
   type TransactionalHandler,
 } from './record-runner.ts';
 
-/** See `Consumer.run`, of which only one is active at a time. */
+/** Implements `Consumer.run`. Only one run is active at a time. */
 export class HandlerRuns<K, V> {
   readonly #parts: HandlerRunsParts<K, V>;
   #runner: RecordRunner<K, V> | undefined;
@@ -25,7 +25,7 @@ export class HandlerRuns<K, V> {
     this.#parts = parts;
   }
 
-  /** Handlers finish at any time, not only at polls. */
+  /** While a run is active, handlers finish at any time rather than only at polls. */
   get isActive(): boolean {
     return this.#isActive;
   }

@@ -1,6 +1,6 @@
 /**
- * Whether a loop over a consumer has records that it has not processed. They are processed when they are committed, or
- * when the loop asks for more.
+ * Tracks whether a loop over a consumer holds unprocessed records. The records count as processed when they are
+ * committed or when the loop requests more.
  */
 export class LoopProgress {
   isWorking = false;

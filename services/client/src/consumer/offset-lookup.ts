@@ -39,8 +39,7 @@ export async function lookupOffsets(
   queries: readonly OffsetQuery[],
   options: LookupOptions,
 ): Promise<FoundOffset[]> {
-  // An answer names the partition but not the requested timestamp, so that one request must contain a partition only
-  // once.
+  // A response names the partition but not the requested timestamp, so a request must contain each partition only once.
   const groups = groupBy(queries, (query) => query.timestamp);
   const found = new Map<number, Map<string, FoundOffset>>();
   const lookUp = async (timestamp: number, group: readonly OffsetQuery[]): Promise<void> => {

@@ -7,7 +7,7 @@ export interface FetchSession<K, V> {
   forget(state: PartitionState<K, V>): void;
 }
 
-/** What a partition had read of a topic that was replaced by another one of the same name. */
+/** The progress of a partition in a topic that has been replaced by another topic of the same name. */
 export interface FormerTopic {
   readonly topicId: string;
   /** The offset after the last record that was returned to the application. */
@@ -17,33 +17,33 @@ export interface FormerTopic {
 }
 
 /**
- * The state of one assigned partition. `position` advances as records are returned to the application, `fetchOffset` as
- * answers arrive; the answers between the two wait in `buffered`.
+ * The state of one assigned partition. `position` advances as records are returned to the application, and
+ * `fetchOffset` advances as responses arrive. The responses between the two offsets wait in `buffered`.
  */
 export class PartitionState<K, V> {
   readonly topic: string;
   readonly partition: number;
   /** The topic to which the offsets refer; empty until the metadata has it. */
   topicId = '';
-  /** Who vouches for the position. Only `leader` proves that it belongs to the topic with this id. */
+  /** The origin of the position. Only `leader` proves that the position belongs to the topic with this id. */
   source: 'application' | 'group' | 'leader' = 'application';
   former: FormerTopic | undefined;
   /** Offset of the next record for the application. Valid only while `hasPosition`. */
   position = -1;
-  /** Leader epoch of the record before the position; -1 unknown. */
+  /** The leader epoch of the record before the position; -1 if unknown. */
   positionEpoch = -1;
   fetchOffset = -1;
-  /** Leader epoch of the record before the fetch offset; -1 unknown. */
+  /** The leader epoch of the record before the fetch offset; -1 if unknown. */
   fetchEpoch = -1;
   /** When set, the position must be looked up first. */
   reset: ResetPolicy | undefined;
   /** The group's committed offset was requested. Nothing is fetched before it arrives. */
   isAwaitingCommitted = false;
-  /** Where to start if the group has no committed offset; undefined: where `auto.offset.reset` says. */
+  /** The start offset if the group has no committed offset. If undefined, `auto.offset.reset` applies. */
   startWithoutOffset: number | undefined;
   /**
-   * Offset up to which the application has processed records: they were returned, and more were requested. Automatic
-   * commits use this offset.
+   * The offset up to which the application has processed records, meaning that it has received them and requested more.
+   * Automatic commits use this offset.
    */
   processed = -1;
   processedEpoch = -1;
@@ -119,14 +119,14 @@ export class PartitionState<K, V> {
     this.reset = undefined;
   }
 
-  /** An answer arrived. */
+  /** Called when a fetch response arrives. */
   fetched(data: FetchedData<K, V>, nextOffset: number, leaderEpoch: number): void {
     this.buffered.push(data);
     this.fetchOffset = nextOffset;
     this.fetchEpoch = leaderEpoch;
   }
 
-  /** The partition was revoked: open fetches and lookups are ignored. */
+  /** Called when the partition is revoked. Fetches and lookups in flight are ignored. */
   leave(): void {
     this.#forget();
   }
@@ -140,7 +140,7 @@ export class PartitionState<K, V> {
     this.source = 'application';
   }
 
-  /** Forgets what was processed, committed and available in a topic that does not exist any more. */
+  /** Discards the processed, committed and end offsets of a topic that no longer exists. */
   forgetProgress(): void {
     this.processed = -1;
     this.processedEpoch = -1;

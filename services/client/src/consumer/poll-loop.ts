@@ -11,7 +11,10 @@ import type { ConsumerGroup } from './groups/consumer-group.ts';
 
 /** How long an iteration waits in one poll. It determines only how often an idle loop runs. */
 export const iterationPollMs = 60_000;
-/** How often a runner with enough records checks whether the group needs it. Events wake it earlier. */
+/**
+ * The interval at which a runner that has enough records checks for a pending rebalance or commit. Events wake it
+ * earlier.
+ */
 export const busyPollMs = 1_000;
 
 export interface PollLoopParts<K, V> {
@@ -66,7 +69,7 @@ export class PollLoop<K, V> {
       const beganMs = cluster.nowMs();
       const deadlineMs = beganMs + request.timeoutMs;
       for (;;) {
-        // The rebalance listener is running: poll waits for it, regardless of its own timeout.
+        // While the rebalance listener is running, the poll waits for it regardless of its own timeout.
         if (!group?.isBusy) {
           this.#checkBeforeRead(signal);
           const mayRead = group?.mayRead() ?? true;
@@ -114,8 +117,8 @@ export class PollLoop<K, V> {
   }
 
   /**
-   * Called between two records of an iteration: reports activity, and lets a waiting rebalance proceed before all
-   * records were delivered.
+   * Called between two records of an iteration. Reports activity, and lets a waiting rebalance proceed before all
+   * records have been delivered.
    */
   beforeRecord(): Promise<void> | undefined {
     const group = this.#parts.group();

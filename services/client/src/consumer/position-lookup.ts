@@ -26,7 +26,7 @@ export function isolationLevelOf(config: ConsumerConfig): number {
   return config['isolation.level'] === 'read_committed' ? 1 : 0;
 }
 
-/** Looks up the start offset of partitions without a position, as their reset policy says. */
+/** Looks up the start offset of partitions without a position, according to their reset policy. */
 export class PositionLookup<K, V> {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
@@ -60,7 +60,7 @@ export class PositionLookup<K, V> {
     } catch (cause) {
       const error = errorFromRpc(cause);
       if (!this.#events.isClosed()) this.#cluster.logger.debug({ err: error }, 'could not look up positions');
-      // A partition without a leader must not delay the others: the next attempt looks up each partition by itself.
+      // A partition without a leader must not delay the others, so the next attempt looks up each partition separately.
       const isShared = parts.length > 1;
       for (const part of parts) {
         if (!isCurrent(part)) continue;
@@ -86,7 +86,7 @@ export class PositionLookup<K, V> {
     }
     const since = await ask(states, Math.max(0, this.#cluster.runtime.clock.wallMs() - policy.durationMs));
     if (since.every((offset) => offset >= 0)) return since;
-    // No record is that recent: start with the next one that is written.
+    // No record is that recent, so reading starts with the next record that is written.
     const ends = await ask(states, latestTimestamp);
     return since.map((offset, i) => (offset >= 0 ? offset : (ends[i] as number)));
   }

@@ -58,8 +58,8 @@ export class RecordDelivery<K, V> {
   async poll(timeoutMs: number, options: DecodingPollOptions): Promise<ConsumerRecord<K, V>[]> {
     checkPollTimeout(timeoutMs);
     if (this.#iterator !== undefined) {
-      // An iteration was left before its last record. Its delivered records are processed; a rebalance may revoke the
-      // others.
+      // The application left an iteration before its last record. The delivered records count as processed, and a
+      // rebalance may revoke the remaining records.
       const group = this.#group();
       if (group?.needsPoll) await this.polling.serveGroup(group);
       this.#partitions.markProcessed();
@@ -137,7 +137,7 @@ export class RecordDelivery<K, V> {
     this.#iterator?.onCommitted(offsets);
   }
 
-  /** The first record that was taken from a partition's buffer and is not processed. */
+  /** Returns the first record that was taken from the partition's buffer but has not been processed. */
   firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
     return this.#iterator?.firstUndelivered(topic, partition) ?? this.runs.firstUnprocessed(topic, partition);
   }

@@ -12,8 +12,8 @@ export interface RecordIteratorParts<K, V> {
 }
 
 /**
- * The iterator behind `for await` over a consumer. Written by hand, because an async generator costs two more promises
- * per record. Records that were polled and not delivered are kept, so that leaving the loop loses none.
+ * The iterator that `for await` uses on a consumer. It is not an async generator, which would cost two more promises
+ * per record. Records that were polled but not delivered are kept, so that leaving the loop loses none.
  */
 export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecord<K, V>> {
   readonly #parts: RecordIteratorParts<K, V>;
@@ -84,8 +84,8 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
   }
 
   /**
-   * The first record of the partition that was polled and not processed: the last delivered one, or the first
-   * undelivered.
+   * Returns the first polled record of the partition that is not processed. This is either the last delivered record or
+   * the first undelivered record.
    */
   firstUnprocessed(topic: string, partition: number): ConsumerRecord<K, V> | undefined {
     const current = this.#current;

@@ -12,8 +12,8 @@ export interface RetryOptions {
   /** Maximum number of attempts, the first one included; default: 1. */
   readonly attempts?: number | undefined;
   /**
-   * Pause in milliseconds before the second attempt; doubles each time. Default: `retry.backoff.ms`, up to
-   * `retry.backoff.max.ms`.
+   * The backoff in milliseconds before the second attempt, which doubles with each attempt. Default:
+   * `retry.backoff.ms`, up to `retry.backoff.max.ms`.
    */
   readonly backoffMs?: number | undefined;
 }
@@ -33,30 +33,32 @@ export interface RunOptions<K, V> {
   /** Maximum number of handlers that run at the same time; default: 1. */
   readonly concurrency?: number | undefined;
   /**
-   * Which records are handled one after the other: those of a partition (default), or those of a key. Records without a
-   * key count as one key.
+   * Determines whether the records of a partition (default) or the records of a key are handled sequentially. All
+   * records without a key count as one key.
    */
   readonly orderBy?: 'partition' | 'key' | undefined;
   /** Retries of a failed handler; default: none. */
   readonly retry?: RetryOptions | undefined;
   /**
-   * Destination of a record whose attempts all failed: a topic or a function. Without it `run` throws the handler's
-   * error, and the partition's next reader reads the record again.
+   * The topic or function that receives a record after all attempts have failed. Without it, `run` throws the handler's
+   * error, and the next consumer of the partition reads the record again.
    */
   readonly deadLetter?: string | DeadLetterFunction<K, V> | undefined;
-  /** Ends `run`: it waits for the running handlers, commits the offsets of processed records and resolves. */
+  /**
+   * Aborting ends `run`, which waits for the running handlers, commits the offsets of processed records and resolves.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Options of `run` for results that are written exactly once: the records that a handler sends with its transaction are
- * committed together with the offset of the record that it got.
+ * Options of `run` for exactly-once processing. The records that a handler sends through its transaction are committed
+ * together with the offset of the input record.
  */
 export interface ExactlyOnceOptions<PK, PV>
   extends Pick<RunOptions<never, never>, 'concurrency' | 'orderBy' | 'signal'> {
-  /** Writes the results. Needs a `transactional.id`, which no other running producer has. */
+  /** The producer that writes the output. It requires a `transactional.id` that no other running producer uses. */
   readonly exactlyOnce: Producer<PK, PV>;
-  /** Repetitions of a transaction in which a handler has failed; default: none. */
+  /** Retries of a transaction in which a handler has failed; default: none. */
   readonly retry?: RetryOptions | undefined;
 }
 
@@ -64,13 +66,13 @@ export interface ExactlyOnceOptions<PK, PV>
 export interface HandlerContext {
   /** Number of this attempt, starting with 1. */
   readonly attempt: number;
-  /** Aborts when the partition is revoked. Another member may process the record as well from then on. */
+  /** Aborts when the partition is revoked. From then on, another member may also process the record. */
   readonly signal: AbortSignal;
 }
 
 /** Passed to a handler of `run` with `exactlyOnce`. */
 export interface TransactionalContext<PK, PV> extends HandlerContext {
-  /** Sends the results. Nothing needs to be awaited: the commit waits for them. */
+  /** The transaction for the output. Sends need not be awaited, because the commit waits for them. */
   readonly transaction: Transaction<PK, PV>;
 }
 
@@ -84,17 +86,17 @@ export type TransactionalHandler<K, V, PK = unknown, PV = unknown> = (
 export type RecordHandler<K, V> = (record: ConsumerRecord<K, V>, context: HandlerContext) => unknown;
 
 export interface RunnerParts<K, V> {
-  /** Returns up to `max` records; returns early, with none, when `isEnough` returns true. */
+  /** Returns up to `max` records. Returns early without records when `isEnough` returns true. */
   readonly poll: (max: number, isEnough: () => boolean, signal: AbortSignal) => Promise<ConsumerRecord<K, V>[]>;
   readonly wakePoll: () => void;
-  /** Closing the consumer is a normal end. */
+  /** Closing the consumer ends the run normally. */
   readonly isClosed: () => boolean;
   readonly deadLetter: DeadLetterWriter<K, V> | undefined;
 }
 
 /**
- * Number of waiting records per concurrent handler: enough that no handler is idle, and few enough to revoke partitions
- * quickly.
+ * The number of waiting records per concurrent handler. It keeps all handlers busy and still allows partitions to be
+ * revoked quickly.
  */
 const waitingPerHandler = 16;
 
@@ -115,7 +117,7 @@ interface PartitionWork<K, V> {
   onIdle: (() => void)[];
 }
 
-/** Records that must be handled one after the other. */
+/** Records that must be handled sequentially. */
 interface Lane<K, V> {
   readonly key: string;
   readonly waiting: Entry<K, V>[];
@@ -123,8 +125,8 @@ interface Lane<K, V> {
 }
 
 /**
- * Runs several handlers concurrently and keeps the order of a partition or key. Handlers may finish out of order, but
- * the partition's offset advances only up to the first record that is not processed. So only processed records are ever
+ * Runs several handlers concurrently and preserves the order within a partition or key. Handlers may finish out of
+ * order, but the partition's offset advances only up to the first unprocessed record, so only processed records are
  * committed.
  */
 export class RecordRunner<K, V> {
@@ -151,7 +153,7 @@ export class RecordRunner<K, V> {
   }
 
   /**
-   * Resolves when the signal aborts or the consumer is closed; throws the final error of a handler or a poll. No
+   * Resolves when the signal aborts or the consumer is closed, and throws the final error of a handler or a poll. No
    * handler is running afterwards.
    */
   async run(): Promise<void> {
@@ -179,7 +181,7 @@ export class RecordRunner<K, V> {
     return this.#partitions.get(partitionKey(topic, partition))?.entries[0]?.record;
   }
 
-  /** Starts no further handler for these partitions. Resolves when the running ones have ended. */
+  /** Starts no further handlers for these partitions. Resolves when the running handlers have finished. */
   async drain(partitions: readonly TopicPartition[]): Promise<void> {
     const waits: Promise<void>[] = [];
     for (const { topic, partition } of partitions) {
@@ -191,7 +193,7 @@ export class RecordRunner<K, V> {
     await Promise.all(waits);
   }
 
-  /** The partition was revoked. Aborts the signal of its running handlers. */
+  /** Called when the partition is revoked. Aborts the signal of its running handlers. */
   forget(topic: string, partition: number): void {
     const key = partitionKey(topic, partition);
     const work = this.#partitions.get(key);
@@ -258,7 +260,7 @@ export class RecordRunner<K, V> {
     }
   }
 
-  /** The lane's turn has ended. If it has more records, it is queued again. */
+  /** Called at the end of the lane's turn. A lane that has more records is queued again. */
   #continue(lane: Lane<K, V>): void {
     lane.isRunning = false;
     if (lane.waiting.length > 0) this.#ready.push(lane);
@@ -273,7 +275,7 @@ export class RecordRunner<K, V> {
     try {
       if (await this.#handle(entry)) this.#complete(entry);
     } catch (error) {
-      // When the partition was revoked, this is why the handler failed.
+      // If the partition was revoked, the revocation is the reason why the handler failed.
       if (!work.lost.signal.aborted) this.#failure ??= { error };
     }
     work.runningCount--;
@@ -316,8 +318,8 @@ export class RecordRunner<K, V> {
   }
 
   /**
-   * Returns false when the run or the partition ended while the record waited for its dead letter topic: it was not
-   * written, and will be read again.
+   * Returns false if the run ended or the partition was revoked while the record was waiting for its dead letter topic.
+   * The record was then not written and will be read again.
    */
   async #writeDeadLetter(record: ConsumerRecord<K, V>, error: unknown, ended: AbortSignal): Promise<boolean> {
     try {

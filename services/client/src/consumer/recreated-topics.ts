@@ -11,8 +11,8 @@ interface Parts<K, V> {
 }
 
 /**
- * An offset has a meaning only in the topic in which it was read. If the metadata shows another topic id under the
- * same name, the topic was deleted and created again, and the partition starts like one without a committed offset.
+ * An offset is meaningful only in the topic from which it was read. If the metadata shows a different topic id under
+ * the same name, the topic was deleted and re-created, and the partition starts as if it had no committed offset.
  */
 export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>, parts: Parts<K, V>): void {
   const { topic, partition, topicId: formerId, former } = state;
@@ -35,7 +35,7 @@ export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>,
   parts.drop(topic, partition);
   state.forgetProgress();
   if (former?.topicId === topicId && former.resume !== undefined) {
-    // Ids are never used twice: one of the two responses came from a broker whose metadata was out of date.
+    // Topic ids are never reused, so one of the two responses came from a broker with stale metadata.
     state.seek(former.resume.offset, former.resume.epoch);
     state.source = 'leader';
     return;
@@ -46,8 +46,9 @@ export function followTopic<K, V>(cluster: Cluster, state: PartitionState<K, V>,
 }
 
 /**
- * Returns a check for each attempt to commit these offsets. It throws `CommitFailedError` if one of them belongs to a
- * deleted topic: in the new topic of that name, the group would skip the records before it.
+ * Returns a check that runs before each attempt to commit these offsets. The check throws `CommitFailedError` if an
+ * offset belongs to a deleted topic, because the group would skip the records before that offset in the new topic of
+ * the same name.
  */
 export function commitCheck<K, V>(
   partitions: { find(topic: string, partition: number): PartitionState<K, V> | undefined },

@@ -37,13 +37,15 @@ export interface BatchEndMessage {
   readonly recordsCount: number;
   /** Size on the wire; uncompressed size if the batch was never sent. */
   readonly bytes: number;
-  /** Number of requests with this batch that were refused or lost. */
+  /** The number of requests with this batch that were rejected or lost. */
   readonly failedAttempts: number;
-  /** `divided`: the batch was too large or had an invalid record, and continues as several batches. */
+  /**
+   * `divided` means that the batch was too large or contained an invalid record, and was split into several batches.
+   */
   readonly outcome: 'acknowledged' | 'failed' | 'divided';
-  /** With outcome `acknowledged`; -1n when the broker did not return it. */
+  /** Set if the outcome is `acknowledged`; -1n if the broker did not return the offset. */
   readonly baseOffset?: bigint;
-  /** With outcome `failed`. */
+  /** Set if the outcome is `failed`. */
   readonly error?: KafkaError;
 }
 
@@ -53,7 +55,7 @@ export interface ReceiveMessage extends TopicPartition {
   /** Empty without a group. */
   readonly groupId: string;
   readonly records: readonly ConsumerRecord<unknown, unknown>[];
-  /** When the application started to wait, in milliseconds since the epoch. */
+  /** The time at which the application started to wait, in milliseconds since the epoch. */
   readonly sinceMs: number;
 }
 
@@ -62,7 +64,7 @@ export interface CommitMessage {
   readonly clientId: string;
   readonly groupId: string;
   readonly offsets: readonly OffsetToCommit[];
-  /** When the commit was requested, in milliseconds since the epoch. */
+  /** The time at which the commit was requested, in milliseconds since the epoch. */
   readonly sinceMs: number;
   /** Undefined when the offsets were committed. */
   readonly error: unknown;
@@ -85,8 +87,8 @@ export interface UndecodableMessage {
   /** Contains the topic, partition, offset and bytes of the record. */
   readonly error: RecordDeserializationError;
   /**
-   * What happens to the record. With `fail`, this message is repeated at every poll until the application seeks past
-   * the record.
+   * How the record is handled. With `fail`, this message is repeated at every poll until the application seeks past the
+   * record.
    */
   readonly policy: 'fail' | 'skip' | 'raw';
 }

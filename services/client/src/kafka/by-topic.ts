@@ -1,4 +1,4 @@
-// The SDK's messages list partitions one by one. Kafka's nest them in topics.
+// The SDK's messages list partitions in a flat array, whereas Kafka's messages nest them in topics.
 import { zeroUuid } from '@naru/kafka-protocol';
 import { groupBy } from '@naru/runtime';
 
@@ -17,7 +17,7 @@ export function nested<Item extends OfTopic, Partition>(
   items: readonly Item[],
   convert: (item: Item) => Partition,
 ): NestedTopic<Partition>[] {
-  // A topic that was created again may be named with both of its ids.
+  // A re-created topic may appear with both of its ids.
   return [...groupBy(items, ({ topic, topicId }) => `${topic} ${topicId}`).values()].map((group) => {
     const { topic, topicId } = group[0] as Item;
     return { name: topic, topicId: topicId || zeroUuid, partitions: group.map(convert) };
@@ -32,7 +32,10 @@ export function flattened<Partition extends { readonly partitionIndex: number }>
   );
 }
 
-/** From version 13 on, Produce and Fetch name topics only by id. Clusters that began before Kafka 2.8 may have none. */
+/**
+ * From version 13 onwards, Produce and Fetch identify topics only by id. Clusters created before Kafka 2.8 may have no
+ * topic ids.
+ */
 export function versionsFor(topics: readonly NestedTopic<unknown>[]): { readonly max?: number } {
   return topics.some(({ topicId }) => topicId === zeroUuid) ? { max: 12 } : {};
 }

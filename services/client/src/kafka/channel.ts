@@ -10,7 +10,7 @@ import { ProduceStream } from './produce-stream.ts';
 
 const abortGraceMs = 1_000;
 
-/** Looks to the SDK like a gRPC connection to a Naru broker, and speaks Kafka's protocol. */
+/** Implements the interface of a gRPC channel to a Naru broker on top of Kafka's protocol. */
 export class KafkaChannel implements RpcChannel {
   readonly remote: Address;
   readonly #pool: ConnectionPool;

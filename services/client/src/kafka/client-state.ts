@@ -2,13 +2,13 @@ import type { groups } from '@naru/rpc';
 import type { Timers } from '@naru/runtime';
 import { TransactionEpochs } from './transaction-epochs.ts';
 
-/** What the translation remembers for one producer, consumer or admin, across its connections. */
+/** The state that the translation keeps for one producer, consumer or admin across its connections. */
 export class ClientState {
   /** Names of the topics that a coordinator has assigned by id. */
   assignedTopics: ReadonlyMap<string, string> = new Map();
   /** The controller in the last metadata. */
   controllerId = -1;
-  /** Unanswered calls to the controller. */
+  /** The number of calls to the controller that are in flight. */
   openChangesCount = 0;
   /** The last status of a streams group, and whether the last heartbeat has failed. */
   readonly streamsMember: { status: groups.StreamsStatus[]; isUnanswered: boolean } = {

@@ -4,9 +4,9 @@ import type { LogIn } from '../cluster/login.ts';
 import { KafkaConnection } from './connection.ts';
 import { saslPeer } from './sasl.ts';
 
-/** Calls at the same time to one broker. Further ones wait for their turn. */
+/** The maximum number of concurrent calls to one broker. Further calls are queued. */
 const callsMax = 6;
-/** A login is repeated after this part of its time (KIP-368). */
+/** A connection re-authenticates after this fraction of its session lifetime (KIP-368). */
 const renewedPart = 0.85;
 
 export interface PoolSettings {
@@ -24,8 +24,9 @@ export interface CallLimits {
 }
 
 /**
- * The connections to one broker. Each call has one to itself, because a request that waits at the broker, such as a
- * fetch or a join, would delay all behind it. When a connection fails during a call, the pool closes as a whole.
+ * The connections to one broker. Each call has exclusive use of a connection, because a request that waits at the
+ * broker, such as a fetch or a join, would delay all later requests. If a connection fails during a call, the whole
+ * pool closes.
  */
 export class ConnectionPool {
   readonly remote: Address;
@@ -56,7 +57,7 @@ export class ConnectionPool {
     this.#idle.add(await this.take(timeoutMs));
   }
 
-  /** Lends `work` a connection. A request cannot be withdrawn, so a timeout or an abort closes that connection. */
+  /** Runs `work` with a connection. A request cannot be withdrawn, so a timeout or an abort closes that connection. */
   use<Result>(limits: CallLimits, work: (connection: KafkaConnection) => Promise<Result>): Promise<Result> {
     const { timeoutMs = this.settings.requestTimeoutMs, signal } = limits;
     return new Promise((resolve, reject) => {
@@ -75,7 +76,7 @@ export class ConnectionPool {
       const onAbort = (): void => abandon(new RpcError('cancelled', 'cancelled by the caller'));
       const timer = this.settings.runtime.timers.after(timeoutMs, () => {
         abandon(new RpcError('deadline-exceeded', `no response within ${timeoutMs} ms`));
-        // If the host is gone, each of them would cost another timeout.
+        // If the host is down, each idle connection would cost another timeout.
         for (const connection of this.#idle) connection.close();
       });
       const start = (): void => void this.#run(call, work).finally(stopWatching).then(resolve, reject);
@@ -86,7 +87,7 @@ export class ConnectionPool {
     });
   }
 
-  /** Returns a connection that is logged in. It belongs to the caller, and ends with the pool at the latest. */
+  /** Returns an authenticated connection. The caller owns the connection, which closes no later than the pool. */
   async take(timeoutMs = this.settings.connectTimeoutMs): Promise<KafkaConnection> {
     if (this.#endReason !== undefined) throw this.#endReason;
     try {
@@ -100,7 +101,7 @@ export class ConnectionPool {
     }
   }
 
-  /** Nothing else may be sent on the connection meanwhile. */
+  /** No other request may be sent on the connection in the meantime. */
   async logInIfDue(connection: KafkaConnection): Promise<void> {
     const { logIn, connectTimeoutMs, runtime } = this.settings;
     const nowMs = runtime.clock.monotonicMs();

@@ -14,11 +14,11 @@ import { defaultRpcLimits, RpcError } from '@naru/rpc';
 import { type Address, type Connection, formatAddress } from '@naru/runtime';
 import { SerializationError, UnsupportedVersionError } from '../errors.ts';
 
-/** The first version of ApiVersions that names features. Brokers have it since Kafka 2.4. */
+/** The first version of ApiVersions that reports features. Brokers support it since Kafka 2.4. */
 const greetingVersion = 3;
 const greeting = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
 
-/** The versions in which a request means what its sender wants; default: all. */
+/** The versions in which a request has the intended meaning; default: all versions. */
 export type WantedVersions = Partial<VersionRange>;
 
 interface Unanswered {
@@ -27,12 +27,12 @@ interface Unanswered {
   fail(error: RpcError): void;
 }
 
-/** One connection in Kafka's protocol. The broker handles its requests one at a time and answers them in order. */
+/** One connection in Kafka's protocol. The broker handles the requests one at a time and responds in order. */
 export class KafkaConnection {
   readonly remote: Address;
   /** Resolves with the reason when the connection has ended. */
   readonly ended: Promise<RpcError>;
-  /** Monotonic time from which the login must be repeated. */
+  /** The monotonic time from which the connection must re-authenticate. */
   loginDueMs = 0;
   readonly #socket: Connection;
   readonly #clientId: string;
@@ -64,7 +64,7 @@ export class KafkaConnection {
     return this.#endReason !== undefined;
   }
 
-  /** Asks for the broker's versions and features. Comes before all other requests. */
+  /** Requests the broker's versions and features. Must precede all other requests. */
   async negotiate(): Promise<void> {
     const { errorCode, apiKeys, finalizedFeatures } = await this.#call(apis.apiVersions, greetingVersion, greeting);
     if (errorCode !== 0) throw new RpcError('unavailable', `the broker refuses ApiVersions with code ${errorCode}`);
@@ -72,12 +72,12 @@ export class KafkaConnection {
     for (const { name, maxVersionLevel } of finalizedFeatures) this.#features.set(name, maxVersionLevel);
   }
 
-  /** The level of a feature of the cluster when the connection began; 0 if it is off. */
+  /** Returns the level that a cluster feature had when the connection was opened, or 0 if the feature is disabled. */
   featureLevel(name: string): number {
     return this.#features.get(name) ?? 0;
   }
 
-  /** The highest of the wanted versions that both sides have. */
+  /** Returns the highest wanted version that both the client and the broker support. */
   versionOf({ key, versions: own }: Pick<Api, 'key' | 'versions'>, wanted: WantedVersions = {}): number | undefined {
     const offered = this.#versions.get(key);
     if (offered === undefined) return undefined;
@@ -94,7 +94,7 @@ export class KafkaConnection {
     return this.#call(api, this.#requiredVersion(api, wanted), request);
   }
 
-  /** Sends a request that gets no answer. Resolves when the connection has room for the next one. */
+  /** Sends a request that has no response. Resolves when the connection can accept the next request. */
   async sendOnly<Request extends Fields>(
     api: Api<Request>,
     request: Encodable<Request>,
@@ -106,7 +106,7 @@ export class KafkaConnection {
     });
   }
 
-  /** Unanswered requests fail with an unknown outcome. */
+  /** Requests in flight fail with an unknown outcome. */
   close(reason = 'this client closed the connection'): void {
     if (this.#endReason !== undefined) return;
     const error = new RpcError('unavailable', `${formatAddress(this.remote)}: ${reason}`);
@@ -172,7 +172,10 @@ export class KafkaConnection {
     }
   }
 
-  /** Kafka gives no reason when the security settings do not fit. The moment at which it closes tells which. */
+  /**
+   * Kafka gives no reason when the security settings do not match. The point at which it closes the connection
+   * indicates which setting is wrong.
+   */
   #likelyCause(): string {
     if (this.#answersCount === 0) return "; check that the port is a broker's, and that 'security.protocol' fits it";
     return this.#answersCount === 1 ? "; if the port asks for a login, set 'sasl'" : '';

@@ -7,7 +7,7 @@ import { namesById, nested, versionsFor } from './by-topic.ts';
 import { TranslatedStream } from './translated-stream.ts';
 
 const sideWaitMs = 20;
-/** Leaves room below the limit of an answer. */
+/** Leaves room below the size limit of a response. */
 const fetchBytesMax = 67_108_864;
 /** The broker enforces the rest of a longer pause itself, by not reading from the connection. */
 const throttleMsMax = 1_000;
@@ -18,15 +18,18 @@ type Fetched = Decoded<typeof apis.fetch.response.fields>['topics'][number]['par
 type Results = Map<broker.PartitionFetch, broker.PartitionFetched>;
 
 /**
- * Keeps the SDK's fetch session on this side, and reads its partitions with Fetch requests.
+ * Keeps the SDK's fetch session in the client, and reads its partitions with Fetch requests.
  *
- * No partition can be added to a fetch that waits at the broker. A busy partition would so wait for the quiet ones each
- * time that it returns to the session. Short fetches on a second connection read it until the main fetch has ended.
+ * No partition can be added to a fetch that is waiting at the broker, so a busy partition would have to wait for the
+ * idle partitions whenever it returns to the session. Short fetches on a second connection therefore read that
+ * partition until the main fetch completes.
  */
 export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.FetchResponse> {
-  /** A partition that had records returns at the end, so that all get their turn within `maxBytes`. */
+  /**
+   * A partition that returned records moves to the end, so that all partitions are served in turn within `maxBytes`.
+   */
   readonly #session = new Map<string, broker.PartitionFetch>();
-  /** The request that waits for its answer. */
+  /** The request that is waiting for its response. */
   #wanted: broker.FetchRequest | undefined;
   #inMainFetch: ReadonlySet<broker.PartitionFetch> | undefined;
   #isSideFetchOpen = false;

@@ -7,14 +7,14 @@ import type { KafkaConnection } from './connection.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 import { TranslatedStream } from './translated-stream.ts';
 
-/** Unsent requests at which the producer is told to wait. */
+/** The number of unsent requests at which the producer must wait. */
 const queuedMax = 8;
-/** With later versions, the leader takes the producer for one of `transaction.version=2`. */
+/** With later versions, the leader assumes that the producer uses `transaction.version=2`. */
 const withoutRegistration = { max: 11 };
 
 type Appended = Decoded<typeof apis.produce.response.fields>['topics'][number]['partitions'][number];
 
-/** Sends Produce requests in order, on a connection of its own. Kafka accepts one batch per partition in each. */
+/** Sends Produce requests in order on a dedicated connection. Kafka accepts one batch per partition in each request. */
 export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broker.ProduceResponse> {
   readonly #state: ClientState;
   #connection: KafkaConnection | undefined;
@@ -36,7 +36,7 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
 
   override end(): void {
     this.#enqueue(async (connection) => {
-      // Any answer proves that the broker has handled the requests before it, also those with acks=0.
+      // Any response proves that the broker has handled the earlier requests, including requests with acks=0.
       await connection.call(apis.metadata, { topics: [] }, { min: 1 });
       this.close(undefined);
       connection.close();
@@ -60,7 +60,7 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
     return this.#connection;
   }
 
-  /** Resolves when the request is on its way, before its answer. */
+  /** Resolves when the request has been written, before its response arrives. */
   async #send(connection: KafkaConnection, request: broker.ProduceRequest): Promise<void> {
     const { correlationId, acks, timeoutMs, transactionalId, partitions } = request;
     const registry = transactionalId === '' ? undefined : this.#state.transactionsOf(transactionalId).registry;
@@ -105,7 +105,8 @@ function resultOf(topic: string, answer: Appended): broker.PartitionAppended {
     leaderEpoch: currentLeader?.leaderEpoch ?? -1,
     batchBaseOffsets: [],
     badRecords: { records: answer.recordErrors.map((one) => ({ index: one.batchIndex, message: one.message ?? '' })) },
-    // A leader that is replaced while it waits for its followers gives the same answer as one that never led.
+    // A leader that is replaced while it waits for its followers sends the same error as a broker that was never the
+    // leader.
     appended: errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER,
   };
 }

@@ -3,7 +3,7 @@ import { sleep, type Timers } from '@naru/runtime';
 
 const pausesMs = [2, 4, 8, 16, 20, 50, 100, 200, 400];
 
-/** Repeats a request that Naru would have held back until a change is complete. Returns the last answer. */
+/** Retries a request that Naru would have delayed until a change is complete. Returns the last response. */
 export async function repeatUntil<Answer>(
   timers: Timers,
   ask: () => Promise<Answer>,

@@ -3,7 +3,7 @@ import { type broker, RpcError } from '@naru/rpc';
 import type { LoginPeer } from '../cluster/login.ts';
 import type { KafkaConnection } from './connection.ts';
 
-/** Carries the messages of one login in SaslHandshake and SaslAuthenticate. */
+/** Carries the messages of one SASL exchange in SaslHandshake and SaslAuthenticate. */
 export function saslPeer(connection: KafkaConnection): LoginPeer {
   return {
     remote: connection.remote,
@@ -13,7 +13,8 @@ export function saslPeer(connection: KafkaConnection): LoginPeer {
       if (refusal !== undefined) return refusal;
       const answer = await connection.call(apis.saslAuthenticate, { authBytes: token });
       const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = answer;
-      // Kafka does not say when a login is complete. Each mechanism has at most one challenge, in the first answer.
+      // Kafka does not indicate when authentication is complete. Each mechanism has at most one challenge, which is in
+      // the first response.
       const authenticated = errorCode === errorCodes.NONE && !(isFirst && authBytes.length > 0);
       const sentence = errorMessage?.replace(/\.?$/, '.') ?? '';
       return { errorCode, errorMessage: sentence, token: authBytes, authenticated, sessionLifetimeMs, mechanisms: [] };
@@ -21,7 +22,7 @@ export function saslPeer(connection: KafkaConnection): LoginPeer {
   };
 }
 
-/** Returns the refusal, if there is one. */
+/** Returns the error response if the broker rejects the mechanism. */
 async function handshake(
   connection: KafkaConnection,
   mechanism: string,

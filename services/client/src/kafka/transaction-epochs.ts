@@ -5,7 +5,7 @@ import type { KafkaConnection } from './connection.ts';
 import { afterMarkers } from './quick-retries.ts';
 import { TransactionRegistry } from './transaction-registry.ts';
 
-/** The end of a transaction, from its first attempt until the next producer is known. */
+/** The commit or abort of a transaction, from its first attempt until the next producer epoch is known. */
 interface Ending {
   readonly producer: broker.Producer;
   readonly committed: boolean;
@@ -16,11 +16,12 @@ interface Ending {
 type Ended = transactions.EndTransactionResponse;
 
 /**
- * Begins and ends the transactions of one transactional id, in the protocol that its coordinator offers.
+ * Begins and ends the transactions of one transactional id, in the protocol that its coordinator supports.
  *
- * The SDK expects that nothing of one transaction reaches the next. With `transaction.version=2` each has an epoch of
- * its own. Before that version, this class asks for a new epoch where it matters: after an abort, which leaves gaps in
- * the sequence numbers, and after a repeated commit, whose first attempt may still be on its way (KAFKA-17754).
+ * The SDK expects that no request of one transaction affects the next transaction. With `transaction.version=2`, each
+ * transaction has its own epoch. Before that version, this class requests a new epoch in two cases: after an abort,
+ * which leaves gaps in the sequence numbers, and after a retried commit, whose first attempt may still be in flight
+ * (KAFKA-17754).
  */
 export class TransactionEpochs {
   /** Undefined with `transaction.version=2`, where the leaders register their partitions. */
@@ -37,7 +38,8 @@ export class TransactionEpochs {
 
   async init(coordinator: KafkaConnection, request: broker.InitProducerIdRequest): Promise<Ended> {
     this.#timeoutMs = request.transactionTimeoutMs;
-    // Kafka fences a producer that asks for an epoch during its own transaction. So that one is ended instead.
+    // Kafka fences a producer that requests a new epoch during its own transaction, so that transaction is ended
+    // instead.
     if (this.#ending !== undefined) return this.end(coordinator, this.#ending.producer, this.#ending.committed);
     const answer = await this.#nextEpoch(coordinator, request.current);
     if (answer.next === undefined) return answer;
@@ -75,7 +77,7 @@ export class TransactionEpochs {
     if (committed && ending.attemptsCount === 1) return unchanged;
     const answer = await this.#nextEpoch(coordinator, producer);
     const isRefused = answer.next === undefined && !kafkaError(answer.errorCode).retriable;
-    // The commit is certain. The next transaction meets the same refusal.
+    // The commit has succeeded. The next transaction will encounter the same error.
     return committed && isRefused ? unchanged : answer;
   }
 

@@ -14,7 +14,7 @@ type Registration = (coordinator: KafkaConnection) => Promise<{ readonly errorCo
 
 /**
  * Before `transaction.version=2`, a producer registers each partition and group with its coordinator before it writes
- * there. The methods return Kafka's error code; `via` is any broker, which is asked for the coordinator.
+ * to them. The methods return Kafka's error code. `via` is any broker, and is used to look up the coordinator.
  */
 export class TransactionRegistry {
   readonly #transactionalId: string;
@@ -73,7 +73,7 @@ export class TransactionRegistry {
     request.then(forget, forget);
   }
 
-  /** Admits no more writes, and waits for those that are under way. */
+  /** Admits no more writes, and waits for the writes in flight. */
   async seal(): Promise<void> {
     this.#producer = undefined;
     do await Promise.allSettled(this.#underWay);
@@ -94,7 +94,7 @@ export class TransactionRegistry {
     return { transactionalId: this.#transactionalId, producerId: id, producerEpoch: epoch };
   }
 
-  /** One at a time, because the coordinator refuses a change while it writes another one. */
+  /** Registrations are sent one at a time, because the coordinator rejects a change while it is writing another. */
   #register(via: ConnectionPool, producer: broker.Producer, registration: Registration): Promise<number> {
     const done = this.#lastRegistration.then(async () => {
       const errorCode = await this.#attempt(via, producer, registration).catch((error: unknown) => {

@@ -2,7 +2,7 @@ import { RpcError, type RpcStream, type StreamEvents } from '@naru/rpc';
 import { KafkaError } from '../errors.ts';
 import type { ConnectionPool } from './connection-pool.ts';
 
-/** A stream of the SDK that is carried by single requests. It fails together with its connections. */
+/** A stream of the SDK that is implemented with individual requests. The stream fails when its connections fail. */
 export abstract class TranslatedStream<Request, Response> implements RpcStream<Request, Response> {
   readonly pendingBytes = 0;
   protected readonly pool: ConnectionPool;
@@ -25,7 +25,7 @@ export abstract class TranslatedStream<Request, Response> implements RpcStream<R
   }
 
   fail(cause: unknown = new RpcError('cancelled', 'cancelled by the caller')): void {
-    // Other requests may be open, so the outcome is unknown regardless of the cause.
+    // Other requests may be in flight, so the outcome is unknown regardless of the cause.
     const reason = cause instanceof KafkaError ? cause.message : String(cause);
     this.pool.close();
     this.close(cause instanceof RpcError ? cause : new RpcError('unavailable', reason, { cause }));

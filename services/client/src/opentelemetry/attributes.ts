@@ -45,7 +45,7 @@ export function readerAttributes({
   return { [names.clientId]: clientId, ...(groupId === '' ? {} : { [names.group]: groupId }) };
 }
 
-/** The error's class name: there are few values, and they are known in advance. */
+/** Uses the error's class name, which has a small, fixed set of values. */
 export function errorAttributes(error: unknown): Attributes {
   if (error === undefined) return {};
   return { [names.errorType]: error instanceof Error ? error.name : '_OTHER' };

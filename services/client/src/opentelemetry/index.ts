@@ -1,6 +1,7 @@
 /**
- * OpenTelemetry for the producers and consumers of this process: call `instrument()` once at the start, and wrap
- * handlers of records in `traced(handler)`. Needs `@opentelemetry/api`; does nothing unless an SDK is registered there.
+ * OpenTelemetry for the producers and consumers of this process. Call `instrument()` once at startup, and wrap record
+ * handlers in `traced(handler)`. Requires `@opentelemetry/api`, and has no effect unless an OpenTelemetry SDK is
+ * registered.
  *
  * @module @naru/client/opentelemetry
  */

@@ -15,7 +15,7 @@ export interface TelemetryOptions {
   readonly tracerProvider?: TracerProvider | undefined;
   /** Default: the global meter provider. */
   readonly meterProvider?: MeterProvider | undefined;
-  /** Value of `messaging.system` in spans and metrics; default: `kafka`, which dashboards know. */
+  /** The value of `messaging.system` in spans and metrics; default: `kafka`, which existing dashboards expect. */
   readonly system?: string | undefined;
 }
 

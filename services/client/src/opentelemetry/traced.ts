@@ -6,15 +6,15 @@ import { linksTo } from './consumer-telemetry.ts';
 import { createInstruments, type Instruments, type TelemetryOptions } from './instruments.ts';
 import { extract } from './trace-headers.ts';
 
-/** What a handler receives: a record or a batch. */
+/** The argument of a handler, which is a record or a batch. */
 type HandledRecord = Pick<ConsumerRecord, 'topic' | 'partition' | 'offset' | 'headers'>;
 type HandledBatch = Pick<ConsumerBatch, 'topic' | 'partition'> & { readonly records: readonly HandledRecord[] };
 type Handled = HandledRecord | HandledBatch;
 
 /**
- * Wraps a handler of records or batches in a span. The span of a record continues the record's trace; that of a batch
- * starts a new trace and is linked to its records. Use it with `consumer.run` or around the body of a loop. Errors of
- * the handler are recorded in the span and thrown again.
+ * Wraps a record or batch handler in a span. The span of a record continues the record's trace. The span of a batch
+ * starts a new trace and is linked to the batch's records. Use the wrapper with `consumer.run` or around the body of a
+ * loop. Errors of the handler are recorded in the span and rethrown.
  */
 export function traced<Subject extends Handled, Rest extends readonly unknown[], Result>(
   handler: (subject: Subject, ...rest: Rest) => Result,

@@ -10,7 +10,7 @@ import type { SendCallback } from './send-callback.ts';
 /** A serialized record that is to be added to a batch. */
 export interface OutgoingRecord extends EncodedRecord {
   readonly topic: string;
-  /** -1: the partitioner chooses. */
+  /** -1 if the partitioner chooses the partition. */
   readonly partition: number;
   readonly timestampMs: number;
   /** The largest size that the record can have in a batch. */
@@ -36,19 +36,18 @@ export interface AccumulatorSettings {
 
 /** Events for the sender. They are called often, so their handlers must only schedule work. */
 export interface AccumulatorEvents {
-  /** Something can be sent now. */
+  /** Called when a batch can be sent. */
   onReady(): void;
-  /** Something can be sent at this time of the monotonic clock. */
+  /** Called when a batch can be sent at the given monotonic time. */
   onReadyAt(atMs: number): void;
-  /** Memory of `buffer.memory` was released. */
+  /** Called when buffer memory was released. */
   onReleased(): void;
 }
 
 /**
- * The batches of one partition, oldest first; the last one may still be open. At most one request per partition is in
- * flight. This keeps the order of retried batches without idempotence, because no later batch can overtake them. A
- * request contains all batches that are ready, so that several requests in flight would gain little, even with
- * idempotence.
+ * The batches of one partition, oldest first. The last batch may still be open. At most one request per partition is in
+ * flight, so no later batch can overtake a retried batch, even without idempotence. A request contains all ready
+ * batches, so several requests in flight would gain little, even with idempotence.
  */
 export class PartitionQueue {
   readonly topic: string;
@@ -60,7 +59,7 @@ export class PartitionQueue {
   lastBatchBytes = 0;
   /** The error of the last attempt; undefined after a success. */
   lastError: KafkaError | undefined;
-  /** Only of idempotent producers. */
+  /** Set only for idempotent producers. */
   readonly sequence: PartitionSequence | undefined;
 
   constructor(topic: string, partition: number, sequence?: PartitionSequence) {
@@ -86,7 +85,7 @@ export class Accumulator {
   readonly active = new Set<PartitionQueue>();
   /** Batches whose records have neither succeeded nor failed yet. */
   readonly incomplete = new Set<ProducerBatch>();
-  /** Number of flushes in progress. Meanwhile no batch waits for more records. */
+  /** The number of flushes in progress. During a flush, no batch waits for more records. */
   flushes = 0;
   /** Sends are waiting for memory, so no batch waits for more records. */
   isStarved = false;
@@ -180,8 +179,8 @@ export class Accumulator {
   }
 
   /**
-   * Monotonic time at which the first batch of the queue can be sent; 0: now. Only for a queue that has batches and no
-   * request in flight.
+   * Returns the monotonic time at which the first batch of the queue can be sent, or 0 if it can be sent now. The queue
+   * must have batches and no request in flight.
    */
   readyAtMs(queue: PartitionQueue): number {
     const head = queue.batches[0] as ProducerBatch;
@@ -237,8 +236,8 @@ export class Accumulator {
   }
 
   /**
-   * Removes the batches of the queue whose delivery timeout has passed; the caller fails and releases them. Only for a
-   * queue without a request in flight.
+   * Removes the batches whose delivery timeout has expired. The caller fails and releases them. The queue must have no
+   * request in flight.
    */
   takeExpired(queue: PartitionQueue, nowMs: number): ProducerBatch[] {
     const expired: ProducerBatch[] = [];
@@ -255,7 +254,7 @@ export class Accumulator {
     return queue.batches.splice(0);
   }
 
-  /** Releases the batch's memory. No open request may contain its bytes. */
+  /** Releases the batch's memory. No request in flight may contain its bytes. */
   release(batch: ProducerBatch): void {
     assert(!batch.isReleased, 'a batch is released once');
     batch.isReleased = true;
@@ -266,8 +265,8 @@ export class Accumulator {
 }
 
 /**
- * Assigns sequence numbers to the batch unless it has some. Returns false when it cannot be in the same request as
- * `first`, whose epoch differs.
+ * Assigns sequence numbers to the batch unless it already has them. Returns false if the batch cannot share a request
+ * with `first`, because their epochs differ.
  */
 function takesNumber({ sequence }: PartitionQueue, batch: ProducerBatch, first: ProducerBatch | undefined): boolean {
   if (sequence === undefined) return true;

@@ -1,6 +1,6 @@
 import { isSequenceUpTo, sequenceAfter } from '@naru/record';
 
-/** An epoch has 16 bits. After the last one, the producer needs another id. */
+/** An epoch has 16 bits. After the last epoch, the producer needs a new id. */
 export const epochMax = 0x7fff;
 
 /** The id and epoch by which brokers recognize the producer. */
@@ -20,16 +20,17 @@ export function numberedFrom(numbering: Numbering, count: number): Numbering {
 }
 
 /**
- * The sequence numbers of one partition. A batch gets its numbers when it is first sent. A broker accepts it only after
- * the batch with the preceding numbers, and only once. When a batch with numbers is abandoned without an
+ * The sequence numbers of one partition. A batch receives its numbers when it is first sent. A broker accepts the batch
+ * only once, and only after the batch with the preceding numbers. When a numbered batch is abandoned without an
  * acknowledgement, there are three cases:
  *
- * - It is certainly not in the log: its numbers are free again (`rewind`), and later batches get new ones.
- * - It may be in the log (`markUnknown`): it is unknown whether its numbers are used. Batches that have numbers
- *   already keep them, and their acknowledgement proves that the batch before them is in the log, too (`confirm`).
- *   Batches without numbers start a new epoch, which also makes the brokers refuse the lost batch if it is still on its
- *   way (KIP-360).
- * - The broker does not know the producer, or misses a batch whose outcome is unknown (`restart`): a new epoch starts.
+ * - The batch is certainly not in the log (`rewind`). Its numbers become available again, and later batches are
+ *   renumbered.
+ * - The batch may be in the log (`markUnknown`), so it is unknown whether its numbers are used. Batches that already
+ *   have numbers keep them, and their acknowledgement proves that the abandoned batch is in the log too (`confirm`).
+ *   Batches without numbers start a new epoch, which also makes the brokers reject the abandoned batch if it is still
+ *   in flight (KIP-360).
+ * - The broker does not know the producer, or lacks a batch whose outcome is unknown (`restart`). A new epoch starts.
  */
 export class PartitionSequence {
   #identity: ProducerIdentity | undefined;
@@ -42,18 +43,18 @@ export class PartitionSequence {
     return this.#identity?.producerId;
   }
 
-  /** The next batch needs another producer id than the current one. */
+  /** Whether the next batch needs a new producer id. */
   get needsIdentity(): boolean {
     return this.#identity === undefined || (this.#mustRestart && this.#identity.epoch >= epochMax);
   }
 
-  /** An abandoned batch may explain a gap in the sequence. */
+  /** Whether an abandoned batch may explain a gap in the sequence. */
   get hasUnknownOutcome(): boolean {
     return this.#mustRestart;
   }
 
   /**
-   * Whether a new batch could be in the same request as one with `numbering`: all batches of a request have the same
+   * Whether a new batch could share a request with a batch that has `numbering`. All batches of a request have the same
    * epoch.
    */
   continues(numbering: Numbering): boolean {
@@ -68,7 +69,7 @@ export class PartitionSequence {
     this.#unknownFrom = undefined;
   }
 
-  /** Continues as the producer of a transaction. Each transaction has an epoch, in which the sequence starts again. */
+  /** Adopts the identity of a transaction. Each transaction has its own epoch, in which the sequence restarts. */
   follow(producer: ProducerIdentity): void {
     if (!this.#isCurrent(producer)) this.identify(producer);
   }
@@ -93,14 +94,14 @@ export class PartitionSequence {
     }
   }
 
-  /** A batch was abandoned and may be in the log. */
+  /** Records that a batch was abandoned and may be in the log. */
   markUnknown(numbering: Numbering): void {
     if (!this.#isCurrent(numbering)) return;
     this.#mustRestart = true;
     this.#unknownFrom = numbering.firstSequence;
   }
 
-  /** A batch was acknowledged, so everything before it is in the log. */
+  /** Records that a batch was acknowledged, which proves that all earlier batches are in the log. */
   confirm(numbering: Numbering): void {
     if (this.#unknownFrom === undefined || !this.#isCurrent(numbering)) return;
     if (isSequenceUpTo(numbering.firstSequence, this.#unknownFrom)) return;
@@ -108,7 +109,7 @@ export class PartitionSequence {
     this.#unknownFrom = undefined;
   }
 
-  /** The next batch starts a new epoch. */
+  /** Makes the next batch start a new epoch. */
   restart(): void {
     this.#mustRestart = true;
     this.#unknownFrom = undefined;

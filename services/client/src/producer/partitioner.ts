@@ -1,8 +1,6 @@
 import type { Random } from '@naru/runtime';
 
-/**
- * The record for which a partitioner chooses a partition. `key` and `value` are serialized; null when there are none.
- */
+/** The record for which a partitioner chooses a partition. `key` and `value` are serialized, and are null if absent. */
 export interface PartitionRequest {
   readonly topic: string;
   readonly key: Uint8Array | null;
@@ -12,7 +10,7 @@ export interface PartitionRequest {
   readonly available: readonly number[];
 }
 
-/** Returns a partition from 0 to `partitionsCount` - 1 for a record that names none. */
+/** Returns a partition from 0 to `partitionsCount` - 1 for a record that does not specify a partition. */
 export type PartitionFunction = (request: PartitionRequest) => number;
 
 /** Returns a partitioner that uses each topic's partitions in turn, except those without a leader. */
@@ -61,8 +59,8 @@ export class StickyChoice {
   }
 
   /**
-   * The current partition's batch is full. This is the time to switch, because a switch in the middle of a batch would
-   * leave it half empty. Returns true when the partition may have changed.
+   * Called when the current partition's batch is full. The partition changes only at this point, because an earlier
+   * switch would leave the batch half empty. Returns true if the partition may have changed.
    */
   onBatchFull(load: TopicLoad): boolean {
     if (this.#bytes < this.#switchBytes) return false;

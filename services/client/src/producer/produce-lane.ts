@@ -14,7 +14,7 @@ export interface RequestPart {
 
 export interface OpenRequest {
   readonly correlationId: number;
-  /** Monotonic milliseconds by which the answer must arrive. */
+  /** The monotonic time by which the response must arrive. */
   readonly deadlineMs: number;
   readonly unanswered: UnansweredRequest;
   readonly parts: readonly RequestPart[];
@@ -22,16 +22,16 @@ export interface OpenRequest {
 
 export interface LaneEvents {
   onAnswer(lane: ProduceLane, request: OpenRequest, answer: broker.ProduceResponse): void;
-  /** The stream accepts requests (again). */
+  /** Called whenever the stream becomes writable. */
   onWritable(): void;
   /**
-   * The stream has ended, and the outcome of the `open` requests is unknown. There are none when the connection could
-   * not be opened.
+   * Called when the stream has ended. The outcome of the `open` requests is unknown. The list is empty if the
+   * connection could not be opened.
    */
   onBroken(lane: ProduceLane, open: readonly OpenRequest[], error: KafkaError): void;
 }
 
-/** The Produce stream to one broker, with the requests that were not answered yet. */
+/** The Produce stream to one broker, with its requests in flight. */
 export class ProduceLane {
   readonly brokerId: number;
   readonly link: BrokerLink;
@@ -39,7 +39,7 @@ export class ProduceLane {
   readonly #open = new Map<number, OpenRequest>();
   readonly #stream: BrokerStream<broker.ProduceRequest, broker.ProduceResponse>;
   #onFinished: (() => void) | undefined;
-  /** What the broker wants a request to have at most, while this client exceeds its quota there. */
+  /** The maximum request size that the broker has asked for while it throttles this client. */
   requestBytesMax = Number.POSITIVE_INFINITY;
 
   constructor(brokerId: number, link: BrokerLink, events: LaneEvents) {
@@ -71,13 +71,13 @@ export class ProduceLane {
     this.#stream.ensureOpen();
   }
 
-  /** Sends a request. It stays open until it is answered, except with acks=0. */
+  /** Sends a request. The request remains in flight until its response arrives, except with acks=0. */
   send(request: broker.ProduceRequest, open: OpenRequest): void {
     if (request.acks !== 0) this.#open.set(open.correlationId, open);
     this.#stream.send(request);
   }
 
-  /** Drops the connection, because a request was not answered in time. */
+  /** Closes the connection after a request has timed out. */
   reset(): void {
     this.#stream.reset();
   }

@@ -19,7 +19,7 @@ const firstCapacityBytes = 1_024;
 const builderSlackBytes = 8;
 
 export interface BatchSettings {
-  /** Number of the batch, in the order of creation. The parts of a divided batch keep it. */
+  /** The number of the batch, in the order of creation. The parts of a split batch keep this number. */
   readonly sequence: number;
   readonly topic: string;
   readonly partition: number;
@@ -39,10 +39,10 @@ export interface BatchSettings {
 }
 
 /**
- * Records of one partition: appended, closed (`bytes`), sent, perhaps sent again, and settled. The records are settled
- * once. The memory is released once, and never while a request with these bytes is open (row 53): a batch whose
- * delivery timeout passes while its request is open is settled first, and released when the answer arrives or the
- * connection ends.
+ * Records of one partition. A batch is filled, closed (`bytes`), sent, possibly resent, and settled. Its records are
+ * settled once. Its memory is released once, and never while a request with these bytes is in flight (row 53). If the
+ * delivery timeout expires while the request is in flight, the batch is settled immediately, and is released when the
+ * response arrives or the connection closes.
  */
 export class ProducerBatch {
   readonly settings: BatchSettings;
@@ -50,7 +50,9 @@ export class ProducerBatch {
   attempts = 0;
   /** The outcome of an attempt is unknown, so the records may be in the log regardless of later errors (row 55). */
   mayBeAppended = false;
-  /** The broker has refused a request that contained other batches as well. Send this one by itself. */
+  /**
+   * True if the broker has rejected a request that also contained other batches, so that this batch must be sent alone.
+   */
   mustBeSentAlone = false;
   /** The records have succeeded or failed. */
   isSettled = false;
@@ -96,7 +98,7 @@ export class ProducerBatch {
   }
 
   /**
-   * Removes the sequence numbers, so that the batch gets others. Only if it is certainly not in the log, otherwise it
+   * Removes the sequence numbers, so that the batch is renumbered. The batch must certainly not be in the log, or it
    * could be written twice.
    */
   forgetNumbering(): void {
@@ -117,7 +119,7 @@ export class ProducerBatch {
     return this.#bytes?.length ?? this.#builder.uncompressedBytes;
   }
 
-  /** `recordBytes`: maximum size of the record. An empty batch accepts any record. */
+  /** `recordBytes` is the maximum size of the record. An empty batch accepts any record. */
   hasRoomFor(recordBytes: number): boolean {
     return this.#bytes === undefined && this.#builder.uncompressedBytes + recordBytes <= this.settings.maxBytes;
   }
@@ -144,7 +146,7 @@ export class ProducerBatch {
     return this.#bytes;
   }
 
-  /** `baseOffset` -1: unknown (acks=0). `logAppendTimeMs` -1: the records keep their own timestamps. */
+  /** `baseOffset` is -1 if it is unknown (acks=0). `logAppendTimeMs` is -1 if the records keep their own timestamps. */
   succeed(baseOffset: number, logAppendTimeMs: number): void {
     if (this.isSettled) return;
     this.isSettled = true;

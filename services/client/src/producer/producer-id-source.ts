@@ -5,10 +5,10 @@ import { type KafkaError, NetworkError, UnsupportedVersionError } from '../error
 import { errorFromCode, errorFromRpc } from '../errors-from-wire.ts';
 import type { ProducerIdentity } from './partition-sequence.ts';
 
-/** Time limit for one broker to answer. Then another one is asked. */
+/** Time limit for one broker to respond. Another broker is tried afterwards. */
 const attemptMs = 2_000;
 
-/** Requests the producer id from any broker when it is first needed, and another one when its epochs are used up. */
+/** Requests a producer id from any broker when it is first needed, and a new id when its epochs are exhausted. */
 export class ProducerIdSource {
   readonly #cluster: Cluster;
   readonly #onReady: () => void;
@@ -25,8 +25,8 @@ export class ProducerIdSource {
   }
 
   /**
-   * Returns the id for a new sequence, which differs from `usedUp`. Undefined while it is being requested: `onReady` is
-   * called when it arrives.
+   * Returns an id other than `usedUp` for a new sequence. Returns undefined while the id is being requested, and calls
+   * `onReady` when it arrives.
    */
   identity(usedUp?: number): ProducerIdentity | undefined {
     if (this.#identity !== undefined && this.#identity.producerId !== usedUp) return this.#identity;
@@ -52,7 +52,7 @@ export class ProducerIdSource {
         const error = errorFromRpc(cause);
         if (!error.retriable) return this.#onRefused(explained(error));
         this.#cluster.logger.debug({ err: error }, 'could not get a producer id yet');
-        // An unreachable cluster is reported as a problem of its own.
+        // An unreachable cluster is reported as a separate problem.
         const problem = error instanceof NetworkError ? undefined : `cannot get a producer id: ${error.message}`;
         this.#cluster.problems.report('producer id', () => problem);
         await sleep(this.#cluster.runtime.timers, this.#cluster.retryPauseMs(attempt));

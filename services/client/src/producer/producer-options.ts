@@ -3,19 +3,22 @@ import type { KafkaError } from '../errors.ts';
 /** Options of `close`. */
 export interface CloseOptions {
   /**
-   * Time limit in milliseconds for pending records, which fail afterwards. Default: none; `delivery.timeout.ms` limits
-   * each record.
+   * Time limit in milliseconds, after which pending records fail. By default, only `delivery.timeout.ms` limits each
+   * record.
    */
   readonly timeoutMs?: number | undefined;
 }
 
 /** The state of a producer. */
 export interface ProducerHealth {
-  /** `waiting`: the producer is retrying because of a problem. `failed`: `error` ended it. */
+  /**
+   * `waiting` means that the producer is retrying because of a problem. `failed` means that `error` has stopped the
+   * producer.
+   */
   readonly status: 'ready' | 'waiting' | 'failed' | 'closed';
   /**
-   * What the producer is waiting for: no broker answers, a topic does not exist, a broker refuses writes. Undefined
-   * when there is no problem.
+   * The problem that the producer is retrying, such as unreachable brokers, a missing topic or rejected writes.
+   * Undefined if there is no problem.
    */
   readonly reason: string | undefined;
   /** The fatal error that ended the producer. */

@@ -2,8 +2,8 @@
 export type HeaderValue = Uint8Array | string | null;
 
 /**
- * Record headers: a list of pairs, in which names may repeat and the order is kept, or an object, in which a name with
- * several values has a list.
+ * Record headers. In a list of pairs, names may repeat and the order is preserved. In an object, a name may map to a
+ * list of values.
  */
 export type HeadersInput =
   | readonly (readonly [name: string, value: HeaderValue])[]
@@ -33,7 +33,7 @@ export interface RecordMetadata {
   /** -1n with acks=0, where the offset is unknown. */
   readonly offset: bigint;
   /**
-   * As stored, in milliseconds since the epoch: the record's own timestamp, or the broker's with
+   * The stored timestamp in milliseconds since the epoch. This is the record's own timestamp, or the broker's time with
    * `message.timestamp.type=LogAppendTime`.
    */
   readonly timestamp: number;

@@ -124,8 +124,8 @@ function trickle(
 }
 
 /**
- * Checks what must hold after any faults: every record was acknowledged and is at the returned offset, and the last
- * copies are in the order of sending.
+ * Checks the guarantees that hold after any faults: every record was acknowledged and is at the returned offset, and
+ * the last copies are in the order of sending.
  */
 function expectDelivered(
   log: ScriptedLog,

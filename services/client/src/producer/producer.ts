@@ -31,12 +31,12 @@ export interface ProducerParts<K, V> {
 }
 
 /**
- * Sends records to topics. Connects at the first send. Records of one partition are written in the order of the calls,
- * even when some are retried.
+ * Sends records to topics. The producer connects on the first send. Records of one partition are written in the order
+ * of the calls, even if some of them are retried.
  *
- * The path of a record: `send` serializes it, chooses its partition and copies it into that partition's open batch
- * (`Accumulator`). When the batch is full or `linger.ms` have passed, the `Sender` puts it into a request to the
- * leader. The answer settles all records of the batch.
+ * `send` serializes a record, chooses its partition and copies the record into the open batch of that partition
+ * (`Accumulator`). When the batch is full or `linger.ms` has elapsed, the `Sender` adds the batch to a request to the
+ * leader. The response settles all records of the batch.
  */
 export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   readonly #cluster: Cluster;
@@ -112,12 +112,13 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Sends a record. With a callback, no promise is created, and `false` says that the record is waiting for buffer
-   * memory or metadata, or that a transaction needs the event loop to send: continue after `ready(record.topic)`.
-   * Without one, the promise resolves when the record is acknowledged as `acks` requires.
+   * Sends a record without creating a promise, and passes the result to the callback. Returns false if the record is
+   * waiting for buffer memory or metadata, or if a transaction needs the event loop in order to send. In that case,
+   * await `ready(record.topic)` before sending more records.
    *
-   * Throws `BufferExhaustedError` after `max.block.ms`, `RecordTooLargeError`, `SerializationError`, `TimeoutError`
-   * after `delivery.timeout.ms`, or the broker's error. `error.outcome` says whether the record may have been written.
+   * The send fails with `BufferExhaustedError` after `max.block.ms`, `RecordTooLargeError`, `SerializationError`,
+   * `TimeoutError` after `delivery.timeout.ms`, or the broker's error. `error.outcome` indicates whether the record may
+   * have been written.
    */
   send(record: ProducerRecord<K, V>, callback: SendCallback): boolean;
   /**
@@ -144,8 +145,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
 
   /**
    * Sends all records and resolves with their metadata in the same order. An async iterable is read only as fast as
-   * buffer memory becomes available. When all records have succeeded or failed and at least one has failed, throws a
-   * `SendManyError` that lists both.
+   * buffer memory becomes available. If any record fails, the call waits for all other records and then throws a
+   * `SendManyError` that lists both successes and failures.
    */
   sendMany(records: Iterable<ProducerRecord<K, V>> | AsyncIterable<ProducerRecord<K, V>>): Promise<RecordMetadata[]> {
     return this.#sendMany(records);
@@ -166,8 +167,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Returns a writable stream of records with back-pressure by `buffer.memory`. The first failed record puts it into
-   * the errored state. Closing it flushes the producer.
+   * Returns a writable stream of records, with back-pressure based on `buffer.memory`. The first failed record puts the
+   * stream into the errored state. Closing the stream flushes the producer.
    */
   stream(): WritableStream<ProducerRecord<K, V>> {
     return recordStream(this);
@@ -189,9 +190,10 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Runs the function in a transaction of its own: commits when it returns, and aborts when it throws. The function
-   * sends with the `Transaction` that it gets. Transactions of one producer follow one another, so the function must
-   * not wait for another one. Throws the function's error, or that of `commitTransaction` after an abort.
+   * Runs the function in a new transaction, which is committed if the function returns and aborted if it throws. The
+   * function sends records through the `Transaction` that it receives. The transactions of a producer run sequentially,
+   * so the function must not wait for another transaction. After an abort, throws the error of the function or of
+   * `commitTransaction`.
    */
   transaction<Result>(work: (transaction: Transaction<K, V>) => Result | Promise<Result>): Promise<Result>;
   /** Begins a transaction that ends with its `commit` or `abort`, as in KafkaJS. */
@@ -216,8 +218,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Gets the producer's epoch. Other producers with this `transactional.id` are fenced, and their open transaction is
-   * aborted. Optional: the first transaction does it, too.
+   * Obtains the producer's epoch. Other producers with this `transactional.id` are fenced, and their open transaction
+   * is aborted. The call is optional, because the first transaction performs it automatically.
    */
   async initTransactions(): Promise<void> {
     await this.#needTransactions('initTransactions').init();
@@ -229,18 +231,18 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Adds offsets of a consumer group to the transaction: those of the next records to read. `group` is
-   * `consumer.groupMetadata()`.
+   * Adds offsets of a consumer group to the transaction. Each offset is that of the next record to read. Pass
+   * `consumer.groupMetadata()` as `group`.
    */
   async sendOffsetsToTransaction(offsets: readonly OffsetToCommit[], group: GroupOfOffsets): Promise<void> {
     await this.#sendOffsets('sendOffsetsToTransaction', offsets, group);
   }
 
   /**
-   * Commits all records and offsets of the transaction, or none. Sends buffered records first. Throws
-   * `TransactionAbortableError` if one of them has failed (abort, then begin again), `UnknownTransactionEndError` when
-   * no coordinator has answered for `max.block.ms` (call it again to learn the end), or a fatal error, for instance
-   * `ProducerFencedError`.
+   * Sends the buffered records, and then commits all records and offsets of the transaction atomically. Throws:
+   * - `TransactionAbortableError` if a record or an offset has failed. Abort the transaction and begin a new one.
+   * - `UnknownTransactionEndError` if no coordinator has responded for `max.block.ms`. Call again to learn the outcome.
+   * - A fatal error, such as `ProducerFencedError`.
    */
   async commitTransaction(): Promise<void> {
     await this.#needTransactions('commitTransaction').commit(undefined);
@@ -293,9 +295,9 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Sends all buffered records, then closes the producer. Waits for a running function of `transaction`, and aborts a
-   * transaction that was begun in another way. Records that are pending after `timeoutMs` fail, and
-   * `error.outcome` says whether they may have been written.
+   * Sends all buffered records, then closes the producer. Waits for a running `transaction` function, and aborts a
+   * transaction that was begun in any other way. Records that are still pending after `timeoutMs` fail, and
+   * `error.outcome` indicates whether they may have been written.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkOptions('close', options);

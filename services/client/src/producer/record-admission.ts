@@ -47,7 +47,7 @@ export class RecordAdmission<K, V> {
     this.#recordBytesLimit = Math.min(config['max.request.size'], config['buffer.memory']) - batchHeaderBytes;
   }
 
-  /** Sends the record. Returns false if the next one should wait for `ready`. */
+  /** Sends the record. Returns false if the caller should wait for `ready` before it sends the next record. */
   offer(record: ProducerRecord<K, V>, callback: SendCallback, transaction?: OpenTransaction): boolean {
     return this.admit(record, callback, transaction) === undefined && this.#transactions?.pauses.current === undefined;
   }

@@ -16,8 +16,9 @@ export function isSuccess(errorCode: number): boolean {
 }
 
 /**
- * A gap that none of this producer's batches explains: acknowledged records are missing from the log. Or another
- * producer uses the same producer id. Continuing would hide this.
+ * Whether the error must stop the producer. A sequence gap that none of this producer's batches explains means that
+ * acknowledged records are missing from the log. A stale epoch means that another producer uses the same producer id.
+ * Continuing would hide either problem.
  */
 export function isFatal(error: KafkaError, { sequence }: PartitionQueue): boolean {
   if (sequence === undefined) return false;
@@ -37,8 +38,8 @@ export function asIndefinite(batch: ProducerBatch, cause: KafkaError): KafkaErro
 }
 
 /**
- * Whether records can be taken out of the batch. Those behind them then get other sequence numbers, with which a broker
- * would not recognize them if an earlier attempt has reached the log (C4).
+ * Whether records can be removed from the batch. The later records would receive different sequence numbers, so a
+ * broker would not recognize them as duplicates if an earlier attempt has reached the log (C4).
  */
 export function canRemoveRecords(batch: ProducerBatch): boolean {
   return !batch.mayBeAppended || batch.numbering === undefined;

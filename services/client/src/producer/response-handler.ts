@@ -106,7 +106,7 @@ export class ResponseHandler {
     for (const batch of batches) {
       batch.attempts++;
       if (error.outcome === 'indefinite') batch.mayBeAppended = true;
-      // Refused because of a gap before it, and certainly not in the log: it can start a new epoch.
+      // A batch that was rejected because of a sequence gap, and is certainly not in the log, can start a new epoch.
       const isRetriable = error.retriable || (isGap && !batch.mayBeAppended);
       if (isRetriable && batch.attempts <= this.#retriesMax) again.push(batch);
       else failed.push(batch);
@@ -127,7 +127,8 @@ export class ResponseHandler {
   }
 
   /**
-   * A failed attempt will be retried. The cause appears in the log, in `health()`, and in the error if time runs out.
+   * Reports a failed attempt that will be retried. The cause appears in the log, in `health()`, and in a later timeout
+   * error.
    */
   onFailedAttempt(queue: PartitionQueue, error: KafkaError): void {
     queue.lastError = error;
@@ -152,7 +153,7 @@ export class ResponseHandler {
     this.#accumulator.release(batch);
   }
 
-  /** All records that are not acknowledged fail, and nothing can be sent any more. */
+  /** Fails all unacknowledged records and rejects all later records. */
   failPermanently(error: KafkaError): void {
     if (this.fatalError !== undefined || this.#wakeups.isClosed) return;
     this.fatalError = error;
@@ -160,7 +161,7 @@ export class ResponseHandler {
     this.#failAll((batch, isSent) => (isSent ? asIndefinite(batch, error) : error));
   }
 
-  /** The transaction is not committed: its records fail, and none of them is sent again. */
+  /** Fails the records of a transaction that will not be committed. None of the records is sent again. */
   failTransaction(error: KafkaError): void {
     for (const queue of this.#accumulator.active) {
       queue.retryAtMs = 0;
@@ -189,8 +190,8 @@ export class ResponseHandler {
   }
 
   /**
-   * A broker refuses all records of a request if one of them is too large or invalid. Only that record fails. If the
-   * response does not name it, ever smaller batches are sent until it is alone.
+   * A broker rejects all records of a request if one record is too large or invalid, but only that record should fail.
+   * If the response does not identify the record, the batches are split repeatedly until the record is sent alone.
    */
   #onRecordsRefused(part: RequestPart, error: KafkaError, named: readonly broker.BadRecord[]): void {
     const isPending = part.batches.some((batch) => !batch.isSettled);
@@ -200,7 +201,7 @@ export class ResponseHandler {
     if (invalid.size > 0) this.#sendWithout(part, invalid);
     else if (mayDivide && this.#sendSmaller(part)) return;
     else this.retryOrFail(part, error, false);
-    // The transaction cannot be committed without the record, so nothing else is sent, and no record waits in vain.
+    // The transaction cannot be committed without the record, so all other records fail immediately.
     if (!this.#isTransactional || !isPending) return;
     const message = `the transaction cannot be committed, because another record was refused: ${error.message}`;
     this.failTransaction(new TransactionAbortableError(message, { outcome: 'definite', cause: error }));
@@ -232,8 +233,8 @@ export class ResponseHandler {
   }
 
   /**
-   * Batches that were refused together are sent one by one, and a single batch is divided into halves. Returns false
-   * when nothing can be divided.
+   * Sends batches that were rejected together one at a time, or splits a single batch in half. Returns false if the
+   * batch cannot be split.
    */
   #sendSmaller({ queue, batches }: RequestPart): boolean {
     const [first] = batches;
@@ -249,7 +250,7 @@ export class ResponseHandler {
     return true;
   }
 
-  /** Batches that were settled meanwhile, by their delivery timeout, are not sent again. */
+  /** Batches that have reached their delivery timeout in the meantime are not sent again. */
   #requeue(queue: PartitionQueue, batches: readonly ProducerBatch[]): void {
     const pending = batches.filter((batch) => !batch.isSettled);
     for (const batch of batches) {
@@ -262,14 +263,14 @@ export class ResponseHandler {
   }
 
   /**
-   * A batch will not be sent again. If it is not in the log, its sequence numbers are free for the batches behind it.
-   * Those are not in the log either, because brokers accept batches in order, and they were sent together with this one
-   * or later.
+   * Called for a batch that will not be sent again. If the batch is not in the log, later batches reuse its sequence
+   * numbers. The later batches are not in the log either, because brokers accept batches in order and these were not
+   * sent earlier.
    */
   #abandon(queue: PartitionQueue, batch: ProducerBatch, behind: readonly ProducerBatch[]): void {
     const { sequence } = queue;
     const { numbering } = batch;
-    // The transaction can only be aborted, and the next one has sequence numbers of its own.
+    // The transaction can only be aborted, and the next transaction has its own sequence numbers.
     if (sequence === undefined || numbering === undefined || this.#isTransactional) return;
     if (batch.mayBeAppended) {
       sequence.markUnknown(numbering);
@@ -301,7 +302,7 @@ export class ResponseHandler {
     this.failPermanently(error);
   }
 
-  /** `isSent`: the batch may be in the log. */
+  /** `isSent` is true if the batch may be in the log. */
   #failAll(reason: (batch: ProducerBatch, isSent: boolean) => KafkaError): void {
     const waiting = [...this.#accumulator.active].flatMap((queue) => this.#accumulator.takeAll(queue));
     for (const batch of waiting) {

@@ -35,8 +35,8 @@ class ListSends<K, V> {
   readonly #produced: (RecordMetadata | undefined)[] = [];
   readonly #failures: { index: number; error: KafkaError }[] = [];
   /**
-   * Topics for which one record has waited without success. The others fail with the same error immediately, instead of
-   * waiting one after the other.
+   * Topics for which a record has already waited in vain. Further records fail immediately with the same error, instead
+   * of each waiting in turn.
    */
   readonly #missing = new Map<string, KafkaError>();
   #settledCount = 0;
@@ -78,7 +78,10 @@ class ListSends<K, V> {
     });
   }
 
-  /** Resolves when all records have succeeded. Throws a `SendManyError` when all have ended and some have failed. */
+  /**
+   * Resolves when all records have succeeded. If any record fails, throws a `SendManyError` after all records have
+   * completed.
+   */
   async results(): Promise<RecordMetadata[]> {
     if (this.#settledCount < this.#produced.length) {
       await new Promise<void>((resolve) => {

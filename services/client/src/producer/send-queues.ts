@@ -32,8 +32,8 @@ export class SendQueues {
   /** Sends that wait for buffer memory, in order. */
   readonly #waiting: WaitingSends;
   /**
-   * Sends that wait for metadata, in order: by topic, or by partition (`partitionKey`) when the topic exists without
-   * this partition. The latter do not delay sends to other partitions.
+   * Sends that wait for metadata, in order. The key is the topic, or the `partitionKey` if the topic exists but lacks
+   * the partition. Sends to a missing partition therefore do not delay sends to other partitions.
    */
   readonly #waitingForMetadata = new Map<string, WaitingSends>();
   #progress: (() => void)[] = [];
@@ -80,7 +80,7 @@ export class SendQueues {
         }
       };
       await left([...this.#waitingForMetadata.values()]);
-      // Sends whose topic exists without their partition have moved to another queue meanwhile.
+      // In the meantime, sends to a missing partition of an existing topic have moved to another queue.
       await left([...this.#waitingForMetadata.values(), this.#waiting]);
       const target = this.#accumulator.lastSequence;
       while (!this.#accumulator.isSettledUpTo(target)) await this.nextProgress();
@@ -90,7 +90,8 @@ export class SendQueues {
   }
 
   /**
-   * Aborting does not affect a record that is in a batch already: it will be sent, and its promise reports the result.
+   * Aborting does not affect a record that is already in a batch. That record is sent, and its promise reports the
+   * result.
    */
   cancelOnAbort(send: WaitingSend, signal: AbortSignal, reject: (reason: unknown) => void): void {
     const { callback } = send;
@@ -108,7 +109,7 @@ export class SendQueues {
     signal.addEventListener('abort', onAbort, { once: true });
   }
 
-  /** Memory was released. The sends that wait for it are first, in their order. */
+  /** Called when buffer memory was released. The waiting sends receive the memory first, in order. */
   admitWaiting(): void {
     if (this.#waiting.size === 0) return;
     for (let head = this.#waiting.peek(); head !== undefined; head = this.#waiting.peek()) {
@@ -153,7 +154,7 @@ export class SendQueues {
     return queue !== undefined && this.#accumulator.append(queue, record);
   }
 
-  /** The sends to this partition that wait for metadata; a later one must wait behind them. */
+  /** Returns the sends to this partition that are waiting for metadata. A later send must not overtake them. */
   #earlierSends(topic: string, partition: number): WaitingSends | undefined {
     const waiting = this.#waitingForMetadata;
     return waiting.size === 0 ? undefined : (waiting.get(topic) ?? waiting.get(partitionKey(topic, partition)));
@@ -186,7 +187,7 @@ export class SendQueues {
     void this.#resolve(key, sends);
   }
 
-  /** Processes the sends of one queue in order, each when the metadata that it needs is available. */
+  /** Processes the sends of one queue in order, as the metadata for each send becomes available. */
   async #resolve(key: string, sends: WaitingSends): Promise<void> {
     for (let head = sends.peek(); head !== undefined; head = sends.peek()) {
       const { topic, partition, deadlineMs } = head;
@@ -212,8 +213,8 @@ export class SendQueues {
         }
       }
     }
-    // In the same turn in which the queue was found empty: otherwise a later send could be added to a queue that is no
-    // longer processed.
+    // The queue is deleted in the same turn in which it was found empty. Otherwise a later send could be added to a
+    // queue that is no longer processed.
     this.#waitingForMetadata.delete(key);
     this.onProgress();
   }

@@ -25,10 +25,10 @@ export interface SenderSettings {
 
 /**
  * Sends ready batches to the leaders. One pass (`#runPass`) checks every partition that has batches and fills requests.
- * Events request passes: a full batch, an answer, a timer, fresh metadata. Several events in one turn cause one pass.
+ * A full batch, a response, a timer or fresh metadata schedules a pass, and several events in one turn share one pass.
  *
- * Order (C5): a partition has at most one request in flight, which contains all of its ready batches. Batches that must
- * be sent again are put in front of later ones. Requests for different partitions overlap freely.
+ * To preserve order (C5), a partition has at most one request in flight, which contains all of its ready batches.
+ * Retried batches are placed before later batches. Requests for different partitions overlap freely.
  *
  * `ResponseHandler` handles responses and failures.
  */
@@ -65,7 +65,7 @@ export class Sender {
     this.#ids = needsId ? new ProducerIdSource(cluster, () => this.wake(), onRefused) : undefined;
   }
 
-  /** The error after which nothing can be sent any more. */
+  /** The error after which the producer cannot send any records. */
   get fatalError(): KafkaError | undefined {
     return this.#responses.fatalError;
   }
@@ -74,24 +74,24 @@ export class Sender {
     return this.#responses.counters;
   }
 
-  /** Looks for work after the code of the current turn. */
+  /** Schedules a pass after the code of the current turn. */
   wake(): void {
     this.#wakeups.wake();
   }
 
-  /** Looks for work at this time of the monotonic clock. */
+  /** Schedules a pass at the given monotonic time. */
   wakeAt(atMs: number): void {
     this.#wakeups.wakeAt(atMs);
   }
 
-  /** The transaction is not committed: its records fail, and none of them is sent again. */
+  /** Fails the records of a transaction that will not be committed. None of the records is sent again. */
   abandon(error: KafkaError): void {
     this.#responses.failTransaction(error);
   }
 
   /**
-   * With acks=0, records succeed when they are sent, and may still be on their way. Waits until the brokers have
-   * processed them, for up to `request.timeout.ms`.
+   * With acks=0, records succeed when they are sent, and may still be in flight. Waits for up to `request.timeout.ms`
+   * until the brokers have processed them.
    */
   async finish(): Promise<void> {
     if (this.#settings.acks !== 0) return;
@@ -162,8 +162,8 @@ export class Sender {
   }
 
   /**
-   * Fails records whose delivery timeout has passed although their request is open, and drops connections that do not
-   * answer.
+   * Fails records whose delivery timeout has expired while their request is in flight, and closes unresponsive
+   * connections.
    */
   #checkOpenRequests(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;

@@ -50,8 +50,8 @@ export class TopicRoute implements TopicLoad {
   }
 
   /**
-   * Returns the queue of the partition that the record names (-1: none), that its key maps to, or that the partitioner
-   * chooses.
+   * Returns the queue of the partition that the record specifies (unless it is -1), that its key maps to, or that the
+   * partitioner chooses.
    */
   choose({ partition, key, value, bytesMax }: OutgoingRecord): PartitionQueue {
     if (partition >= 0) return this.#queues[partition] as PartitionQueue;
@@ -125,7 +125,7 @@ export class TopicRouter {
     return route;
   }
 
-  /** Removes the routes of deleted topics: the next send waits until the topic exists again. */
+  /** Removes the routes of deleted topics, so that the next send waits until the topic exists again. */
   #update(): void {
     const { topics } = this.#cluster.metadata.image;
     for (const [name, route] of this.#routes) {

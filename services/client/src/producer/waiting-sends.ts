@@ -21,8 +21,8 @@ export class WaitingSends {
   readonly #sends = new Fifo<WaitingSend>();
   #timer: Timer | undefined;
   /**
-   * Numbers of sends that were ever added and removed. All sends of a certain moment have left when `leftCount` reaches
-   * the `enteredCount` of that moment.
+   * The total numbers of sends added and removed. All sends that were queued at a given moment have left when
+   * `leftCount` reaches the `enteredCount` of that moment.
    */
   enteredCount = 0;
   leftCount = 0;
@@ -56,7 +56,7 @@ export class WaitingSends {
     return send;
   }
 
-  /** Removes cancelled sends from the front: they must not delay `flush` and `close`. */
+  /** Removes cancelled sends from the front, so that they do not delay `flush` and `close`. */
   dropCancelled(): void {
     for (let head = this.peek(); head !== undefined && head.callback === undefined; head = this.peek()) this.take();
   }

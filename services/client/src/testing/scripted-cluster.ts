@@ -17,8 +17,8 @@ import { ScriptedLog } from './scripted-log.ts';
 import type { ScriptedTransactions } from './scripted-transactions.ts';
 
 /**
- * What a scripted broker does with a produce request: append and answer; answer with this code without appending;
- * append and answer with this code; append (or not) and reset the connection; append (or not) and never answer.
+ * How a scripted broker handles a produce request. It can append and respond, respond with an error code with or
+ * without appending, reset the connection with or without appending, or never respond, with or without appending.
  */
 export type ProduceScript =
   | { readonly kind: 'append'; readonly delayMs?: number }
@@ -55,7 +55,7 @@ export class ScriptedCluster {
   onListOffsets: (partition: broker.PartitionTimestamp) => number = () => 0;
   /** The error of InitProducerId. */
   onInitProducerId: () => number = () => 0;
-  /** Answers InitProducerId with a transactional id. */
+  /** Handles InitProducerId requests that have a transactional id. */
   transactions: ScriptedTransactions | undefined;
   #nextProducerId = 1_000;
   readonly #nodes = new Map<number, SimulatedNode>();
@@ -320,7 +320,7 @@ const emptyFetched = {
   records: [],
 };
 
-/** Whether the answer removes the partition from the fetch session. */
+/** Whether the response removes the partition from the fetch session. */
 function removesFromSession({ records, errorCode, diverging }: broker.PartitionFetched): boolean {
   return records.length > 0 || errorCode !== 0 || diverging !== undefined;
 }

@@ -14,8 +14,8 @@ type GroupApi =
   | 'offsetFetch';
 
 /**
- * What a scripted coordinator does with a call: process it; refuse it with this code; process it without an answer;
- * ignore it.
+ * How a scripted coordinator handles a call. It can process the call, reject it with an error code, process it without
+ * responding, or ignore it.
  */
 export type GroupScript =
   | { readonly kind: 'serve'; readonly delayMs?: number }
@@ -82,7 +82,9 @@ export class ScriptedGroups {
     ];
   }
 
-  /** The old coordinator answers all waiting calls with NOT_COORDINATOR. Sessions start again at the new one. */
+  /**
+   * The old coordinator responds to all waiting calls with NOT_COORDINATOR. Sessions restart at the new coordinator.
+   */
   moveTo(brokerId: number): void {
     this.coordinatorId = brokerId;
     for (const member of this.members.values()) {
@@ -203,7 +205,7 @@ export class ScriptedGroups {
     return member;
   }
 
-  /** A static member that returns gets its assignment immediately, and the old member id is fenced (row 52). */
+  /** A static member that rejoins receives its assignment immediately, and the old member id is fenced (row 52). */
   #replaceStatic(
     twin: ScriptedMember,
     request: groups.JoinGroupRequest,
@@ -387,5 +389,5 @@ const emptySynced: groups.SyncGroupResponse = {
   protocolName: '',
   assignment: new Uint8Array(0),
 };
-/** An answer for every call, without content. */
+/** An empty response that fits every call. */
 const emptyAnswer = { ...emptyJoined, ...emptySynced, offsets: [], coordinators: [] };

@@ -35,8 +35,8 @@ export class ScriptedLog {
   }
 
   /**
-   * Appends like a broker that remembers all batches: those of an idempotent producer are appended once and in order,
-   * and the answer contains their offsets (KIP-98). Batches without a producer id are always appended.
+   * Appends like a broker that remembers all batches. The batches of an idempotent producer are appended once and in
+   * order, and the response contains their offsets (KIP-98). Batches without a producer id are always appended.
    */
   appendOnce(records: Uint8Array): { readonly errorCode: number; readonly batchBaseOffsets: number[] } {
     const batchBaseOffsets: number[] = [];
@@ -89,8 +89,8 @@ export class ScriptedLog {
   }
 
   /**
-   * A leader's answer for a position that does not match its log (KIP-320): the largest epoch that is not above, and
-   * its end offset.
+   * Returns a leader's response to a position that does not match its log (KIP-320): the largest epoch up to the
+   * requested epoch, and its end offset.
    */
   divergence(fetchOffset: number, lastFetchedEpoch: number): { epoch: number; endOffset: number } | undefined {
     if (lastFetchedEpoch < 0) return undefined;

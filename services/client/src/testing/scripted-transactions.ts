@@ -11,7 +11,7 @@ import {
 
 type TransactionApi = 'findCoordinator' | 'init' | 'end' | 'offsets';
 
-/** What a scripted coordinator does with a call: see `GroupScript`. */
+/** How a scripted coordinator handles a call. See `GroupScript`. */
 export type TransactionScript =
   | { readonly kind: 'serve' }
   | { readonly kind: 'refuse'; readonly code: number }
@@ -22,8 +22,8 @@ type EndRequest = transactions.EndTransactionRequest;
 type OffsetsRequest = transactions.CommitTransactionOffsetsRequest;
 
 /**
- * One transactional id on the brokers of a scripted cluster. All of them share its state. Each transaction has an epoch
- * of its own, and a repeated end gets the same answer.
+ * One transactional id on the brokers of a scripted cluster, all of which share its state. Each transaction has its own
+ * epoch, and a repeated EndTxn receives the same response.
  */
 export class ScriptedTransactions {
   readonly calls: TransactionApi[] = [];
@@ -37,7 +37,7 @@ export class ScriptedTransactions {
   onOffset: () => number = () => 0;
   #epoch = -1;
 
-  /** Another producer takes the transactional id. */
+  /** Another producer takes over the transactional id. */
   takeOver(): void {
     this.#epoch++;
   }

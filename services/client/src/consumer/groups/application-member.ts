@@ -14,13 +14,13 @@ export interface ClassicProtocol {
   readonly kind: 'classic';
   readonly assignors: readonly GroupAssignor[];
   /**
-   * The eager assignor of older members. It is offered only while this member owns nothing, so the group uses it until
-   * the last older member has gone, and one rolling restart is enough.
+   * The eager assignor of older members. It is offered only while this member owns no partitions, so the group uses it
+   * until the last older member has left, and one rolling restart is sufficient.
    */
   readonly predecessor?: Assignor;
 }
 
-/** @internal A topic that the coordinator creates. A number that is 0 is left to it. */
+/** @internal A topic that the coordinator creates. The coordinator chooses any number that is 0. */
 export interface StreamsTopic {
   readonly name: string;
   readonly partitions: number;
@@ -28,7 +28,7 @@ export interface StreamsTopic {
   readonly topicConfigs: { key: string; value: string }[];
 }
 
-/** @internal The topics of a sub-topology, as the coordinator gets them. */
+/** @internal The topics of a sub-topology, as they are sent to the coordinator. */
 export interface StreamsSubtopology {
   readonly subtopologyId: string;
   readonly sourceTopics: string[];
@@ -47,13 +47,16 @@ export interface StreamsHost {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** @internal What the coordinator tells a member of a streams group. A task's id is `SUBTOPOLOGY_PARTITION`. */
+/**
+ * @internal The assignment that the coordinator sends to a member of a streams group. A task id is
+ * `SUBTOPOLOGY_PARTITION`.
+ */
 export interface StreamsAssignment {
   readonly active: readonly string[];
   readonly standby: readonly string[];
   readonly activeByHost: readonly StreamsHost[];
   readonly standbyByHost: readonly StreamsHost[];
-  /** The detail of each status that applies, by Kafka's name for it. */
+  /** The detail of each active status, by Kafka's name for the status. */
   readonly status: Readonly<Record<string, string>>;
 }
 
@@ -63,18 +66,18 @@ export interface StreamsProtocol {
   readonly subtopologies: readonly StreamsSubtopology[];
   readonly processId: string;
   readonly endpoint: { readonly host: string; readonly port: number } | undefined;
-  /** Task id → the sum of the changelog offsets of its local state. */
+  /** Returns the sum of the changelog offsets of the local state, by task id. */
   offsetSums(): ReadonlyMap<string, number>;
-  /** The whole application must stop. */
+  /** Whether the whole application must shut down. */
   isStopping(): boolean;
-  /** Called right before `onPartitionsAssigned`, which must close the standby tasks that are not listed. */
+  /** Called immediately before `onPartitionsAssigned`, which must close the standby tasks that are not listed. */
   onAssignment(assignment: StreamsAssignment): void;
 }
 
-/** @internal How a thread of a streams application takes part in its group. */
+/** @internal The interface through which a thread of a streams application participates in its group. */
 export interface ApplicationMember {
   readonly topics: readonly string[] | TopicFilter;
   readonly protocol: ClassicProtocol | StreamsProtocol;
-  /** Returns the error that `poll` throws when this one has ended the membership. */
+  /** Returns the error that `poll` throws when the given error has ended the membership. */
   explain(error: KafkaError): KafkaError;
 }

@@ -12,7 +12,7 @@ export class ChangeFlag {
     this.#isRaised = false;
   }
 
-  /** Also resolves when the signal aborts. Only one caller at a time. */
+  /** Also resolves when the signal aborts. Supports only one caller at a time. */
   raised(signal: AbortSignal): Promise<void> {
     if (this.#isRaised || signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {

@@ -30,7 +30,7 @@ test('a frozen member that receives its removal and a successful join at the sam
   consumer.subscribe(['t', 'u']);
   await simulation.runUntil(() => countOf('joinGroup') > joins);
   node.pause();
-  // The heartbeat reaches a coordinator that does not know the member, the join one that does.
+  // The heartbeat reaches a coordinator that does not know the member, and the join reaches a coordinator that does.
   const known = [...groups.members];
   groups.members.clear();
   await simulation.runFor(600);

@@ -8,28 +8,28 @@ import { DisconnectError, type KafkaError, NetworkError } from '../../errors.ts'
 import { errorFromCode } from '../../errors-from-wire.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
 
-/** Time for the transmission: the broker answers a join within the rebalance timeout. */
+/** An allowance for network delay. The broker responds to a join within the rebalance timeout. */
 const joinGraceMs = 5_000;
 /** A join normally takes up to the brokers' `group.initial.rebalance.delay.ms`, 3 s by default. */
 const joinNormalMs = 4_000;
 /**
- * A heartbeat waits at the coordinator for up to the session timeout divided by this number: two late answers do not
- * end the session.
+ * A heartbeat waits at the coordinator for up to the session timeout divided by this number, so that two late responses
+ * do not expire the session.
  */
 const waitsPerSession = 6;
 /** Time limit for leaving the group. If it fails, the session timeout removes the member later. */
 const leaveTimeoutMs = 5_000;
 
-/** The parameters of a join; requested again for every attempt. */
+/** The parameters of a join, which are recomputed for every attempt. */
 export interface JoinPlan {
   readonly protocols: readonly { readonly name: string; readonly metadata: Uint8Array }[];
   readonly reason: string;
-  /** Called when the member is the leader: returns the assignments of all members. */
+  /** Called if the member is the leader. Returns the assignments of all members. */
   assign(
     protocolName: string,
     members: readonly groups.JoinedMember[],
   ): Promise<readonly { readonly memberId: string; readonly assignment: Uint8Array }[]>;
-  /** Called instead when a static leader has returned and the assignment stays (KIP-814). */
+  /** Called instead of `assign` when a static leader has rejoined and the assignment is unchanged (KIP-814). */
   resumeLeading?(members: readonly groups.JoinedMember[]): Promise<unknown>;
 }
 
@@ -40,27 +40,27 @@ export type JoinOutcome =
       readonly isLeader: boolean;
       readonly assignment: Uint8Array;
     }
-  /** The coordinator has removed the member: its partitions belong to others. */
+  /** The coordinator has removed the member, and its partitions belong to other members. */
   | { readonly kind: 'lost' };
 
 export interface ClassicMembershipParts {
   readonly link: CoordinatorLink;
   /** Milliseconds since the application's last activity in poll. */
   readonly sincePollMs: () => number;
-  /** The group needs the member to join again. */
+  /** Called when the member must rejoin the group. */
   readonly onRejoin: (reason: string) => void;
 }
 
 /**
- * The member's side of Kafka's classic group protocol: join, sync, heartbeats, leave. Retriable errors are retried
- * forever. It does not know partitions: `onRejoin` is called when the member must join again, and `isLost` says that it
- * was removed and must first revoke its partitions.
+ * The member's side of Kafka's classic group protocol: join, sync, heartbeats and leave. Retriable errors are retried
+ * indefinitely. This class does not handle partitions. It calls `onRejoin` when the member must rejoin, and sets
+ * `isLost` when the member was removed and must first revoke its partitions.
  *
- * A timer sends the heartbeats, independently of the application. They stop in two cases. When the application has not
- * polled for `max.poll.interval.ms`, the member leaves, so that others can take over its partitions. When no heartbeat
- * was answered for `session.timeout.ms`, the coordinator has removed the member or is about to. This time is counted
- * from sending the last answered heartbeat, which is earlier than the coordinator's count, so the member stops first
- * (G1).
+ * A timer sends the heartbeats independently of the application. They stop in two cases. If the application has not
+ * polled for `max.poll.interval.ms`, the member leaves, so that other members can take over its partitions. If no
+ * heartbeat has received a response for `session.timeout.ms`, the coordinator has removed the member or is about to.
+ * The member measures this time from when it sent the last acknowledged heartbeat, so its session expires earlier than
+ * at the coordinator (G1).
  */
 export class ClassicMembership implements GroupMembership {
   readonly #cluster: Cluster;
@@ -77,12 +77,12 @@ export class ClassicMembership implements GroupMembership {
   #isEnding = false;
   #fatal: KafkaError | undefined;
   #timer: Timer | undefined;
-  /** The epoch of the heartbeat that was sent and not answered. */
+  /** The epoch of the heartbeat in flight. */
   #pendingHeartbeatEpoch: number | undefined;
   #failedHeartbeats = 0;
   #aliveAtMs = 0;
   #life = 0;
-  /** Incremented by every join and loss: answers to older heartbeats are ignored. */
+  /** Incremented by every join and loss, so that responses to older heartbeats are ignored. */
   #epoch = 0;
 
   constructor(cluster: Cluster, config: ConsumerConfig, parts: ClassicMembershipParts) {
@@ -102,12 +102,12 @@ export class ClassicMembership implements GroupMembership {
     };
   }
 
-  /** The coordinator has removed the member. Reset by `forgetLoss` when its partitions were revoked. */
+  /** Whether the coordinator has removed the member. `forgetLoss` resets the flag after the partitions were revoked. */
   get isLost(): boolean {
     return this.#isLost;
   }
 
-  /** Set when another instance took over the `group.instance.id`: this consumer must never join again. */
+  /** Set when another instance has taken over the `group.instance.id`. This consumer must then never rejoin. */
   get fatal(): KafkaError | undefined {
     return this.#fatal;
   }
@@ -163,7 +163,7 @@ export class ClassicMembership implements GroupMembership {
 
   #awaitMembers(): void {
     const text = `group ${this.#config['group.id']} is rebalancing: waiting for all members to join, up to session.timeout.ms for one that has died`;
-    // While there is no coordinator, the member does not wait for other members.
+    // While there is no coordinator, the member is not waiting for other members.
     this.#cluster.problems.report('members', () => (this.#link.nodeId < 0 ? undefined : text), {
       expiryMs: Number.POSITIVE_INFINITY,
       logAfterMs: joinNormalMs,
@@ -173,26 +173,27 @@ export class ClassicMembership implements GroupMembership {
   #onJoinFailed(error: KafkaError): void {
     const group = this.#config['group.id'];
     this.#cluster.logger.debug({ err: error, group }, 'retrying to join the group');
-    // An unreachable cluster is reported as a problem of its own.
+    // An unreachable cluster is reported as a separate problem.
     const problem = error instanceof NetworkError ? undefined : `cannot join group ${group} yet: ${error.message}`;
     this.#cluster.problems.report('join', () => problem);
   }
 
-  /** Handles the error code of a commit or fetch of offsets that concerns the membership. */
+  /** Handles a membership-related error code from an offset commit or offset fetch. */
   onGroupError(code: number, identity: MemberIdentity): void {
     if (identity.generation !== this.#generation || identity.memberId !== this.#memberId) return;
     if (code === errorCodes.REBALANCE_IN_PROGRESS) this.#requestRejoin('the group is rebalancing');
     else if (code === errorCodes.FENCED_INSTANCE_ID) this.#fence();
     else if (code === errorCodes.UNKNOWN_MEMBER_ID || code === errorCodes.ILLEGAL_GENERATION) {
-      // OffsetFetch names no instance id, so a static member that was replaced gets this code, too. It keeps its id for
-      // the join, which tells the two apart: without one it would replace its successor.
+      // OffsetFetch carries no instance id, so a static member that was replaced also receives this code. The member
+      // keeps its id, so that the join can distinguish the two cases. Without the id, the member would replace its
+      // successor.
       if (code === errorCodes.UNKNOWN_MEMBER_ID && identity.groupInstanceId === '') this.#memberId = '';
       this.lose('the group has removed this member');
     }
   }
 
   /**
-   * Leaves the group. Static members send nothing, so that they get their partitions back after a restart (KIP-345).
+   * Leaves the group. Static members send no request, so that they regain their partitions after a restart (KIP-345).
    */
   async leave(reason: string, timeoutMs = leaveTimeoutMs): Promise<void> {
     const { memberId, groupInstanceId } = this.identity;
@@ -217,14 +218,14 @@ export class ClassicMembership implements GroupMembership {
     this.#joining?.abort(reason);
   }
 
-  /** Sends nothing more. */
+  /** Stops sending requests. */
   close(reason: KafkaError): void {
     this.#closing.abort(reason);
     this.#joining?.abort(reason);
     this.#stopHeartbeats();
   }
 
-  /** Ends the membership: the member's partitions belong to others from now on. */
+  /** Ends the membership. The member's partitions now belong to other members. */
   lose(reason: string): void {
     this.#stopHeartbeats();
     this.#epoch++;
@@ -254,7 +255,7 @@ export class ClassicMembership implements GroupMembership {
     };
     const options = this.#callOptions(timeoutMs);
     const answer = await this.#link.call(groupMethods.joinGroup, request, options);
-    // The answer and the end of the membership arrived at the same time, and the end was handled first.
+    // The response arrived at the same time as the membership ended, and the end was handled first.
     if (options.signal.aborted) throw options.signal.reason;
     switch (answer.errorCode) {
       case errorCodes.NONE:
@@ -313,7 +314,7 @@ export class ClassicMembership implements GroupMembership {
 
   #onUnknownMember(): JoinOutcome | 'at-once' {
     this.#memberId = '';
-    // A member id that only the handshake has assigned owns no partitions.
+    // A member that has only received its id in the handshake owns no partitions.
     if (this.#generation < 0) return 'at-once';
     this.lose('the coordinator does not know this member');
     return { kind: 'lost' };
@@ -357,7 +358,8 @@ export class ClassicMembership implements GroupMembership {
     this.#epoch++;
     this.#generation = generation;
     this.#isLost = false;
-    // The coordinator's session started with its answer, which is later. Checks during a long wait count as well.
+    // The session at the coordinator started later, with the response. Checks during a long wait also extend the
+    // session.
     this.#aliveAtMs = Math.max(this.#aliveAtMs, sentAtMs);
     this.#failedHeartbeats = 0;
     // Sent immediately, so that the member learns of the next rebalance when it starts.
@@ -365,8 +367,8 @@ export class ClassicMembership implements GroupMembership {
   }
 
   /**
-   * There are no heartbeats during a join, but the member keeps its partitions (cooperative) only as long as the
-   * coordinator hears from it.
+   * No heartbeats are sent during a join, but a cooperative member keeps its partitions only while the coordinator is
+   * reachable.
    */
   #watchSession(): void {
     this.#stopHeartbeats();
@@ -413,7 +415,7 @@ export class ClassicMembership implements GroupMembership {
 
   async #sendHeartbeat(epoch: number): Promise<void> {
     const { memberId, groupInstanceId, generation } = this.identity;
-    // The coordinator delays its answer for up to this time, to report a rebalance as soon as it starts.
+    // The coordinator delays its response for up to this time, so that it can report a rebalance as soon as one starts.
     const maxWaitMs = Math.floor(
       Math.min(this.#config['heartbeat.interval.ms'], this.#config['session.timeout.ms'] / waitsPerSession),
     );
@@ -423,7 +425,7 @@ export class ClassicMembership implements GroupMembership {
     const timeoutMs = Math.min(this.#cluster.config['request.timeout.ms'], this.#config['session.timeout.ms'] / 3);
     this.#pendingHeartbeatEpoch = epoch;
     try {
-      // Only the answer to a heartbeat proves that the coordinator received it. A check of the coordinator during the
+      // Only the response to a heartbeat proves that the coordinator received it. A check of the coordinator during the
       // wait does not extend the session.
       const { signal } = this.#callOptions(timeoutMs);
       const answer = await this.#link.call(groupMethods.heartbeat, { ...claim, maxWaitMs }, { timeoutMs, signal });

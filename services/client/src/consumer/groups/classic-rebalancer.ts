@@ -21,7 +21,7 @@ export interface RebalancerParts {
   readonly signal: AbortSignal;
 }
 
-/** A member under the classic protocol: all members join, and one of them computes the assignment. */
+/** A member that uses the classic protocol, in which all members join and one of them computes the assignment. */
 export class ClassicRebalancer implements Rebalancer {
   readonly membership: ClassicMembership;
   readonly #cluster: Cluster;
@@ -58,7 +58,7 @@ export class ClassicRebalancer implements Rebalancer {
     return this.#isStable;
   }
 
-  /** Makes the member join again. */
+  /** Makes the member rejoin. */
   subscriptionChanged(reason: string): void {
     this.#rejoinReason ??= reason;
     this.#onRejoinWanted?.();
@@ -91,7 +91,10 @@ export class ClassicRebalancer implements Rebalancer {
     await this.#parts.handover.removeLost();
   }
 
-  /** Eager: all partitions. Cooperative: only those of topics that are no longer subscribed to. */
+  /**
+   * The eager protocol revokes all partitions. The cooperative protocol revokes only the partitions of unsubscribed
+   * topics.
+   */
   #partitionsToRevoke(): TopicPartition[] {
     const owned = this.#parts.host.assignment();
     if (this.#protocol === 'eager') return owned;

@@ -1,6 +1,6 @@
 import type { TopicPartition } from '../../topic-partition.ts';
 
-/** An offset to commit: that of the next record to read. */
+/** An offset to commit, which is the offset of the next record to read. */
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: bigint | number;
   /**

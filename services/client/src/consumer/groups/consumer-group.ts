@@ -37,14 +37,14 @@ interface Session {
   readonly stop: AbortController;
   readonly application: ApplicationMember | undefined;
   listener: RebalanceListener;
-  /** The application has polled since it subscribed. */
+  /** Whether the application has polled since it subscribed. */
   hasPolled: boolean;
 }
 
 /**
- * The group membership of a consumer. `#run` works concurrently with the application and performs one rebalance after
- * the other, with the classic protocol or that of KIP-848. Only where a rebalance changes the assignment or calls the
- * listener, it waits until the application is in `poll` (`Handover`).
+ * The group membership of a consumer. `#run` works concurrently with the application and performs rebalances
+ * sequentially, with the classic protocol or the protocol of KIP-848. It waits for the application to be in `poll` only
+ * when a rebalance changes the assignment or calls the listener (`Handover`).
  */
 export class ConsumerGroup {
   readonly #cluster: Cluster;
@@ -101,19 +101,19 @@ export class ConsumerGroup {
     return !this.#gate.isBusy && !(this.#session?.membership.isLost ?? false);
   }
 
-  /** The partition is being revoked: none of its records may be returned. */
+  /** Whether the partition is being revoked, in which case none of its records may be returned. */
   isRevoking(partition: TopicPartition): boolean {
     return this.#session?.handover.isRevoking(partition) ?? false;
   }
 
-  /** A rebalance is changing the assignment: poll must not return yet. */
+  /** Whether a rebalance is changing the assignment, in which case a poll must not return yet. */
   get isBusy(): boolean {
     return this.#gate.isBusy;
   }
 
   /**
-   * The application should call poll soon, even if it still has records: a rebalance is waiting for it, or a commit is
-   * due.
+   * Whether the application should poll soon even if it still has records, because a rebalance is waiting or a commit
+   * is due.
    */
   get needsPoll(): boolean {
     const isLost = this.#session?.membership.isLost ?? false;
@@ -150,8 +150,8 @@ export class ConsumerGroup {
   }
 
   /**
-   * In KafkaJS, `subscribe` adds to the subscription; in Java and here it replaces it. An application that subscribes
-   * twice before it reads probably expects both.
+   * In KafkaJS, `subscribe` adds to the subscription, whereas in Java and here it replaces the subscription. An
+   * application that subscribes twice before it reads probably expects both sets of topics.
    */
   #warnOfReplacedTopics(before: readonly string[], subscription: readonly string[] | RegExp): void {
     const next = subscription instanceof RegExp ? [] : subscription;
@@ -203,13 +203,13 @@ export class ConsumerGroup {
     }
   }
 
-  /** The application is active: it polls, or takes the next record of an iteration. */
+  /** Called when the application polls or takes the next record of an iteration. */
   onActive(): void {
     this.#lastPollMs = this.#cluster.nowMs();
     this.#session?.membership.checkSession();
   }
 
-  /** A poll starts. Records that were returned before count as processed. */
+  /** Called when a poll starts. Previously returned records now count as processed. */
   enterPoll(): void {
     this.onActive();
     this.commitIfDue();
@@ -248,7 +248,10 @@ export class ConsumerGroup {
     return this.#commits.fetch(partitions, deadlineMs);
   }
 
-  /** Fetches the committed offsets of partitions without a position. Repeats this until all have one. */
+  /**
+   * Fetches the committed offsets of partitions without a position, and repeats this until all partitions have a
+   * position.
+   */
   loadCommitted(): void {
     if (this.#isLoading || this.#closing.signal.aborted) return;
     this.#isLoading = true;
@@ -272,7 +275,7 @@ export class ConsumerGroup {
     };
   }
 
-  /** Time in a rebalance listener counts as inactivity, waiting for records does not. */
+  /** Time spent in a rebalance listener counts as inactivity, but time spent waiting for records does not. */
   #sincePollMs(): number {
     const nowMs = this.#cluster.nowMs();
     if (this.#gate.isIdle) this.#lastPollMs = nowMs;

@@ -18,8 +18,8 @@ export interface ConsumerHeartbeatsParts {
 }
 
 /**
- * The heartbeats of KIP-848. They name the partitions that the member owns and those of its target assignment, because
- * the coordinator assigns all others to other members.
+ * The heartbeats of KIP-848. They list both the partitions that the member owns and the partitions of its target
+ * assignment, because the coordinator assigns all unlisted partitions to other members.
  */
 export class ConsumerHeartbeats implements Heartbeats<groups.ConsumerGroupHeartbeatResponse> {
   readonly #config: ConsumerConfig;
@@ -31,7 +31,7 @@ export class ConsumerHeartbeats implements Heartbeats<groups.ConsumerGroupHeartb
     this.#parts = parts;
   }
 
-  /** The partitions that the coordinator wants the member to own; undefined before the first assignment. */
+  /** The partitions that the coordinator has assigned to the member; undefined before the first assignment. */
   get targetAssignment(): readonly MemberPartition[] | undefined {
     return this.#targetAssignment;
   }
@@ -70,7 +70,7 @@ function partitionsOf(assignment: readonly groups.MemberPartitions[]): readonly 
   );
 }
 
-/** Contains each partition once. */
+/** The result contains each partition once. */
 function byTopic(partitions: readonly MemberPartition[]): groups.MemberPartitions[] {
   const topics = new Map<string, Set<number>>();
   for (const { topicId, partition } of partitions) {

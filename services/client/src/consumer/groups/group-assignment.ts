@@ -15,7 +15,7 @@ const builtIn: readonly GroupAssignor[] = [
   kafkaJsRoundRobinAssignor,
 ];
 
-/** Names in Java's configurations. */
+/** The names that Java configurations use. */
 const javaNames: Readonly<Record<string, string>> = {
   'org.apache.kafka.clients.consumer.RangeAssignor': 'range',
   'org.apache.kafka.clients.consumer.RoundRobinAssignor': 'roundrobin',
@@ -38,8 +38,8 @@ export function assignorsOf(names: readonly string[], own: readonly GroupAssigno
 }
 
 /**
- * Cooperative if all assignors support it. A group changes its protocol with a rolling change of the configured list
- * (KIP-429).
+ * The protocol is cooperative if all assignors support it. A group changes its protocol through a rolling change of the
+ * configured list (KIP-429).
  */
 export function protocolOf(assignors: readonly GroupAssignor[]): RebalanceProtocol {
   if (assignors.every((assignor) => assignor.protocols.includes('cooperative'))) return 'cooperative';
@@ -71,7 +71,7 @@ export function topicsOf(members: readonly GroupMember[]): string[] {
   return [...new Set(members.flatMap((member) => member.topics))];
 }
 
-/** A member whose subscription cannot be parsed gets no partitions. It must not block the others. */
+/** A member whose subscription cannot be parsed receives no partitions, so that it does not block the other members. */
 export function memberOf(
   { memberId, groupInstanceId, metadata }: groups.JoinedMember,
   logger: ClientLogger,

@@ -3,18 +3,19 @@ import type { TopicPartition } from '../../topic-partition.ts';
 import type { CommittedOffset, OffsetToCommit } from './committed-offset.ts';
 
 /**
- * Called when the assignment changes, during `poll` or an iteration, which wait for the returned promise. A listener
- * may commit and seek. An exception is thrown by that poll; the rebalance continues.
+ * Callbacks for assignment changes. They run during `poll` or an iteration, which waits for the returned promise. A
+ * listener may commit and seek. If a listener throws, that poll throws the error and the rebalance continues.
  */
 export interface RebalanceListener {
   /**
-   * Called before the member joins a classic group, also if it keeps its partitions. Commits still succeed. From then
-   * until the assignment arrives, the generation may change under a commit, which fails and aborts its transaction.
+   * Called before the member joins a classic group, even if it keeps its partitions. Commits still succeed during this
+   * call. Afterwards, until the assignment arrives, the generation may change during a commit, which then fails and
+   * aborts its transaction.
    */
   onJoining?(): void | Promise<void>;
   /**
-   * Called with the new partitions; only with the added ones when partitions can stay (cooperative and server-side
-   * assignment). Call `seek` here to start elsewhere than at the committed offset.
+   * Called with the new partitions. With cooperative and server-side assignment, the list contains only the added
+   * partitions. Call `seek` here to start at a position other than the committed offset.
    */
   onPartitionsAssigned?(partitions: readonly TopicPartition[]): void | Promise<void>;
   /**
@@ -23,8 +24,8 @@ export interface RebalanceListener {
    */
   onPartitionsRevoked?(partitions: readonly TopicPartition[]): void | Promise<void>;
   /**
-   * Called after partitions were lost, for example because the session expired: commits fail. Without it,
-   * `onPartitionsRevoked` is called instead.
+   * Called after partitions were lost, for example because the session expired. Commits fail at this point. If this
+   * callback is not defined, `onPartitionsRevoked` is called instead.
    */
   onPartitionsLost?(partitions: readonly TopicPartition[]): void | Promise<void>;
 }
@@ -34,9 +35,9 @@ export interface GroupHost {
   assignment(): TopicPartition[];
   /** An object that identifies an uninterrupted ownership of the partition; undefined when it is not assigned. */
   holding(partition: TopicPartition): { readonly topicId: string } | undefined;
-  /** Returns a check that throws once one of these offsets is known to belong to a deleted topic. */
+  /** Returns a function that throws once one of these offsets is known to belong to a deleted topic. */
   commitCheck(offsets: readonly OffsetToCommit[]): () => void;
-  /** Partitions that stay keep their state. Added ones wait for their committed offset. */
+  /** Retained partitions keep their state. Added partitions wait for their committed offset. */
   replaceAssignment(partitions: readonly TopicPartition[], why: 'assigned' | 'revoked' | 'lost'): void;
   /** The processed offsets of these partitions that were not committed yet. */
   processed(partitions: readonly TopicPartition[]): OffsetToCommit[];
@@ -53,13 +54,17 @@ export interface GroupHost {
 /** The state of a consumer and its group membership. */
 export interface ConsumerHealth {
   /**
-   * `idle`: there is no group or no subscription. `rebalancing`: the consumer is joining or waiting for the
-   * coordinator. `lost`: the group removed the consumer; the next poll joins again. `failed`: `error` ended the
-   * membership.
+   * - `idle`: the consumer has no group or no subscription.
+   * - `rebalancing`: the consumer is joining or waiting for the coordinator.
+   * - `lost`: the group has removed the consumer, which rejoins at the next poll.
+   * - `failed`: `error` has ended the membership.
    */
   readonly status: 'idle' | 'stable' | 'rebalancing' | 'lost' | 'failed' | 'closed';
   readonly memberId: string;
-  /** Generation of the group; with `group.protocol=consumer` the member's epoch; -1 outside of the group. */
+  /**
+   * The generation of the group, or the member's epoch with `group.protocol=consumer`. The value is -1 outside of the
+   * group.
+   */
   readonly generation: number;
   /** Broker id of the group coordinator; -1 when unknown. */
   readonly coordinator: number;
@@ -74,15 +79,15 @@ export interface ConsumerHealth {
   /** The error that ended the membership; only with `failed`. */
   readonly error: KafkaError | undefined;
   /**
-   * What the consumer is waiting for and retrying: no broker answers, a topic does not exist, a member is missing.
-   * Undefined when there is no problem.
+   * The problem that the consumer is retrying, such as unreachable brokers, a missing topic or a missing member.
+   * Undefined if there is no problem.
    */
   readonly reason: string | undefined;
 }
 
 /**
- * Identifies the member. Its requests carry this, so that the coordinator can tell an earlier owner of a partition from
- * the current one (row 49).
+ * Identifies the member in its requests, so that the coordinator can distinguish the current owner of a partition from
+ * an earlier owner (row 49).
  */
 export interface MemberIdentity {
   readonly memberId: string;
@@ -90,7 +95,7 @@ export interface MemberIdentity {
   /** -1 outside of the group. With `group.protocol=consumer` the member's epoch. */
   readonly generation: number;
   /**
-   * Incremented when the member is removed from the group. A member that returns starts at the committed offsets, even
+   * Incremented when the member is removed from the group. A member that rejoins starts at the committed offsets, even
    * if it has the same member id and generation as before.
    */
   readonly life: number;
@@ -99,9 +104,9 @@ export interface MemberIdentity {
 /** The membership in a group, with either protocol. */
 export interface GroupMembership {
   readonly identity: MemberIdentity;
-  /** The coordinator has removed the member. Reset by `forgetLoss` when its partitions were revoked. */
+  /** Whether the coordinator has removed the member. `forgetLoss` resets the flag after the partitions were revoked. */
   readonly isLost: boolean;
-  /** Set when another instance took over the `group.instance.id`: this consumer must never join again. */
+  /** Set when another instance has taken over the `group.instance.id`. This consumer must then never rejoin. */
   readonly fatal: KafkaError | undefined;
   /** Milliseconds since the last heartbeat that the coordinator is known to have received. */
   readonly sinceHeartbeatMs: number;
@@ -111,14 +116,14 @@ export interface GroupMembership {
    */
   checkSession(): void;
   forgetLoss(): void;
-  /** Ends the membership: the member's partitions belong to others from now on. */
+  /** Ends the membership. The member's partitions now belong to other members. */
   lose(reason: string): void;
-  /** Handles the error code of a commit or fetch of offsets that concerns the membership. */
+  /** Handles a membership-related error code from an offset commit or offset fetch. */
   onGroupError(code: number, identity: MemberIdentity): void;
   /** Cancels a join. Heartbeats continue, because the member owns its partitions until it has revoked them. */
   stopJoining(reason: KafkaError): void;
   leave(reason: string, timeoutMs?: number): Promise<void>;
-  /** Sends nothing more. */
+  /** Stops sending requests. */
   close(reason: KafkaError): void;
 }
 

@@ -15,9 +15,9 @@ export interface HandoverParts {
   readonly signal: AbortSignal;
   readonly membership: () => GroupMembership;
   readonly listener: () => RebalanceListener;
-  /** Partitions were assigned and wait for their committed offsets. */
+  /** Called when partitions were assigned and are waiting for their committed offsets. */
   readonly onAssigned: () => void;
-  /** The listener has thrown this error. */
+  /** Called with an error that the listener has thrown. */
   readonly onFailure: (error: KafkaError) => void;
 }
 
@@ -69,7 +69,7 @@ export class Handover {
     if (partitions.length === 0) return;
     const { host, commits, signal } = this.#parts;
     await this.enter();
-    // The commit would not include records that are returned from now on.
+    // Records returned from now on would not be included in the commit.
     this.#revoking = new Set(partitions.map(keyOf));
     this.leave();
     const limitMs = Math.min(this.#config['default.api.timeout.ms'], this.#config['max.poll.interval.ms']);
@@ -86,7 +86,9 @@ export class Handover {
     }
   }
 
-  /** Lets the listener commit before the generation changes. Without such a listener a join needs no poll. */
+  /**
+   * Lets the listener commit before the generation changes. Without such a listener, a join does not wait for a poll.
+   */
   async announceJoin(): Promise<void> {
     if (this.#parts.listener().onJoining === undefined) return;
     await this.enter();
@@ -113,7 +115,10 @@ export class Handover {
     }
   }
 
-  /** `assigned` is called when the application is in poll. Undefined: there is nothing to assign any more. */
+  /**
+   * `assigned` is called when the application is in `poll`. It returns undefined if there is no longer anything to
+   * assign.
+   */
   async assign(assigned: () => readonly TopicPartition[] | undefined): Promise<void> {
     const { host } = this.#parts;
     await this.enter();

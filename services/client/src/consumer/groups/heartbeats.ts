@@ -3,7 +3,7 @@ import type { groups } from '@naru/rpc';
 /** The epoch with which a member joins, and which it has outside of the group. */
 export const joinEpoch = 0;
 
-/** What the heartbeats of consumer groups and of streams groups have in common. */
+/** The fields that the heartbeats of consumer groups and streams groups have in common. */
 export type HeartbeatFields = Pick<
   groups.ConsumerGroupHeartbeatRequest,
   'groupId' | 'memberId' | 'memberEpoch' | 'rackId' | 'rebalanceTimeoutMs' | 'clientId' | 'maxWaitMs' | 'sequence'
@@ -23,8 +23,8 @@ export interface HeartbeatOptions {
 /** The content of the heartbeats of one kind of group. Keeps the target assignment. */
 export interface Heartbeats<Answer extends HeartbeatAnswer = HeartbeatAnswer> {
   send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Answer>;
-  /** Takes an answer without an error. Returns true if it has news. */
+  /** Applies a response without an error. Returns true if the response contains a change. */
   accept(answer: Answer): boolean;
-  /** The membership has ended. */
+  /** Called when the membership has ended. */
   forget(): void;
 }

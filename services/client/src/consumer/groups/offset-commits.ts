@@ -23,7 +23,7 @@ export interface OffsetCommitsParts {
   readonly identity: () => MemberIdentity;
   /** An object that identifies an uninterrupted ownership of the partition; undefined when it is not assigned. */
   readonly holding: (partition: TopicPartition) => object | undefined;
-  /** An answer contains an error that concerns the membership. */
+  /** Called when a response contains a membership-related error. */
   readonly onGroupError: (code: number, identity: MemberIdentity) => void;
   /** The id of the topic from which an assigned partition is read. */
   readonly topicIdOf: (partition: TopicPartition) => string | undefined;
@@ -39,14 +39,17 @@ interface CommitContext {
   readonly check: () => void;
 }
 
-/** Maximum number of pending commits. A caller that commits faster than the coordinator answers must get an error. */
+/**
+ * The maximum number of pending commits. A caller that commits faster than the coordinator responds must receive an
+ * error.
+ */
 const waitingCommitsMax = 10_000;
 
 /**
- * Commits and fetches a group's offsets. Commits are sent one after the other in the order of the calls, so that an
- * earlier one never overwrites a later one, even when it is retried. Each carries the membership at the time of the
- * call: if the group has rebalanced since, the commit fails instead of overwriting the offsets of the partition's new
- * owner (row 49).
+ * Commits and fetches a group's offsets. Commits are sent sequentially in the order of the calls, so that an earlier
+ * commit never overwrites a later commit, even when it is retried. Each commit carries the membership at the time of
+ * the call. If the group has rebalanced since then, the commit fails instead of overwriting the offsets of the
+ * partition's new owner (row 49).
  */
 export class OffsetCommits {
   readonly #cluster: Cluster;
@@ -86,7 +89,7 @@ export class OffsetCommits {
     return done;
   }
 
-  /** Resolves when all commits that were requested so far have ended. */
+  /** Resolves when all commits requested so far have completed. */
   settled(): Promise<void> {
     return this.#lastCommit;
   }
@@ -182,7 +185,8 @@ export class OffsetCommits {
       generationId: identity.generation,
       partitions: partitions.map(({ topic, partition }) => ({ topic, partition })),
       allPartitions: false,
-      // At every isolation level: records before an offset in an open transaction are processed already (KIP-447).
+      // Stable offsets are required at every isolation level, because the records before an offset in an open
+      // transaction have already been processed (KIP-447).
       requireStable: true,
     };
     const answer = await this.#parts.link.call(groupMethods.offsetFetch, request, this.#callOptions(deadlineMs));
@@ -203,7 +207,7 @@ export class OffsetCommits {
       case errorCodes.REBALANCE_IN_PROGRESS:
         throw rebalancing();
       case errorCodes.STALE_MEMBER_EPOCH:
-        // The answer to a heartbeat will bring the new epoch.
+        // A heartbeat response will deliver the new epoch.
         throw new RetriableError("the member's epoch has changed", { code: answer.errorCode });
       case errorCodes.UNKNOWN_MEMBER_ID:
       case errorCodes.ILLEGAL_GENERATION:

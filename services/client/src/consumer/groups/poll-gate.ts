@@ -1,7 +1,7 @@
 /**
- * Lets a rebalance change the assignment and call the application's listener only while the application is in `poll`.
- * So a listener never runs concurrently with the code that processes records, and no partition is revoked during the
- * processing of its records.
+ * Lets a rebalance change the assignment and call the application's listener only while the application is in `poll`. A
+ * listener therefore never runs concurrently with the code that processes records, and no partition is revoked while
+ * its records are being processed.
  */
 export class PollGate {
   readonly #onLeave: () => void;
@@ -13,22 +13,22 @@ export class PollGate {
     this.#onLeave = onLeave;
   }
 
-  /** The rebalance is working: poll must neither return records nor end. */
+  /** Whether a rebalance is in progress, in which case a poll must neither return records nor end. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
 
-  /** The application is waiting in poll. */
+  /** Whether the application is waiting in `poll`. */
   get isIdle(): boolean {
     return this.#isOpen && !this.#isBusy;
   }
 
-  /** The rebalance is waiting for the next poll. */
+  /** Whether a rebalance is waiting for the next poll. */
   get isAwaited(): boolean {
     return this.#waiting !== undefined;
   }
 
-  /** A poll starts. */
+  /** Called when a poll starts. */
   open(): void {
     this.#isOpen = true;
     const waiting = this.#waiting;
@@ -38,12 +38,12 @@ export class PollGate {
     waiting();
   }
 
-  /** A poll ends. */
+  /** Called when a poll ends. */
   close(): void {
     this.#isOpen = false;
   }
 
-  /** Resolves during a poll, which then waits for `leave`. Only one caller at a time. */
+  /** Resolves during a poll, which then waits for `leave`. Supports only one caller at a time. */
   enter(): Promise<void> {
     if (this.#isOpen) {
       this.#isBusy = true;
@@ -54,7 +54,7 @@ export class PollGate {
     });
   }
 
-  /** A waiting `enter` never resolves. */
+  /** Abandons a waiting `enter`, which then never resolves. */
   forget(): void {
     this.#waiting = undefined;
   }

@@ -8,7 +8,7 @@ import type { GroupHost } from './group-host.ts';
 export interface ProcessedCommitsParts {
   readonly host: Pick<GroupHost, 'assignment' | 'processed' | 'drain'>;
   readonly commit: (offsets: readonly OffsetToCommit[], deadlineMs: number) => Promise<void>;
-  /** Whether the consumer may commit: it is a member of the group, or has no subscription. */
+  /** Whether the consumer may commit, because it is a member of the group or has no subscription. */
   readonly mayCommit: () => boolean;
   readonly signal: AbortSignal;
 }
@@ -45,7 +45,7 @@ export class ProcessedCommits {
     return Math.max(this.#nextAtMs, this.#cluster.nowMs() + commitCheckMs);
   }
 
-  /** If the commit fails, the new owner processes some records again. It must not stop the rebalance. */
+  /** If the commit fails, the new owner processes some records again. The failure must not stop the rebalance. */
   async beforeRevoke(partitions: readonly TopicPartition[], deadlineMs: number): Promise<void> {
     await until(this.#cluster, this.#parts.host.drain(partitions), deadlineMs);
     if (!this.#config['enable.auto.commit']) return;

@@ -17,7 +17,7 @@ export interface ServerAssignedMembershipParts {
   readonly heartbeats: Heartbeats;
   /** Milliseconds since the application's last activity in poll. */
   readonly sincePollMs: () => number;
-  /** The target assignment or `isLost` has changed. */
+  /** Called when the target assignment or `isLost` has changed. */
   readonly onChange: () => void;
 }
 
@@ -27,28 +27,28 @@ const temporaryLeaveEpoch = -2;
 const sessionTimeoutMs = 45_000;
 const heartbeatIntervalMs = 5_000;
 /**
- * A heartbeat waits at the coordinator for up to the session timeout divided by this number; the client waits twice as
- * long for the answer.
+ * A heartbeat waits at the coordinator for up to the session timeout divided by this number. The client waits twice as
+ * long for the response.
  */
 const waitsPerSession = 6;
 const leaveTimeoutMs = 5_000;
 
 /**
- * The member's side of KIP-848 and KIP-1071. Heartbeats carry the member's whole state, and their answers contain the
- * target assignment. No other requests are sent. One heartbeat is open at a time, and it waits at the coordinator for
- * news. This class does not assign or revoke partitions: the rebalancer does, and then requests an immediate heartbeat
- * (`requestHeartbeat`).
+ * The member's side of KIP-848 and KIP-1071. Heartbeats are the only requests. They carry the member's whole state, and
+ * their responses contain the target assignment. One heartbeat is in flight at a time, and it waits at the coordinator
+ * for a change. This class does not assign or revoke partitions. The rebalancer does so, and then requests an immediate
+ * heartbeat (`requestHeartbeat`).
  *
- * The client generates a new member id for each membership (KIP-1082), so that a join whose answer was lost does not
- * leave a second member behind.
+ * The client generates a new member id for each membership (KIP-1082), so that a join whose response was lost does not
+ * leave a second member in the group.
  */
 export class ServerAssignedMembership implements GroupMembership {
   readonly #cluster: Cluster;
   readonly #config: ConsumerConfig;
   readonly #parts: ServerAssignedMembershipParts;
-  /** Set when nothing more may be sent. */
+  /** Set when no more requests may be sent. */
   #closed: KafkaError | undefined;
-  /** Cancels the current wait: for the answer to a heartbeat, or for the next one. */
+  /** Cancels the current wait, which is either for a heartbeat response or for the next heartbeat. */
   #waiting: AbortController | undefined;
   #isHeartbeatRequested = false;
   #isEnding = false;
@@ -115,7 +115,7 @@ export class ServerAssignedMembership implements GroupMembership {
         this.#onAnswer(await this.#send(joinEpoch, 0), sentAtMs);
       } catch (cause) {
         const error = errorFromRpc(cause);
-        // The group still has the instance's previous membership, which ends with its session at the latest.
+        // The group still holds the instance's previous membership, which ends no later than when its session expires.
         const isHeld = error instanceof UnreleasedInstanceIdError;
         if (this.#hasEnded || !(error.retriable || isHeld)) throw error;
         this.#onFailedAttempt(error, 'retrying to join the group');
@@ -134,7 +134,7 @@ export class ServerAssignedMembership implements GroupMembership {
   }
 
   /**
-   * Leaves the group. A static member leaves temporarily: it gets its partitions back if it returns within the session
+   * Leaves the group. A static member leaves temporarily, and regains its partitions if it rejoins within the session
    * timeout.
    */
   async leave(reason: string, timeoutMs = leaveTimeoutMs): Promise<void> {
@@ -220,7 +220,7 @@ export class ServerAssignedMembership implements GroupMembership {
   #onFailedAttempt(error: KafkaError, what: string): void {
     const group = this.#config['group.id'];
     this.#cluster.logger.debug({ err: error, group }, what);
-    // An unreachable cluster is reported as a problem of its own.
+    // An unreachable cluster is reported as a separate problem.
     const problem = error instanceof NetworkError ? undefined : `group ${group}: ${what}: ${error.message}`;
     this.#cluster.problems.report('group', () => problem);
   }
@@ -237,7 +237,7 @@ export class ServerAssignedMembership implements GroupMembership {
     );
   }
 
-  /** Returns true if the answer changed the member's state. */
+  /** Returns true if the response changed the member's state. */
   #onAnswer(answer: HeartbeatAnswer, sentAtMs: number): boolean {
     switch (answer.errorCode) {
       case errorCodes.NONE:

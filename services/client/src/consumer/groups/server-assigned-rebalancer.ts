@@ -8,8 +8,9 @@ import type { Rebalancer } from './group-host.ts';
 import { ServerAssignedMembership } from './server-assigned-membership.ts';
 
 /**
- * A member under KIP-848, where the coordinator computes the assignment. The member revokes partitions as requested,
- * confirms this with a heartbeat, and then takes over the added ones. It keeps reading all other partitions.
+ * A member that uses the protocol of KIP-848, in which the coordinator computes the assignment. The member revokes
+ * partitions as requested, confirms this with a heartbeat, and then takes over the added partitions. It keeps reading
+ * all other partitions.
  */
 export class ServerAssignedRebalancer implements Rebalancer {
   readonly membership: ServerAssignedMembership;
@@ -62,7 +63,7 @@ export class ServerAssignedRebalancer implements Rebalancer {
     if (isReached && !membership.isLost) await this.#change.raised(signal);
   }
 
-  /** Takes one step towards the target assignment. Returns true when it is reached. */
+  /** Takes one step towards the target assignment. Returns true when the target is reached. */
   async #reconcile(): Promise<boolean> {
     const { membership } = this;
     const { handover } = this.#parts;

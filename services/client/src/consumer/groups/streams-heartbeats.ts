@@ -11,8 +11,8 @@ const nothing: StreamsAssignment = { active: [], standby: [], activeByHost: [], 
 const statusNames = new Map<number, string>(Object.entries(streamsStatusCodes).map(([name, code]) => [code, name]));
 
 /**
- * The heartbeats of KIP-1071. They name the tasks of the target assignment and all that the application may still have
- * open, because the coordinator gives the others away.
+ * The heartbeats of KIP-1071. They list the tasks of the target assignment and all tasks that the application may still
+ * have open, because the coordinator assigns unlisted tasks to other members.
  */
 export class StreamsHeartbeats implements Heartbeats<Answer> {
   readonly #link: CoordinatorLink;
@@ -28,7 +28,7 @@ export class StreamsHeartbeats implements Heartbeats<Answer> {
     this.#held = held;
   }
 
-  /** The same object until the coordinator has news. */
+  /** Returns the same object until the coordinator reports a change. */
   get target(): StreamsAssignment {
     return this.#target;
   }

@@ -10,13 +10,13 @@ import { without } from './handover.ts';
 import { ServerAssignedMembership } from './server-assigned-membership.ts';
 import { StreamsHeartbeats, splitTaskId } from './streams-heartbeats.ts';
 
-/** Pause before the member looks again for partitions that only the coordinator knows yet. */
+/** The backoff before the member checks again for partitions that are not yet in its metadata. */
 const metadataPauseMs = 200;
 const problem = 'streams-status';
 
 /**
- * A member under KIP-1071. The coordinator assigns tasks, and the consumer reads the partitions of the active ones. A
- * task is reported as closed only after the listener has returned.
+ * A member that uses the protocol of KIP-1071. The coordinator assigns tasks, and the consumer reads the partitions of
+ * the active tasks. A task is reported as closed only after the listener has returned.
  */
 export class StreamsRebalancer implements Rebalancer {
   readonly membership: ServerAssignedMembership;
@@ -25,7 +25,7 @@ export class StreamsRebalancer implements Rebalancer {
   readonly #parts: RebalancerParts;
   readonly #heartbeats: StreamsHeartbeats;
   readonly #change = new ChangeFlag();
-  /** The application's assignment; also the one before while the listener changes over. */
+  /** The application's assignment. While the listener runs, the list also contains the previous assignment. */
   #held: readonly StreamsAssignment[] = [];
   #isStable = false;
 
@@ -92,7 +92,7 @@ export class StreamsRebalancer implements Rebalancer {
     if (areOthersWaiting) this.membership.requestHeartbeat();
   }
 
-  /** The task's partition of each of its topics. Smaller topics may not have it. */
+  /** Returns the task's partition in each of its topics. A smaller topic may lack that partition. */
   #inputsOf(taskId: string): TopicPartition[] {
     const { subtopologyId, partition } = splitTaskId(taskId);
     return this.#member.subtopologies
@@ -101,12 +101,12 @@ export class StreamsRebalancer implements Rebalancer {
       .map((topic) => ({ topic, partition }));
   }
 
-  /** Undefined while the metadata lack a topic: a task must not begin with a part of its inputs. */
+  /** Returns undefined while the metadata lacks a topic, because a task must not start with only some of its inputs. */
   async #existingInputs({ active }: StreamsAssignment): Promise<TopicPartition[] | undefined> {
     if (active.length === 0) return [];
     const { topics } = this.#parts;
     const counts = await topics.count(topics.topics);
-    // A smaller topic may grow without a change of the tasks, so every member watches.
+    // A smaller topic may grow without changing the tasks, so every member watches the topics.
     topics.watch(true);
     const inputs = active.map((id) => this.#inputsOf(id).filter((one) => one.partition < (counts.get(one.topic) ?? 0)));
     const isKnown = counts.size === topics.topics.length && inputs.every((ofTask) => ofTask.length > 0);

@@ -8,23 +8,23 @@ import type { PartitionCounts } from './assignors/assignor.ts';
 
 /** Interval at which the group's leader looks for subscribed topics that do not exist yet. */
 const missingTopicMs = 1_000;
-/** Interval at which every member looks for them, to report them. */
+/** Interval at which every member checks for missing topics in order to report them. */
 const reportMissingMs = 5_000;
 
-/** Key of the problem that a subscribed topic does not exist. */
+/** The key in `OngoingProblems` for a subscribed topic that does not exist. */
 const missing = 'subscription';
 
 export interface SubscribedTopicsOptions {
   readonly signal: AbortSignal;
   readonly excludeInternal: boolean;
   readonly maxAgeMs: number;
-  /** The topics or their numbers of partitions have changed: the group must rebalance. */
+  /** Called when the topics or their numbers of partitions have changed, so that the group must rebalance. */
   readonly onChange: (reason: string) => void;
 }
 
 /**
- * The topics of a subscription and, at the leader, the numbers of partitions of all topics of the group. Detects
- * changes of both.
+ * Tracks the topics of a subscription and, on the group leader, the numbers of partitions of all topics of the group.
+ * Detects changes to both.
  */
 export class SubscribedTopics {
   readonly #cluster: Cluster;
@@ -91,7 +91,7 @@ export class SubscribedTopics {
     return counts;
   }
 
-  /** The assignment is complete: the leader keeps the metadata of all topics of the group fresh. */
+  /** Called when the assignment is complete. The leader keeps the metadata of all topics of the group up to date. */
   watch(isLeader: boolean): void {
     if (!isLeader) this.#watched = undefined;
     for (const topic of this.#watched?.keys() ?? []) this.#cluster.metadata.track(topic);
@@ -106,8 +106,8 @@ export class SubscribedTopics {
   }
 
   /**
-   * A group assigns the existing partitions and ignores missing topics. Without this, it would silently wait for a
-   * topic whose name is misspelled.
+   * A group assigns the existing partitions and ignores missing topics. Without this report, the consumer would
+   * silently wait for a topic whose name is misspelled.
    */
   async #reportMissing(): Promise<void> {
     if (this.#isReportingMissing) return;

@@ -2,7 +2,7 @@ import { apis } from '@naru/kafka-protocol';
 import { groupMethods } from '@naru/rpc';
 import { type Translation, translate, withMessage } from './translation.ts';
 
-/** To Kafka, an empty instance id is the name of a static member. */
+/** Kafka would treat an empty instance id as the name of a static member. */
 export function memberToKafka<Member extends { readonly groupInstanceId: string }>(
   member: Member,
 ): Omit<Member, 'groupInstanceId'> & { groupInstanceId: string | null } {
@@ -30,7 +30,7 @@ const syncGroup = translate(groupMethods.syncGroup, async (request, { connection
   return { ...withMessage(answer), protocolType: answer.protocolType ?? '', protocolName: answer.protocolName ?? '' };
 });
 
-/** Kafka answers at once. The member then waits for the rest of `heartbeat.interval.ms` by itself. */
+/** Kafka responds immediately. The member then waits for the rest of `heartbeat.interval.ms` itself. */
 const heartbeat = translate(groupMethods.heartbeat, async (request, { connection }) =>
   withMessage(await connection.call(apis.heartbeat, memberToKafka(request), { min: 3 })),
 );

@@ -63,7 +63,7 @@ const alterConfigs = translate(brokerMethods.alterConfigs, async (request, conte
   return { results: inOrderOf(request.resources.map(keyOf), results, keyOf) };
 });
 
-/** In Kafka, only a broker itself accepts changes of its settings. */
+/** In Kafka, a change to a broker's settings must be sent to that broker. */
 async function alterAtBroker(
   context: CallContext,
   brokerId: string,

@@ -8,20 +8,22 @@ interface Assigned {
   readonly partitions: readonly number[];
 }
 
-/** Kafka does not tell members their session timeout. This is its default, and by default also its minimum. */
+/**
+ * Kafka does not report the session timeout to members. This is Kafka's default, which by default is also the minimum.
+ */
 export function assumedSessionMs(heartbeatIntervalMs: number): number {
   return Math.max(45_000, 3 * heartbeatIntervalMs);
 }
 
 /**
- * The SDK aborts a heartbeat to send a newer one, because at Naru it waits. Kafka answers at once, and may fence a
- * member that has missed a new epoch or whose heartbeats overtake each other.
+ * The SDK aborts a heartbeat in order to send a newer one, because Naru holds heartbeats until there is a change. Kafka
+ * responds immediately, and may fence a member that has missed a new epoch or whose heartbeats overtake each other.
  */
 export function needsAnswer({ memberEpoch }: { readonly memberEpoch: number }): boolean {
   return memberEpoch > 0;
 }
 
-/** Names the member's whole state, so that Kafka always answers with the whole assignment. */
+/** Sends the member's whole state, so that Kafka always responds with the whole assignment. */
 async function heartbeat(
   request: groups.ConsumerGroupHeartbeatRequest,
   context: CallContext,
@@ -46,7 +48,7 @@ async function heartbeat(
   };
 }
 
-/** Leaves out a topic whose name the broker does not know yet. The next heartbeat brings it again. */
+/** Omits a topic whose name the broker does not know yet. The next heartbeat response contains the topic again. */
 async function withNames(
   assigned: readonly Assigned[],
   subscribed: readonly string[],
@@ -71,7 +73,7 @@ function partitionsOf({
   return { topicId, topic: topicName, partitions: [...partitions] };
 }
 
-/** A broker without the protocol has no such groups. */
+/** A broker that does not support the protocol has no such groups. */
 const describe = translate(groupMethods.consumerGroupDescribe, async ({ groupIds }, { connection }) => {
   if (connection.versionOf(apis.consumerGroupDescribe) === undefined) return { groups: groupIds.map(notFound) };
   const answer = await connection.call(apis.consumerGroupDescribe, { groupIds, includeAuthorizedOperations: false });

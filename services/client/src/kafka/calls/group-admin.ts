@@ -5,7 +5,7 @@ import { inOrderOf, type Translation, translate, withMessage } from './translati
 
 const listGroups = translate(groupMethods.listGroups, async ({ states, types }, { connection }) => {
   const answer = await connection.call(apis.listGroups, { statesFilter: states, typesFilter: types }, { min: 4 });
-  // Before version 5 there is no filter of types, and all groups are classic.
+  // Before version 5, there is no type filter and all groups are classic.
   const groups = answer.groups
     .map(({ groupId, protocolType, groupState, groupType }) => ({
       groupId,
@@ -21,7 +21,7 @@ const describeGroups = translate(groupMethods.describeGroups, async ({ groupIds 
   const answer = await connection.call(apis.describeGroups, { groups: groupIds });
   const groups = answer.groups.map((group) => ({
     ...withMessage(group),
-    // Before version 6 a missing group is only called dead.
+    // Before version 6, a missing group is reported only through the state Dead.
     errorCode: group.errorCode || (group.groupState === 'Dead' ? errorCodes.GROUP_ID_NOT_FOUND : errorCodes.NONE),
     state: group.errorCode === errorCodes.GROUP_ID_NOT_FOUND ? 'Dead' : group.groupState,
     protocolName: group.protocolData,

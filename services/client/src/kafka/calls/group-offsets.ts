@@ -4,10 +4,13 @@ import { flattened, namesById, nested } from '../by-topic.ts';
 import { memberToKafka } from './classic-groups.ts';
 import { inPartitionOrderOf, type Translation, translate } from './translation.ts';
 
-/** Later versions name topics by id. */
+/** Later versions identify topics by id. */
 const byName = { max: 9 };
 
-/** Kafka repeats every other error of a commit in all partitions: it concerns the whole request. */
+/**
+ * The errors that apply to a single partition. Any other error applies to the whole commit, and Kafka repeats it in
+ * every partition.
+ */
 const ofOnePartition: ReadonlySet<number> = new Set([
   errorCodes.NONE,
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
@@ -37,7 +40,7 @@ export function commitFromKafka(
 ): groups.OffsetCommitResponse {
   const offsets = inPartitionOrderOf(request.offsets, flattened(answer.topics));
   const code = offsets.find(({ errorCode }) => !ofOnePartition.has(errorCode))?.errorCode ?? errorCodes.NONE;
-  // The group was deleted, so the member must join again.
+  // The group was deleted, so the member must rejoin.
   const errorCode = code === errorCodes.GROUP_ID_NOT_FOUND ? errorCodes.UNKNOWN_MEMBER_ID : code;
   return { errorCode, errorMessage: '', offsets };
 }

@@ -8,7 +8,7 @@ type Metadata = Decoded<typeof apis.metadata.response.fields>;
 
 const largestTimestamp = -3;
 
-/** `names` undefined: all topics. Creates none, as with Naru's protocol. */
+/** Requests all topics if `names` is undefined. As with Naru's protocol, no topic is created automatically. */
 export function metadataOf(connection: KafkaConnection, names: readonly string[] | undefined): Promise<Metadata> {
   const topics = names?.map((name) => ({ name })) ?? null;
   return connection.call(apis.metadata, { topics, allowAutoTopicCreation: false }, { min: 7 });
@@ -34,8 +34,9 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
 });
 
 /**
- * Kafka names a random broker as the controller, which forwards changes. The SDK would take the next name for an
- * election and send a slow change again. So the name stays while a change is open and that broker is alive.
+ * Kafka reports a random broker as the controller, and that broker forwards changes. The SDK would interpret a
+ * different controller id as an election and resend a slow change. The id is therefore kept while a change is in flight
+ * and that broker is alive.
  */
 export function keepingController<Answer>({ state }: CallContext, change: Promise<Answer>): Promise<Answer> {
   state.openChangesCount++;

@@ -27,7 +27,7 @@ async function heartbeat(
       rackId: request.rackId || null,
       topology: request.topology ?? null,
       userEndpoint: request.userEndpoint ?? null,
-      // Kafka refuses them as long as it assigns no warm-up tasks.
+      // Kafka rejects task offsets as long as it does not assign warm-up tasks.
       taskOffsets: null,
     }),
   );
@@ -51,7 +51,10 @@ async function heartbeat(
   };
 }
 
-/** Kafka names an assignment only when it changes. If that answer was lost, the group's description still has it. */
+/**
+ * Kafka sends an assignment only when it changes. If that response was lost, the group's description still contains the
+ * assignment.
+ */
 async function assignmentOf(
   connection: KafkaConnection,
   { groupId, memberId }: groups.StreamsGroupHeartbeatRequest,
@@ -62,7 +65,7 @@ async function assignmentOf(
   return assignment;
 }
 
-/** A broker without the protocol has no such groups. */
+/** A broker that does not support the protocol has no such groups. */
 async function describe(
   connection: KafkaConnection,
   groupIds: readonly string[],

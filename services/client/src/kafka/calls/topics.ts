@@ -67,7 +67,10 @@ function resultsOf(asked: readonly { readonly name: string }[], answers: readonl
   return inOrderOf(names, results, ({ name }) => name);
 }
 
-/** Kafka's controller answers before the brokers know of a change. Waits a moment until this broker does. */
+/**
+ * Kafka's controller responds before the brokers have learned of a change. Waits briefly until this broker has learned
+ * of it.
+ */
 async function untilVisible(
   context: CallContext,
   results: readonly broker.TopicResult[],
@@ -81,7 +84,7 @@ async function untilVisible(
     () => metadataOf(context.connection, names),
     ({ topics }) => topics.every(({ name, partitions }) => isDone(partitions.length, name ?? '')),
   );
-  // The change is made. An error would make the SDK repeat it.
+  // The change has been applied. An error here would make the SDK repeat it.
   await keepingController(context, visible).catch(() => {});
 }
 

@@ -42,7 +42,7 @@ const listTransactions = translate(transactionMethods.listTransactions, async (r
     durationFilter: durationMs > 0 ? durationMs : -1,
     transactionalIdPattern: pattern || null,
   };
-  // An earlier version would silently leave the filter out.
+  // An earlier version would silently omit the filter.
   const min = pattern !== '' ? 2 : durationMs > 0 ? 1 : 0;
   const answer = await connection.call(apis.listTransactions, body, { min });
   const transactions = answer.transactionStates.map(({ transactionState: state, ...ids }) => ({ ...ids, state }));

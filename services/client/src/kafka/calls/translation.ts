@@ -5,17 +5,17 @@ import type { KafkaConnection } from '../connection.ts';
 import type { ConnectionPool } from '../connection-pool.ts';
 
 export interface CallContext {
-  /** Belongs to this call until it returns. */
+  /** The call has exclusive use of this connection until it returns. */
   readonly connection: KafkaConnection;
   readonly pool: ConnectionPool;
   readonly state: ClientState;
 }
 
-/** Carries out one of the SDK's calls with Kafka's requests. */
+/** Implements one of the SDK's calls with Kafka's requests. */
 export interface Translation<Request = unknown, Response = unknown> {
   readonly path: string;
   run(request: Request, context: CallContext): Promise<Response>;
-  /** Whether the answer is so important that an abort should wait a moment for it. */
+  /** Whether the response is important enough that an abort should wait briefly for it. */
   needsAnswer?(request: Request): boolean;
 }
 
@@ -27,7 +27,7 @@ export function translate<Request, Response>(
   return { path, run, ...options };
 }
 
-/** Kafka's answers have a null message or none where the SDK's have an empty one. */
+/** Kafka's responses have a null or absent message where the SDK's responses have an empty string. */
 export function withMessage<Result extends { readonly errorCode: number; readonly errorMessage?: string | null }>(
   result: Result,
 ): Omit<Result, 'errorMessage'> & { errorMessage: string } {

@@ -1,8 +1,8 @@
 import { isObject, isText, mustBe } from '../../usage.ts';
 
 /**
- * The group whose offsets a transaction commits. `consumer.groupMetadata()` returns it with the membership: then a
- * consumer that the group has replaced cannot commit (KIP-447).
+ * The group whose offsets a transaction commits. `consumer.groupMetadata()` also includes the membership, which
+ * prevents a consumer that the group has replaced from committing (KIP-447).
  */
 export interface GroupOfOffsets {
   readonly groupId: string;

@@ -22,7 +22,7 @@ async function abortAfter<K, V>(error: unknown, transaction: Transaction<K, V>, 
   try {
     await transaction.abort();
   } catch (failure) {
-    // The reason why a record could not be written, and more useful than the symptom.
+    // The reason why a record could not be written is more useful than the resulting error.
     if (error instanceof KafkaError && failure instanceof KafkaError && failure.fatal) throw failure;
     logger.warn({ err: failure }, 'the transaction was not aborted yet; the next one or the brokers will do it');
   }

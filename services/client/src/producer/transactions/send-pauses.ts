@@ -4,9 +4,9 @@ import type { Timers } from '@naru/runtime';
 const bytesBetweenPauses = 512 * 1024;
 
 /**
- * Asks a loop of sends to let the event loop run now and then. Each transaction begins with an empty buffer. Without
- * pauses the brokers would be idle until the loop has filled it, and the program would be idle while the commit empties
- * it.
+ * Makes a loop of sends yield to the event loop periodically. Each transaction begins with an empty buffer. Without
+ * pauses, the brokers would be idle until the loop has filled the buffer, and the application would be idle while the
+ * commit drains it.
  */
 export class SendPauses {
   readonly #timers: Timers;

@@ -20,12 +20,12 @@ interface Attempts {
   readonly onRetry?: (error: KafkaError) => void;
 }
 
-/** Answers that say for certain that the request was not carried out. */
+/** Error codes that prove that the request had no effect. */
 const withoutEffect: ReadonlySet<number> = new Set([errorCodes.COORDINATOR_LOAD_IN_PROGRESS]);
 
 /**
- * The requests of a transactional producer to the coordinators of its transactional id and of consumer groups. Errors
- * that pass are retried for `max.block.ms`.
+ * The requests of a transactional producer to its transaction coordinator and to group coordinators. Transient errors
+ * are retried for `max.block.ms`.
  */
 export class TransactionCalls {
   readonly #cluster: Cluster;
@@ -41,8 +41,8 @@ export class TransactionCalls {
   }
 
   /**
-   * Returns the id and epoch of the producer. Those that had the transactional id before are fenced, and their open
-   * transaction is aborted. `current`: what this producer is already.
+   * Returns the id and epoch of the producer. Earlier producers with this transactional id are fenced, and their open
+   * transaction is aborted. `current` is the identity that this producer already has, if any.
    */
   async init(current: ProducerIdentity | undefined): Promise<ProducerIdentity> {
     const request = {
@@ -56,8 +56,9 @@ export class TransactionCalls {
   }
 
   /**
-   * Commits or aborts, and returns the producer of the next transaction. The epoch belongs to this transaction, so a
-   * repeated request gets the same answer, and a late one reaches no other transaction.
+   * Commits or aborts, and returns the producer identity for the next transaction. The epoch belongs to this
+   * transaction, so a retried request receives the same response, and a delayed request cannot affect another
+   * transaction.
    */
   async end({ producerId, epoch }: ProducerIdentity, committed: boolean): Promise<ProducerIdentity> {
     const transactionalId = this.#config['transactional.id'];

@@ -26,8 +26,8 @@ export function isFatalWrite({ code }: KafkaError): boolean {
 }
 
 /**
- * What a final error of the transaction's coordinator means. `isUnsure`: an earlier attempt to commit may have
- * succeeded.
+ * Converts a non-retriable error from the transaction coordinator to the producer's fatal error. `isUnsure` is true if
+ * an earlier attempt to commit may have succeeded.
  */
 export function fatalAtCoordinator(cause: KafkaError, settings: Settings, isUnsure = false): KafkaError {
   const { code, broker } = cause;

@@ -17,14 +17,13 @@ export interface TransactionParts<K, V> {
 }
 
 /**
- * An open transaction: records in any number of partitions, and offsets of consumer groups, that are committed together
- * or not at all. `Producer.transaction` creates it.
+ * An open transaction, which commits records in any number of partitions and offsets of consumer groups atomically.
+ * `Producer.transaction` creates it.
  *
- * Nothing needs to be awaited before the end: a commit waits for all records and offsets, and fails if one of them has
- * failed.
+ * Sends need not be awaited. A commit waits for all records and offsets, and fails if any of them has failed.
  */
 export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
-  /** The brokers abort the transaction after this time: `transaction.timeout.ms`. */
+  /** The `transaction.timeout.ms` after which the brokers abort the transaction. */
   readonly timeoutMs: number;
   readonly #parts: TransactionParts<K, V>;
 
@@ -36,7 +35,10 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
 
   /** Adds a record, as `Producer.send` with a callback does. */
   send(record: ProducerRecord<K, V>, callback: SendCallback): boolean;
-  /** Adds a record. Resolves when the brokers have it; readers see it after the commit. */
+  /**
+   * Adds a record. Resolves when the brokers have acknowledged the record. Consumers with `read_committed` see it after
+   * the commit.
+   */
   send(record: ProducerRecord<K, V>): Promise<RecordMetadata>;
   send(record: ProducerRecord<K, V>, callback?: SendCallback): boolean | Promise<RecordMetadata> {
     if (callback !== undefined) return this.#parts.send(record, callback);
@@ -56,8 +58,9 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
   }
 
   /**
-   * Adds offsets of a consumer group: those of the next records to read. With `consumer.groupMetadata()` as the group,
-   * a consumer whose partitions belong to another member by now gets a `CommitFailedError`.
+   * Adds offsets of a consumer group. Each offset is that of the next record to read. If `group` is
+   * `consumer.groupMetadata()` and the partitions now belong to another member, the call fails with
+   * `CommitFailedError`.
    */
   sendOffsets(offsets: readonly OffsetToCommit[], group: GroupOfOffsets): Promise<void> {
     return handled(this.#parts.sendOffsets(offsets, group));
@@ -79,7 +82,9 @@ export class Transaction<K = Uint8Array | string, V = Uint8Array | string> {
   }
 }
 
-/** The commit reports an error that the application does not handle here, so it must not end the process. */
+/**
+ * The commit reports any error that the application does not handle here, so the rejection must not crash the process.
+ */
 function handled<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => {});
   return promise;

@@ -29,15 +29,18 @@ export interface TransactionHost {
 
 /** One transaction, from its begin to its end. */
 export class OpenTransaction {
-  /** Belongs to a `Transaction` object, which alone may use it. */
+  /** Whether the transaction belongs to a `Transaction` object, which has exclusive use of it. */
   readonly isOwned: boolean;
-  /** Its first error. It can only be aborted then. */
+  /** The first error of the transaction, after which it can only be aborted. */
   failure: KafkaError | undefined;
-  /** Brokers may know of it. */
+  /** Whether the brokers may know about the transaction. */
   hasBegun = false;
-  /** `unsure`: no coordinator has answered whether it is committed. */
+  /** `unsure` means that no coordinator has confirmed whether the transaction is committed. */
   state: 'open' | 'committing' | 'aborting' | 'unsure' | 'ended' = 'open';
-  /** The last callback of a send, and what `admit` made of it. A loop of sends usually passes the same one. */
+  /**
+   * The callback of the last send, and the wrapper that `admit` created for it. A loop of sends usually passes the same
+   * callback.
+   */
   admitted: { readonly callback: SendCallback; readonly settle: SendCallback } | undefined;
   readonly offsets = new Set<Promise<void>>();
   /** Calls of `sendMany` that may still add records. */
@@ -52,7 +55,7 @@ export class OpenTransaction {
     });
   }
 
-  /** Makes the commit wait for a `sendMany`, and fail with it: a part of a list must not be committed. */
+  /** Makes the commit wait for a `sendMany` and fail if it fails, because a partial list must not be committed. */
   include<Result>(sending: Promise<Result>): Promise<Result> {
     const failed = (cause: unknown): void => {
       if (this.state !== 'open') return;
@@ -71,13 +74,13 @@ export class OpenTransaction {
 }
 
 /**
- * The transactions of a producer, one after the other. Each has an epoch of its own, which the answer to the end of the
- * one before names, so that no late request or record can reach another transaction (KIP-890). The first records in a
- * partition register it.
+ * Runs the transactions of a producer sequentially. Each transaction has its own epoch, which arrives in the response
+ * that ends the previous transaction, so that no delayed request or record can affect another transaction (KIP-890).
+ * The first records sent to a partition register that partition.
  *
- * An error of a record or of offsets leaves only the abort (`OpenTransaction.failure`). An error after which an abort
- * would fail as well ends the producer (`fatal`). When the end of a transaction is unknown, the next one begins with
- * InitProducerId, which waits for that end or aborts the transaction.
+ * After a record or an offset has failed, the transaction can only be aborted (`OpenTransaction.failure`). An error
+ * after which an abort would also fail stops the producer (`fatal`). If the outcome of a transaction is unknown, the
+ * next transaction begins with InitProducerId, which waits for that outcome or aborts the transaction.
  */
 export class Transactions {
   readonly transactionalId: string;
@@ -86,9 +89,9 @@ export class Transactions {
   readonly #config: ProducerConfig;
   readonly #host: TransactionHost;
   readonly #calls: TransactionCalls;
-  /** Those who wait for the end of the open transaction. */
+  /** The callers that are waiting for the open transaction to end. */
   readonly #waiters: Waiters;
-  /** The producer of the next transaction, or of the open one. */
+  /** The producer identity of the open transaction, or of the next transaction. */
   #identity: ProducerIdentity | undefined;
   #isReady = false;
   #initializing: Promise<void> | undefined;
@@ -106,7 +109,7 @@ export class Transactions {
     this.#waiters = new Waiters(cluster.runtime);
   }
 
-  /** The error after which the producer cannot write any more. */
+  /** The error after which the producer can no longer write. */
   get fatal(): KafkaError | undefined {
     return this.#fatal;
   }
@@ -140,7 +143,7 @@ export class Transactions {
     };
   }
 
-  /** Gets the producer's id and epoch unless it has them. Resolves when an earlier transaction has ended. */
+  /** Obtains the producer's id and epoch if necessary. Resolves when any earlier transaction has ended. */
   init(): Promise<void> {
     if (this.#fatal !== undefined) return Promise.reject(this.#fatal);
     if (this.#isReady) return Promise.resolve();
@@ -160,15 +163,15 @@ export class Transactions {
       const error = cause as KafkaError;
       if (error.retriable) throw error;
       const final = fatalAtCoordinator(error, this.#config);
-      // A producer that has written nothing can try again, for instance when it was given the right to write.
+      // A producer that has written nothing can try again, for example after it has been granted the Write permission.
       if (current !== undefined) this.#end(final);
       throw final;
     }
   }
 
   /**
-   * Begins a transaction. With `isOwned` it waits for the end of the open one; otherwise an open one is an error. The
-   * transaction is open when this returns, and its records wait for the id of the producer.
+   * Begins a transaction. If a transaction is already open, the call waits for it with `isOwned` and throws otherwise.
+   * The new transaction is open when the call returns, and its records wait for the producer id.
    */
   async begin(isOwned: boolean): Promise<OpenTransaction> {
     const open = await this.#waitForTurn(isOwned);
@@ -215,7 +218,7 @@ export class Transactions {
     if (offsets.length === 0) return;
     const done = this.#commitOffsets(open, commit, generationId < 0 && life > 0);
     open.offsets.add(done);
-    // The commit reports it, even if the application does not.
+    // The commit reports the error, even if the application ignores it.
     done.catch(() => {}).finally(() => open.offsets.delete(done));
     return done;
   }
@@ -237,7 +240,7 @@ export class Transactions {
     }
   }
 
-  /** Resolves when the transaction is committed: all of its records and offsets, or none. */
+  /** Resolves when all records and offsets of the transaction are committed. */
   async commit(owned: OpenTransaction | undefined): Promise<void> {
     while (owned?.state === 'open' && owned.failure === undefined && owned.lists.size > 0) {
       await Promise.race([Promise.all(owned.lists), owned.failed]);
@@ -271,7 +274,7 @@ export class Transactions {
     throw abortable(open.failure);
   }
 
-  /** Resolves when no reader with `read_committed` will ever see a record of the transaction. */
+  /** Resolves when it is certain that no consumer with `read_committed` will see a record of the transaction. */
   async abort(owned: OpenTransaction | undefined): Promise<void> {
     const open = this.#current(owned);
     if (open.state === 'unsure') {
@@ -287,7 +290,7 @@ export class Transactions {
       if (open.hasBegun) this.#identity = await this.#calls.end(this.#identity as ProducerIdentity, false);
       this.#finish(open);
     } catch (error) {
-      // The next transaction begins with the end of this one.
+      // The next transaction must first determine the outcome of this transaction.
       this.#isReady = false;
       if (error instanceof TimeoutError) this.#finish(open);
       else this.#end(error as KafkaError);
@@ -301,8 +304,8 @@ export class Transactions {
   }
 
   /**
-   * Begins no further transaction. Waits up to `timeoutMs` for the end of one that belongs to a `Transaction` object,
-   * and aborts any other.
+   * Prevents further transactions. Waits up to `timeoutMs` for a transaction that belongs to a `Transaction` object to
+   * end, and aborts any other transaction.
    */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosing = true;
@@ -352,7 +355,7 @@ export class Transactions {
     this.#waiters.settle();
   }
 
-  /** The producer cannot write any more. */
+  /** Stops the producer with a fatal error. */
   #end(error: KafkaError): void {
     if (this.#fatal !== undefined) return;
     this.#fatal = error;

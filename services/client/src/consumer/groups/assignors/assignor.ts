@@ -2,8 +2,9 @@ import type { Subscription } from '@naru/kafka-protocol';
 import { partitionKey, type TopicPartition } from '../../../topic-partition.ts';
 
 /**
- * `eager`: every member revokes all of its partitions before it joins. `cooperative` (KIP-429): members keep reading
- * their partitions; only those that move to another member are revoked, and a second rebalance assigns them.
+ * With `eager`, every member revokes all of its partitions before it joins. With `cooperative` (KIP-429), members keep
+ * reading their partitions. Only partitions that move to another member are revoked, and a second rebalance assigns
+ * them.
  */
 export type RebalanceProtocol = 'eager' | 'cooperative';
 
@@ -13,10 +14,10 @@ export interface GroupMember extends Subscription {
   readonly groupInstanceId: string | undefined;
 }
 
-/** Number of partitions of each topic. Topics that do not exist are missing. */
+/** The number of partitions of each topic. Topics that do not exist have no entry. */
 export type PartitionCounts = ReadonlyMap<string, number>;
 
-/** The state from which an assignor makes its user data. */
+/** The state from which an assignor creates its user data. */
 export interface OwnState {
   readonly topics: readonly string[];
   /** The member's last assignment, even if it was revoked since. */
@@ -24,7 +25,7 @@ export interface OwnState {
   readonly generation: number;
 }
 
-/** The partitions of a member, and data from the leader's assignor to the member's. */
+/** The partitions of a member, and the data that the leader's assignor sends to the member's assignor. */
 export interface MemberAssignment {
   readonly partitions: readonly TopicPartition[];
   readonly userData: Uint8Array | null;
@@ -36,7 +37,7 @@ export interface ReceivedAssignment extends MemberAssignment {
   readonly isLeader: boolean;
 }
 
-/** What each member gets, by member id. */
+/** The assignment of each member, by member id. */
 export type GroupAssignment = ReadonlyMap<string, readonly TopicPartition[] | MemberAssignment>;
 
 /**
@@ -48,13 +49,16 @@ export interface GroupAssignor {
   readonly protocols: readonly RebalanceProtocol[];
   /** Returns user data that the leader receives with the member's topics. */
   userData?(state: OwnState): Uint8Array | null;
-  /** Returns what each member gets. The whole group waits for it; heartbeats go on meanwhile. */
+  /**
+   * Returns the assignment of each member. The whole group waits for the result, and heartbeats continue in the
+   * meantime.
+   */
   assign(partitions: PartitionCounts, members: readonly GroupMember[]): GroupAssignment | Promise<GroupAssignment>;
   /** Called in each member when its assignment has arrived, before the rebalance listener. */
   onAssignment?(assignment: ReceivedAssignment): void;
 }
 
-/** An assignor that only distributes partitions. It must be pure: the same input gives the same result. */
+/** An assignor that only distributes partitions. It must be pure, so that the same input gives the same result. */
 export interface Assignor extends GroupAssignor {
   /**
    * Returns a list of partitions for each member. Every partition of a subscribed topic is assigned to exactly one
@@ -64,8 +68,8 @@ export interface Assignor extends GroupAssignor {
 }
 
 /**
- * Sorts static members first, by their instance id, so that they keep their place after restarts; then by member id
- * (Kafka: MemberInfo).
+ * Sorts static members first, by instance id, so that they keep their order after restarts. Other members are sorted by
+ * member id (Kafka: MemberInfo).
  */
 export function compareMembers(a: GroupMember, b: GroupMember): number {
   if (a.groupInstanceId !== undefined && b.groupInstanceId !== undefined) {

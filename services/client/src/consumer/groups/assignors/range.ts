@@ -1,9 +1,9 @@
 import { type Assignor, compareMembers, emptyAssignment, type GroupMember } from './assignor.ts';
 
 /**
- * Divides the partitions of each topic separately: in order, into ranges of the same size, where the first members get
- * one more if needed. Topics with the same number of partitions are co-partitioned: a member gets the same partition
- * numbers of each (Kafka: RangeAssignor).
+ * Divides the partitions of each topic into consecutive ranges of equal size. The first members receive one more
+ * partition if necessary. Topics with the same number of partitions are co-partitioned, which means that a member
+ * receives the same partition numbers of each topic (Kafka: RangeAssignor).
  */
 export const rangeAssignor: Assignor = {
   name: 'range',

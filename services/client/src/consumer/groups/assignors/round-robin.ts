@@ -15,7 +15,7 @@ export const roundRobinAssignor: Assignor = {
     let turn = 0;
     for (const topic of topics) {
       for (let partition = 0; partition < (partitions.get(topic) ?? 0); partition++) {
-        // At least one member is subscribed to it, otherwise the topic would not be in the list.
+        // At least one member is subscribed to the topic, or it would not be in the list.
         while (!wanted.get((row[turn % row.length] as GroupMember).memberId)?.has(topic)) turn++;
         assigned.get((row[turn++ % row.length] as GroupMember).memberId)?.push({ topic, partition });
       }
@@ -25,7 +25,7 @@ export const roundRobinAssignor: Assignor = {
 };
 
 /**
- * The same assignor under the name of KafkaJS's default assigner, which assigns like this when all members have the
- * same topics. With it, members of both clients can be in one group.
+ * The same assignor under the name of KafkaJS's default assigner, which computes the same result when all members have
+ * the same topics. It allows members of both clients to share a group.
  */
 export const kafkaJsRoundRobinAssignor: Assignor = { ...roundRobinAssignor, name: 'RoundRobinAssigner' };

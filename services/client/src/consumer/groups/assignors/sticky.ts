@@ -24,8 +24,9 @@ interface Share {
 }
 
 /**
- * As balanced as the subscriptions allow, and among the balanced assignments close to the previous one (Kafka:
- * StickyAssignor). Eager: a member's previous partitions are in its user data, because it owns none when it joins.
+ * Computes an assignment that is as balanced as the subscriptions allow and stays close to the previous assignment
+ * (Kafka: StickyAssignor). The protocol is eager, so a member owns no partitions when it joins and sends its previous
+ * partitions as user data.
  */
 export const stickyAssignor: Assignor = {
   name: 'sticky',
@@ -38,9 +39,9 @@ export const stickyAssignor: Assignor = {
 };
 
 /**
- * The same balance with the cooperative protocol (KIP-429): a partition that another member still owns is not assigned
- * in this round. Its owner revokes it when it receives its assignment and joins again, and the next round assigns it.
- * So a partition never has two owners.
+ * Computes the same assignment with the cooperative protocol (KIP-429). A partition that another member still owns is
+ * not assigned in this round. The owner revokes the partition when it receives its assignment and then rejoins, and the
+ * next round assigns the partition. A partition therefore never has two owners.
  */
 export const cooperativeStickyAssignor: Assignor = {
   name: 'cooperative-sticky',
@@ -75,7 +76,7 @@ function claimInUserData({ userData, ownedPartitions, generationId }: GroupMembe
   try {
     return decodeStickyUserData(userData);
   } catch {
-    // Written by another version: the member is treated as if it had owned nothing.
+    // The data was written by another version, so the member is treated as if it had owned nothing.
     return { partitions: [], generation: -1 };
   }
 }
@@ -85,8 +86,8 @@ function claimInSubscription({ ownedPartitions, generationId }: GroupMember): Cl
 }
 
 /**
- * The owner of each partition, by the valid claims: the latest generation wins, and two claims of the same generation
- * cancel each other (KIP-341, KAFKA-12984).
+ * Returns the owner of each partition according to the valid claims. The latest generation wins, and two claims from
+ * the same generation cancel each other (KIP-341, KAFKA-12984).
  */
 function currentOwners(
   partitions: PartitionCounts,
@@ -114,8 +115,8 @@ function currentOwners(
 }
 
 /**
- * Members keep their partitions. Free ones are assigned to the member with the fewest. Then partitions move from
- * members with many to members with few, as long as this improves the balance.
+ * Members keep their partitions, and each unowned partition is assigned to the member with the fewest. Partitions then
+ * move from members with many to members with few, as long as this improves the balance.
  */
 function assignSticky(
   partitions: PartitionCounts,
@@ -150,7 +151,8 @@ function assignFree(free: TopicPartition[], shares: readonly Share[]): void {
     );
   }
   const readersOf = ({ topic }: TopicPartition): Share[] => readersByTopic.get(topic) as Share[];
-  // Partitions with the fewest possible owners first: the others can still balance the result.
+  // Partitions with the fewest possible owners are assigned first, so that the remaining partitions can balance the
+  // result.
   free.sort((a, b) => readersOf(a).length - readersOf(b).length);
   for (const partition of free) {
     let least: Share | undefined;
@@ -162,8 +164,8 @@ function assignFree(free: TopicPartition[], shares: readonly Share[]): void {
 }
 
 /**
- * Moves one partition at a time to a member that has at least two fewer. Each move lowers the sum of the squares, so
- * this ends.
+ * Moves one partition at a time to a member that has at least two fewer. Each move lowers the sum of squares, so the
+ * loop terminates.
  */
 function balance(shares: readonly Share[], owners: ReadonlyMap<string, string>): void {
   for (;;) {
