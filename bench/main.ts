@@ -34,7 +34,7 @@ const { values } = parseArgs({
   options: {
     json: { type: 'string' },
     only: { type: 'string' },
-    /** Duration of `memory`. Published figures use 10. */
+    /** The duration of the `memory` benchmark. Published figures use 10. */
     minutes: { type: 'string', default: '1' },
   },
 });

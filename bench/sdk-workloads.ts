@@ -56,14 +56,14 @@ export interface Offer {
   readonly recordBytes: number;
   readonly perSecond: number;
   readonly seconds: number;
-  /** At the start. */
+  /** The initial period that is excluded from the result. */
   readonly ignoredSeconds: number;
   readonly settings: Settings;
 }
 
 /**
- * Offers records at a fixed rate for some time. Those for which the producer has no room are dropped. Returns what was
- * acknowledged.
+ * Offers records at a fixed rate for a fixed time, and drops records while the producer's buffer is full. Returns the
+ * acknowledged throughput.
  */
 export async function offer(client: Client, workload: Offer): Promise<Throughput> {
   const { topic, recordBytes, perSecond, seconds, ignoredSeconds } = workload;
@@ -111,7 +111,7 @@ export async function sendEach(client: Client, workload: SendEach): Promise<Meas
   const sent: Promise<RecordMetadata>[] = [];
   for (let i = 0; i < records; i++) {
     sent.push(producer.send({ topic, value }));
-    // An application also returns to the event loop regularly, which lets requests and responses through.
+    // Yield to the event loop regularly, as an application does, so that requests and responses can be processed.
     if (i % 1_000 === 999) await waitForRoom(producer);
   }
   await Promise.all(sent);
@@ -157,7 +157,7 @@ export interface Memory {
 
 export interface MemoryUse {
   readonly records: number;
-  /** Bytes in use after a garbage collection, from 20 % of the run on at every further 10 %. */
+  /** Heap bytes in use after a garbage collection, sampled at every 10 % of the run, starting at 20 %. */
   readonly heap: readonly number[];
   readonly rss: readonly number[];
 }

@@ -6,15 +6,15 @@ import { partitionsOf } from '../tests/harness/topics.ts';
 export interface Commits {
   readonly kind: 'commits';
   readonly topic: string;
-  /** Each has a transactional id and commits a transaction of one record after the other. */
+  /** Each producer has its own transactional id and commits single-record transactions in sequence. */
   readonly producers: number;
-  /** The same records without transactions: one replicated write each. */
+  /** Sends the same records without transactions, so that each record costs one replicated write. */
   readonly isPlain: boolean;
   readonly ignoredSeconds: number;
   readonly seconds: number;
 }
 
-/** How long transactions took, in milliseconds, and how many were committed per second. */
+/** The latency of transactions in milliseconds, and the number of commits per second. */
 export interface CommitRate {
   readonly perSecond: number;
   readonly latencies: readonly number[];
@@ -40,7 +40,10 @@ export async function commits(client: Client, workload: Commits): Promise<Commit
   return { perSecond: latencies.length / seconds, latencies };
 }
 
-/** Turns with plain writes and turns with transactions follow each other. Processes agree on them by the wall clock. */
+/**
+ * Periods of plain writes alternate with periods of transactions. The processes synchronize these turns by the wall
+ * clock.
+ */
 export interface Turns {
   readonly topic: string;
   readonly startMs: number;
@@ -51,11 +54,11 @@ export interface Turns {
 export interface PacedTurns extends Turns {
   readonly kind: 'paced-turns';
   readonly producers: number;
-  /** Each producer writes one record in this time. */
+  /** Each producer writes one record per interval. */
   readonly everyMs: number;
 }
 
-/** Returns how many transactions were committed. */
+/** Returns the number of committed transactions. */
 export async function pacedTurns(client: Client, workload: PacedTurns): Promise<number> {
   const { topic, producers, everyMs, startMs, turnMs, turns } = workload;
   const record = { topic, value: 'x' };
@@ -63,7 +66,7 @@ export async function pacedTurns(client: Client, workload: PacedTurns): Promise<
   const run = async (_: unknown, i: number): Promise<void> => {
     await using plain = client.producer({ 'linger.ms': 0 });
     await using transactional = client.producer({ transactionalId: `${topic}-${i}`, 'linger.ms': 0 });
-    // Each producer has its own moment in the interval.
+    // The producers are spread evenly over the interval.
     for (let atMs = (i * everyMs) / producers; atMs < turns * turnMs; atMs += everyMs) {
       const leftMs = startMs + atMs - Date.now();
       if (leftMs < 0) continue;
@@ -87,7 +90,10 @@ export type LatenciesInTurns = Readonly<Record<'plain' | 'transactional', readon
 /** The last transactions of a turn are completed at the start of the next one. */
 const ignoredMsOfTurn = 300;
 
-/** Milliseconds from the moment at which a plain record is due to its acknowledgement, by the kind of its turn. */
+/**
+ * Measures the milliseconds from the scheduled send time of a plain record to its acknowledgement, separately for each
+ * kind of turn.
+ */
 export async function latencyInTurns(client: Client, workload: LatencyInTurns): Promise<LatenciesInTurns> {
   const { topic, perSecond, ignoredTurns, turnMs, turns } = workload;
   await using producer = client.producer({ 'linger.ms': 0 });
@@ -117,15 +123,15 @@ export interface CommitEvery {
   readonly topic: string;
   readonly recordBytes: number;
   readonly rounds: number;
-  /** Of each way to write in a round. */
+  /** The duration of each write mode in a round. */
   readonly seconds: number;
   readonly everyMs: number;
   readonly settings: Readonly<Record<string, string | number>>;
 }
 
 /**
- * Returns the throughput with transactions as a share of that without, for each round. The two ways to write take
- * turns, because other programs on the machine slow both down.
+ * Returns, for each round, the throughput with transactions as a fraction of the throughput without them. The two modes
+ * alternate, so that other load on the machine affects both equally.
  */
 export async function commitEvery(client: Client, workload: CommitEvery): Promise<readonly number[]> {
   const { topic, rounds, settings } = workload;
@@ -140,7 +146,7 @@ export async function commitEvery(client: Client, workload: CommitEvery): Promis
   return shares.slice(1);
 }
 
-/** Writes as fast as the brokers take it; with `everyMs` 0 without transactions. Returns records per second. */
+/** Writes as fast as the brokers accept records, without transactions if `everyMs` is 0. Returns records per second. */
 async function writeRate(producer: Producer, { topic, recordBytes, seconds, everyMs }: CommitEvery): Promise<number> {
   const record = { topic, value: Buffer.alloc(recordBytes, 'x') };
   let failure: Error | undefined;
@@ -174,7 +180,7 @@ export interface CommitToReader {
   readonly transactions: number;
 }
 
-/** Milliseconds from the answer to a commit until a consumer with `read_committed` has its record. */
+/** Measures the milliseconds from the commit response until a `read_committed` consumer receives the record. */
 export async function commitToReader(client: Client, workload: CommitToReader): Promise<readonly number[]> {
   const { topic, transactions } = workload;
   const producer = client.producer({ transactionalId: topic });
@@ -189,10 +195,10 @@ export async function commitToReader(client: Client, workload: CommitToReader): 
     });
     const committedMs = performance.now();
     while ((await received).length === 0) received = consumer.poll(5_000);
-    // The record can arrive before the answer.
+    // The record can arrive before the commit response.
     latencies.push(Math.max(0, performance.now() - committedMs));
   }
   await Promise.all([producer.close(), consumer.close()]);
-  // The first tenth connects and warms up, as in the other benchmarks of latency.
+  // The first tenth is the warm-up, as in the other latency benchmarks.
   return latencies.slice(Math.floor(transactions / 10));
 }

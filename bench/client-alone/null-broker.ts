@@ -1,5 +1,5 @@
-// A broker that stores nothing and responds at once. It runs in its own process, so that a benchmark measures only the
-// client.
+// A broker that stores nothing and responds immediately. It runs in its own process, so that a benchmark measures only
+// the client.
 import { batchesOf } from '@naru/record';
 import { type broker, brokerMethods, createRpc, stream, unary } from '@naru/rpc';
 import { createNodeRuntime } from '@naru/runtime/node';

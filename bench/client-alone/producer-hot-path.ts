@@ -1,6 +1,6 @@
 // Measures records per second and CPU microseconds per record of the producer alone: `node
 // bench/client-alone/producer-hot-path.ts [records] [record bytes] [batch.size] [callback|promise]
-// [enable.idempotence]`. The broker is a separate process that responds at once.
+// [enable.idempotence]`. The broker is a separate process that responds immediately.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

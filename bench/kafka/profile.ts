@@ -12,8 +12,8 @@ interface Profile {
 }
 
 /**
- * Reads all profiles (`--cpu-prof`) of a directory and returns which share of the time in `whole` functions, including
- * their callees, is spent in `part` functions and their callees. The first half of each profile is the warm-up and is
+ * Reads all profiles (`--cpu-prof`) in a directory. Returns the time spent in `part` functions as a fraction of the
+ * time spent in `whole` functions, both including callees. The first half of each profile is the warm-up and is
  * ignored.
  */
 export function shareOf(directory: string, part: RegExp, whole: RegExp): number {

@@ -39,7 +39,7 @@ export class RawClient {
     this.#waiting.push(frame);
   }
 
-  /** Writes requests at once, for the first ones on a connection. */
+  /** Writes requests immediately. Use it for the first requests on a connection. */
   sendNow(...frames: readonly Uint8Array[]): void {
     this.#waiting.push(...frames);
     this.#flush();

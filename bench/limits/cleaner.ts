@@ -43,7 +43,7 @@ async function openManager(name: string): Promise<LogManager> {
   });
 }
 
-/** Writes all keys equally often, in an order without a pattern. */
+/** Writes all keys equally often, in pseudorandom order. */
 async function fill(log: PartitionLog, compression: Compression): Promise<number> {
   const value = Buffer.alloc(valueBytes, 'naru ');
   let records = 0;

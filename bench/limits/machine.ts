@@ -3,7 +3,7 @@ import { type DiskLimits, measureDisk } from './disk.ts';
 import { measureRpc } from './rpc.ts';
 import { measureTcp } from './tcp.ts';
 
-/** What the machine itself achieves, for comparison with the figures of the same run. */
+/** The raw performance of the machine, for comparison with the figures of the same run. */
 export interface MachineLimits extends DiskLimits {
   /** Bytes per second through a loopback connection. */
   readonly tcp: number;

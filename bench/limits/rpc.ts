@@ -19,8 +19,8 @@ function request(correlationId: number, records: Uint8Array): broker.ProduceRequ
 }
 
 /**
- * Accepts all records and answers requests that have a correlation id. At the end of a stream it returns the number of
- * received bytes.
+ * Accepts all records and responds to requests that have a correlation id. At the end of a stream, it returns the
+ * number of bytes received.
  */
 async function serve(): Promise<void> {
   let bytes = 0;
@@ -99,7 +99,7 @@ async function echoes(port: number, inFlight: number, bytes: number, seconds: nu
   return latencies;
 }
 
-/** Keeps `inFlight` calls open. `isShared`: on one stream. */
+/** Keeps `inFlight` calls in flight. With `isShared`, all calls use one stream. */
 async function unaryCalls(port: number, seconds: number, isShared: boolean, inFlight: number): Promise<number[]> {
   const channel = await rpc.connect({ host, port });
   if (isShared) channel.shareCalls();

@@ -16,7 +16,7 @@ const counts = { key: serdes.string(), value: serdes.long() };
 interface Workload {
   readonly keys: number;
   readonly isCaching?: boolean;
-  /** Default: `a`. Undefined: the record is restored into the store `table`. */
+  /** The default is `a`. If this returns undefined, the record is restored into the store `table`. */
   topicOf?(i: number): string | undefined;
   declare(builder: StreamsBuilder): void;
 }
@@ -64,7 +64,7 @@ const workloads: Record<string, Workload> = {
   },
 };
 
-/** Returns how many records the task has written. Ten input records are one millisecond. */
+/** Returns the number of records that the task wrote. Stream time advances by one millisecond per ten input records. */
 function run(
   { keys, isCaching = false, topicOf = () => 'a', declare }: Workload,
   records: number,

@@ -1,7 +1,7 @@
 /**
- * Compares engines for the state of streams by CPU time, that of their own threads included.
- * `node bench/limits/stores.ts [KEYS] [FOLDER]`: FOLDER is where `npm install classic-level lmdb` was run. An engine
- * that is not found is skipped.
+ * Compares storage engines for Streams state by CPU time, including the time of their background threads: `node
+ * bench/limits/stores.ts [KEYS] [FOLDER]`. FOLDER is the directory in which `npm install classic-level lmdb` was run.
+ * An engine that is not found is skipped.
  */
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -16,7 +16,7 @@ const load = createRequire(resolve(process.argv[3] ?? '.', 'package.json'));
 const commitRows = 100_000;
 const reads = Math.min(keys, 100_000);
 
-/** Different for each number, and in no order. */
+/** Maps each number to a unique key. The keys are not sorted. */
 const keyOf = (i: number): Buffer =>
   Buffer.from(`key-${(Math.imul(i, 0x9e3779b1) >>> 0).toString(16).padStart(12, '0')}`);
 const noise = Buffer.from(Uint8Array.from({ length: 2 ** 20 + 100 }, () => Math.random() * 256));
@@ -26,7 +26,7 @@ interface Engine {
   /** One atomic write. */
   write(batch: Buffer[]): unknown;
   get(key: Buffer): unknown;
-  /** The rows from a key to itself, as a join looks for partners. */
+  /** Scans the range that contains only this key, as a join does when it looks for matching records. */
   range(key: Buffer): unknown[] | Promise<unknown[]>;
   close(): unknown;
 }

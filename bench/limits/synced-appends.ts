@@ -18,9 +18,9 @@ export interface DiskDelay {
 }
 
 /**
- * Runs `measure`, and before and after it a baseline of the disk alone: small batches at the same rate, each appended
- * to three files and synced in all of them. The baseline must run close to the measurement because the speed of a disk
- * depends on its other work: while the kernel writes back dirty pages, a sync takes a hundred times as long.
+ * Runs `measure` between two baseline measurements of the disk alone. The baseline appends small batches to three files
+ * at the same rate and syncs each file. It must run close to the measurement, because the speed of a disk depends on
+ * its other work. While the kernel writes back dirty pages, a sync takes a hundred times as long.
  */
 export async function withDiskBaseline<T>(perSecond: number, measure: () => Promise<T>): Promise<[T, DiskDelay]> {
   const before = await syncedAppends(perSecond);

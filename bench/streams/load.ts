@@ -1,6 +1,7 @@
 /**
- * Naru's side of a workload; StreamsLoad.java is Java's, step by step. Takes a `Load` as JSON and prints a `Measured`.
- * The clock runs from the first record until the application is closed, so writing caches and stores is included.
+ * Runs a workload with Naru's Streams; StreamsLoad.java performs the same steps with Kafka Streams. Reads a `Load` as
+ * JSON and prints a `Measured`. The time is measured from the first record until the application is closed, so it
+ * includes flushing caches and stores.
  */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,14 +12,14 @@ import { restoringId, type StreamsWorkload } from './workloads.ts';
 export interface Load extends Pick<StreamsWorkload, 'topology' | 'count' | 'cacheMaxBytes'> {
   readonly servers: string;
   readonly directory: string;
-  /** For so long, other applications in the same process work on the same input first. */
+  /** The duration of the warm-up, in which other applications in the same process read the same input. */
   readonly warmUpMs: number;
 }
 
 export interface Measured {
   readonly count: number;
   readonly wallMs: number;
-  /** Of all threads of the process. */
+  /** The CPU time of all threads of the process. */
   readonly cpuMs: number;
 }
 

@@ -2,16 +2,16 @@
 
 export interface StreamsWorkload {
   readonly title: string;
-  /** Its name in topologies.ts and in StreamsLoad.java. */
+  /** The name of the topology in topologies.ts and in StreamsLoad.java. */
   readonly topology: 'filter-map' | 'word-count' | 'stream-join' | 'table-join' | 'restore';
-  /** What is counted. */
+  /** The unit in which throughput is counted. */
   readonly unit: 'record' | 'word';
   readonly count: number;
   readonly cacheMaxBytes: number;
-  /** The share of Java's rate that Naru should reach. */
+  /** The target rate, as a fraction of the rate of Kafka Streams. */
   readonly aim: number;
   input(count: number): Iterable<InputRecord>;
-  /** The least and the largest number of records that it may write. */
+  /** The minimum and maximum number of output records. */
   output(count: number): readonly [number, number];
 }
 
@@ -23,7 +23,7 @@ export interface InputRecord {
   readonly time: number;
 }
 
-/** Both sides restore from the same changelog, one after the other. */
+/** Both implementations restore from the same changelog, one after the other. */
 export const restoringId = 'restoring';
 export const restoredTopic = `${restoringId}-rows-changelog`;
 
@@ -66,7 +66,7 @@ export const streamsWorkloads: Readonly<Record<string, StreamsWorkload>> = {
     topology: 'stream-join',
     count: 200_000,
     aim: 0.5,
-    // A key returns after 10 s, so each record has one partner within a second.
+    // A key recurs after 10 s, so each record has exactly one match within a second.
     *input(count) {
       for (const topic of ['left', 'right']) yield* records(topic, count / 2, (n) => scattered(n % 10_000));
     },
@@ -116,7 +116,7 @@ function* lines(words: number, vocabulary: number): Iterable<InputRecord> {
   }
 }
 
-/** A permutation of the 32-bit numbers. Keys in ascending order would flatter a B-tree. */
+/** A permutation of the 32-bit numbers. Keys in ascending order would favor a B-tree. */
 function scattered(n: number): number {
   const first = Math.imul(n ^ (n >>> 16), 0x85ebca6b);
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);

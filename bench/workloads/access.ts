@@ -11,8 +11,8 @@ const decisions = 50_000;
 const rounds = 10;
 
 /**
- * Measures decisions by 10,000 ACLs, for names that have just been decoded from a request: CPU time in the best of ten
- * rounds, because other processes empty the processor's caches.
+ * Measures authorization decisions with 10,000 ACLs, for resource names that were just decoded from a request. Reports
+ * the CPU time of the best of ten rounds, because other processes evict the processor's caches.
  */
 export async function benchAccess(): Promise<Figure[]> {
   const patterns = { literal: aclsCount / 2, prefixed: aclsCount / 2 };
@@ -23,7 +23,10 @@ export async function benchAccess(): Promise<Figure[]> {
   ];
 }
 
-/** What produce and fetch ask for each partition, on a broker without `authorizer.class.name`. */
+/**
+ * Measures the per-partition authorization check of produce and fetch requests on a broker without
+ * `authorizer.class.name`.
+ */
 function unsecured(): Figure {
   const caller = { principal: 'User:ANONYMOUS', host: '10.0.0.1', listener: 'PLAINTEXT' } as Caller;
   const topics = Array.from({ length: 1_000 }, (_, i) => `topic-${i}`);

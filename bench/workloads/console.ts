@@ -16,7 +16,7 @@ const shown = `new Promise((resolve) => {
   look();
 })`;
 
-/** Measures how long the list of topics takes to appear, from the request for the page on. */
+/** Measures the time from the page request until the list of topics appears. */
 export async function benchConsole(): Promise<Figure[]> {
   const chromium = findChromium();
   if (chromium === undefined) return [];

@@ -21,8 +21,8 @@ const perSecond = 2_000;
 const kibibyte = 1_024;
 const mebibyte = kibibyte * kibibyte;
 /**
- * Short retention, so that the kernel does not have to write back much data during a run: the disk is not what is
- * measured.
+ * Retention is short, so that the kernel writes back little data during a run. This benchmark does not measure the
+ * disk.
  */
 const retention = { 'segment.bytes': String(256 * mebibyte), 'retention.bytes': String(512 * mebibyte) };
 const idleConnections = 5_000;
@@ -69,7 +69,8 @@ async function threeBrokers(limits: MachineLimits): Promise<Figure[]> {
   const all = 'RF 3, acks=all';
   const cached = await topicOn(client, 'cached', 6, 3, { 'flush.before.ack': 'false' });
   const flushed = await topicOn(client, 'flushed', 6, 3, { 'flush.before.ack': 'true' });
-  // Latencies first: the load leaves gigabytes in the page cache, and syncs are slow while the disk writes them back.
+  // Latencies are measured first. The load leaves gigabytes in the page cache, and syncs are slow during the
+  // write-back.
   return [
     ...(await latencies(cached[0] as Target, -1, all)),
     ...(await syncedLatencies(flushed[0] as Target, `${all}, flush`)),

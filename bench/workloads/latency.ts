@@ -38,7 +38,10 @@ export async function benchLatency(limits: MachineLimits): Promise<Figure[]> {
   ];
 }
 
-/** The leader confirms its leadership before it tells the end of a log, but not before it tells the start. */
+/**
+ * The leader confirms its leadership before it returns the log end offset, but not before it returns the log start
+ * offset.
+ */
 async function lookUpEnd(client: Client, topic: string): Promise<Figure> {
   await using consumer = client.consumer();
   const partitions = [{ topic, partition: 0 }];

@@ -12,7 +12,10 @@ const user = { username: 'alice', password: 'secret' } as const;
 const mechanisms = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
 const times = 200;
 
-/** What a login adds to the first request of a new client: hashing the password, and two more answers. */
+/**
+ * Measures the time that authentication adds to the first request of a new client: the password hash and two more round
+ * trips.
+ */
 export async function benchLogins(): Promise<Figure[]> {
   const runtime = createNodeRuntime();
   const directory = await mkdtemp(join(tmpdir(), 'naru-bench-'));
@@ -51,7 +54,7 @@ export async function benchLogins(): Promise<Figure[]> {
   }
 }
 
-/** The median time until a new client has its first answer. */
+/** Returns the median time until a new client receives its first response. */
 async function medianMs(create: () => Client): Promise<number> {
   const taken: number[] = [];
   for (let i = 0; i < times; i++) {

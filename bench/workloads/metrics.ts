@@ -12,7 +12,7 @@ const partitionsPerTopic = 10;
 const scrapes = 50;
 const topic = 'observed';
 
-/** Measures a scrape of a broker that leads 1,000 partitions, and what observing costs under load. */
+/** Measures a scrape of a broker that leads 1,000 partitions, and the overhead of collecting metrics under load. */
 export async function benchMetrics(): Promise<Figure[]> {
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1 });
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
@@ -45,7 +45,7 @@ export async function benchMetrics(): Promise<Figure[]> {
   return figures;
 }
 
-/** In CPU time of the broker, because a busy machine delays the answer. */
+/** Measures the broker's CPU time, because a busy machine delays the response. */
 async function benchScrape(url: string, query: string): Promise<Figure[]> {
   let bytes = 0;
   const { cpuMs } = await usageOf(url);
@@ -61,7 +61,7 @@ async function benchScrape(url: string, query: string): Promise<Figure[]> {
   ];
 }
 
-/** CPU time of the broker, and the produce requests that it has answered. */
+/** Returns the broker's CPU time and the number of produce requests that it has served. */
 async function usageOf(url: string): Promise<{ readonly cpuMs: number; readonly requests: number }> {
   const text = await (await fetch(url)).text();
   const read = (series: RegExp): number => Number(series.exec(text)?.[1] ?? 0);
@@ -71,7 +71,7 @@ async function usageOf(url: string): Promise<{ readonly cpuMs: number; readonly 
   };
 }
 
-/** CPU time of everything that is counted and timed for one produce request. */
+/** Returns the CPU time of all counter and histogram updates for one produce request. */
 function observingMicros(): number {
   const requests = new RequestMetrics({ monotonicMs: () => performance.now() });
   const traffic = new ReplicaTraffic().ofTopic({ topic, topicId: '' });

@@ -8,42 +8,48 @@ import { runWorkload } from '../worker.ts';
 
 /** Bytes per second. */
 const quota = 1_000_000;
-/** What the greedy client offers. More would only measure how clients and broker share the cores of the machine. */
+/**
+ * The rate that the greedy client offers. A higher rate would only measure how the clients and the broker share the
+ * cores.
+ */
 const offered = 10 * quota;
 const recordBytes = 1_000;
 const rounds = 5;
 const measuredSeconds = 4;
-/** In this time the greedy client uses up what it has saved. */
+/** During this time, the greedy client uses up its burst allowance. */
 const leadSeconds = 2;
-/** It can save up one second of its quota. With ten seconds, the default, the start would take longer. */
+/** A client can accumulate one second of its quota. The default of ten seconds would lengthen the warm-up. */
 const brokerSettings = { 'quota.window.num': '2' };
 const perSecond = 400;
 /** `request_percentage` of a client. */
 const percent = 2;
 
-/** What the other client has beside it. */
+/** The load that runs next to the measured client. */
 const situations = ['alone', 'unlimited', 'limited'] as const;
 type Situation = (typeof situations)[number];
 
 interface Measured {
-  /** Of the other client, milliseconds. */
+  /** The latency of the measured client, in milliseconds. */
   readonly p99: number;
-  /** Of the greedy client, bytes per second. */
+  /** The throughput of the greedy client, in bytes per second. */
   readonly rate: number;
   readonly broker: LoopTime;
 }
 
-/** What the event loop of the broker did, milliseconds per second. NaN where the system does not tell. */
+/**
+ * How the broker's event loop spent its time, in milliseconds per second. NaN if the operating system does not report
+ * it.
+ */
 interface LoopTime {
   readonly busy: number;
-  /** It was ready to run, but other programs had the cores. */
+  /** The time in which the broker was runnable but waited for a core. */
   readonly waiting: number;
 }
 
 /**
- * One client offers ten times its quota: what it gets, and what another client notices. The situations alternate, and
- * each is compared with the others of its round, because other programs on the machine delay all of them. The latencies
- * mean something only while the broker hardly waits for a core.
+ * One client offers ten times its quota. Measures the throughput of that client and the latency of another client. The
+ * situations alternate and are compared within a round, because other load on the machine affects all of them. The
+ * latencies are meaningful only if the broker rarely waits for a core.
  */
 export async function benchQuotas(): Promise<Figure[]> {
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1, brokerSettings });
@@ -57,7 +63,7 @@ export async function benchQuotas(): Promise<Figure[]> {
   const results: Record<Situation, Measured>[] = [];
   for (let round = 0; round <= rounds; round++) {
     const measured: Partial<Record<Situation, Measured>> = {};
-    // In another order each time, so that none is always the one after a load.
+    // The order rotates, so that no situation always follows a heavy load.
     for (let i = 0; i < situations.length; i++) {
       const situation = situations[(round + i) % situations.length] as Situation;
       measured[situation] = await measure(cluster.bootstrapServers, situation, pid);
@@ -96,7 +102,7 @@ async function measure(servers: string, situation: Situation, pid: number): Prom
   return { p99, rate: sent === undefined ? 0 : sent.bytes / sent.seconds, broker };
 }
 
-/** One client asks for metadata without a pause, far more than its `request_percentage` allows. */
+/** One client requests metadata continuously, far above its `request_percentage` quota. */
 async function timeFigure({ bootstrapServers, layout }: LocalCluster): Promise<Figure> {
   await using client = new Client({ 'bootstrap.servers': bootstrapServers, 'client.id': 'curious' });
   const admin = client.admin();
@@ -122,18 +128,18 @@ async function timeFigure({ bootstrapServers, layout }: LocalCluster): Promise<F
   };
 }
 
-/** Time for which requests for metadata have kept the broker busy. */
+/** Returns the time that the broker has spent on metadata requests. */
 async function busyMs(port: number): Promise<number> {
   const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   const sum = /^kafka_network_requestmetrics_localtimems_sum\{[^}]*request="Metadata"[^}]*\} (\S+)/m.exec(page);
   return Number(sum?.[1]);
 }
 
-/** Returns a function for the time since this call. */
+/** Returns a function that reports the times since this call. */
 function watchLoop(pid: number): () => LoopTime {
   const read = (): readonly number[] => {
     try {
-      // Nanoseconds of the main thread: running, and waiting for a core.
+      // The nanoseconds that the main thread has spent running and waiting for a core.
       return readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ').map(Number);
     } catch {
       return [];

@@ -128,7 +128,7 @@ async function createTopics(client: Client): Promise<void> {
   for (let i = 0; i < 120; i++) await producer.send({ topic: 'large', partition: 0, value });
 }
 
-/** Sends the largest allowed form of each expensive request, and measures what it does to the broker. */
+/** Sends the largest allowed form of each expensive request, and measures its effect on the broker. */
 export async function benchRequests(): Promise<Figure[]> {
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1 });
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });

@@ -10,8 +10,9 @@ const recordBytes = 100;
 const settings = { 'batch.size': 131_072, 'linger.ms': 5, acks: 'all' };
 
 /**
- * What several brokers on one host give. A broker uses one core, so it is what a second of processor time gives, times
- * the number of cores, as long as that does not fall with the number of brokers. Load and coordinator take no part.
+ * Estimates the throughput of several brokers on one host. A broker uses one core, so the total is the throughput per
+ * CPU second times the number of cores, provided that this throughput does not fall as brokers are added. The CPU time
+ * of the load generator and the coordinator is excluded.
  */
 export async function benchScaling(): Promise<Figure[]> {
   const [one, two] = [await perCpuSecond(1), await perCpuSecond(2)];
@@ -33,19 +34,19 @@ async function perCpuSecond(brokers: number): Promise<number> {
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
   const topic = 'shared';
   await createTopic(client, { name: topic, partitions: 4 * brokers, replicationFactor: 1, configs: {} });
-  // Each broker has the same work, however many there are.
+  // Each broker receives the same load, regardless of the number of brokers.
   const load = { kind: 'produce', topic, records, recordBytes, settings } as const;
   const produce = (): Promise<unknown> =>
     Promise.all(Array.from({ length: brokers }, () => runWorkload(cluster.bootstrapServers, load)));
   await produce();
   const before = await cpuSeconds(brokers, cluster.layout.portOffset);
   await produce();
-  // Their last syncs belong to the load.
+  // The brokers' final syncs are part of the load.
   await sleep(1_000);
   return (brokers * records) / ((await cpuSeconds(brokers, cluster.layout.portOffset)) - before);
 }
 
-/** Processor time of all brokers since their start. */
+/** Returns the CPU time of all brokers since they started. */
 async function cpuSeconds(brokers: number, portOffset: number): Promise<number> {
   let sum = 0;
   for (let broker = 0; broker < brokers; broker++) {

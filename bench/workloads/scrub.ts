@@ -37,7 +37,7 @@ export async function benchScrub(): Promise<Figure[]> {
     orThrow(await client.admin().deleteTopics([topic]));
     return rate;
   };
-  // What the scrubbers read. Writing it also warms up the processes.
+  // This is the data that the scrubbers read. Writing it also warms up the processes.
   await produce('archive', 100_000);
   const pairs: { readonly on: number; readonly off: number }[] = [];
   const endMs = performance.now() + measuringMs;
@@ -69,7 +69,7 @@ async function setScrubbing(client: Client, isEnabled: boolean): Promise<void> {
   await sleep(switchMs);
 }
 
-/** What the first broker has scrubbed. */
+/** Returns the number of bytes that the first broker has scrubbed. */
 async function scrubbedBytes({ layout }: LocalCluster): Promise<number> {
   const page = await (await fetch(`http://127.0.0.1:${9404 + layout.portOffset}/metrics`)).text();
   const value = /^naru_scrub_read_bytes_total (.*)$/m.exec(page)?.[1];

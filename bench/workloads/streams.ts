@@ -12,10 +12,10 @@ import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads
 
 export interface StreamsBenchOptions {
   readonly workloads?: readonly StreamsWorkload[];
-  /** Multiplies the number of records. Below 1 it shortens the warm-up, too. */
+  /** Multiplies the number of records. A value below 1 also shortens the warm-up. */
   readonly scale?: number;
   readonly withJava?: boolean;
-  /** For the process of Naru's application. */
+  /** Node.js options for the process of Naru's application. */
   readonly nodeOptions?: readonly string[];
 }
 
@@ -30,10 +30,13 @@ const sources = join(import.meta.dirname, '..', 'streams');
 const release = new KafkaRelease('4.3.0');
 const warmUpMs = 6_000;
 const timeoutMs = 1_800_000;
-/** The applications are measured, so the broker does not wait for its disk. */
+/** This benchmark measures the applications, so the broker does not wait for its disk. */
 const brokerSettings = { 'flush.before.ack': 'false', 'group.initial.rebalance.delay.ms': '0' };
 
-/** Naru's Streams and Java's, one after the other: the same broker, input and topology, one thread, state on disk. */
+/**
+ * Runs Naru's Streams and then Kafka Streams with the same broker, input and topology, each with one thread and on-disk
+ * state.
+ */
 export async function benchStreams(options: StreamsBenchOptions = {}): Promise<Figure[]> {
   const { workloads = Object.values(streamsWorkloads), scale = 1, withJava = true, nodeOptions = [] } = options;
   const sides: Side[] = [{ name: 'naru', program: process.execPath, argv: [...nodeOptions, join(sources, 'load.ts')] }];

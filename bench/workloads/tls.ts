@@ -14,7 +14,7 @@ import { runWorkload } from '../worker.ts';
 
 const records = 150_000;
 const rounds = 2;
-/** Share of the plaintext throughput that TLS must leave. */
+/** The fraction of the plaintext throughput that TLS must achieve. */
 const shareMin = 0.7;
 const idleConnections = 500;
 
@@ -49,7 +49,7 @@ export async function benchTls(): Promise<Figure[]> {
       },
     });
     const broker = cluster.supervisor.statuses.find(({ name }) => name === 'broker-1')?.pid as number;
-    // First, because a broker gives memory back after a load.
+    // Memory is measured first, because a broker releases memory after a load.
     const memory = await memoryFigures(plain, tls, broker);
     return [...(await throughputFigures(plain, tls)), ...memory];
   } finally {
@@ -57,7 +57,7 @@ export async function benchTls(): Promise<Figure[]> {
   }
 }
 
-/** Alternates between both listeners, because the speed of a machine changes with time, and takes the best rounds. */
+/** Alternates between the listeners, because the speed of a machine varies over time, and reports the best rounds. */
 async function throughputFigures(plain: Listener, tls: Listener): Promise<Figure[]> {
   await using client = new Client({ 'bootstrap.servers': `127.0.0.1:${plain.port}` });
   const best = { produce: [0, 0], consume: [0, 0] } as const satisfies Record<string, number[]>;
@@ -86,7 +86,7 @@ async function throughputFigures(plain: Listener, tls: Listener): Promise<Figure
   });
 }
 
-/** Writes and reads the records of one topic; MB/s. */
+/** Writes and reads the records of one topic. Returns MB/s. */
 async function exchange({ port, settings }: Listener, topic: string): Promise<Record<'produce' | 'consume', number>> {
   const servers = `127.0.0.1:${port}`;
   const rate = ({ bytes, seconds }: { bytes: number; seconds: number }): number => bytes / seconds / 1e6;
@@ -117,7 +117,7 @@ async function memoryFigures(plain: Listener, tls: Listener, broker: number): Pr
   ];
 }
 
-/** KiB of the broker's memory for each connection, of which every one has sent the start of a request. */
+/** Returns the broker's memory per connection in KiB, after each connection has sent the start of a request. */
 async function memoryOf(broker: number, open: () => Socket): Promise<number> {
   const before = residentKib(broker);
   const sockets: Socket[] = [];

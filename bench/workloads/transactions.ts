@@ -7,7 +7,7 @@ import { runWorkload } from '../worker.ts';
 
 const everyMs = 100;
 
-/** Transactions on three brokers: replication factor 3, all on the disks. */
+/** Measures transactions on three brokers, with replication factor 3 and a sync before each acknowledgement. */
 export async function benchTransactions(): Promise<Figure[]> {
   await using cluster = await startLocalCluster();
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
@@ -16,7 +16,7 @@ export async function benchTransactions(): Promise<Figure[]> {
     const configs = { 'min.insync.replicas': '2', 'retention.bytes': '200000000', 'segment.bytes': '100000000' };
     await createTopic(client, { name, partitions: 3, replicationFactor: 3, configs });
   }
-  // Many producers come first and take longer, until the brokers run compiled code.
+  // The run with many producers is first and longer, so that it warms up the brokers' JIT compiler.
   const many = await commitRate(servers, { topic: 'many', producers: 100, ignoredSeconds: 14 }, 5_000);
   const single = await commitRate(servers, { topic: 'single', producers: 1, ignoredSeconds: 2 }, 300);
   return [single, many, await untilVisible(servers), await latencyOfOthers(servers), await shareOfThroughput(servers)];
@@ -52,8 +52,8 @@ async function untilVisible(servers: string): Promise<Figure> {
 }
 
 /**
- * The load leaves the cores room: on a full machine every load delays the others. Plain writes and transactions take
- * turns in the same two processes, so that slow syncs and the compiler's work delay both alike.
+ * The load does not saturate the cores, because on a saturated machine any load delays other clients. Plain writes and
+ * transactions alternate in the same two processes, so that slow syncs and JIT compilation affect both equally.
  */
 async function latencyOfOthers(servers: string): Promise<Figure> {
   const producers = 5;
@@ -72,7 +72,7 @@ async function latencyOfOthers(servers: string): Promise<Figure> {
   };
 }
 
-/** Rounds differ by more than transactions cost, so the figure is the median of many. */
+/** The variation between rounds exceeds the cost of transactions, so the figure is the median of many rounds. */
 async function shareOfThroughput(servers: string): Promise<Figure> {
   const workload = {
     kind: 'commit-every',

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { UsageError } from '../harness/command-line.ts';
 import { type ChaosOptions, parseArguments } from './arguments.ts';
-import { cells, smokeCells } from './cells.ts';
+import { cells, shortCells, smokeCells } from './cells.ts';
 
 const parse = (line: string) => parseArguments(line.split(' ').filter(Boolean));
 const names = (line: string): string[] => (parse(line) as ChaosOptions).cells.map((cell) => cell.name);
 
 describe('arguments of npm run chaos', () => {
   test('profiles and names select cells, each once', () => {
-    expect(names('')).toEqual(smokeCells);
+    expect(names('--minutes 5')).toEqual(smokeCells);
     expect(names('--profile nightly')).toEqual(cells.map((cell) => cell.name));
     expect(names('--cell steady/kill-leader')).toEqual(['steady/kill-leader']);
     expect(names('--cell power-loss --cell steady/power-loss-everything')).toEqual(
@@ -16,8 +16,15 @@ describe('arguments of npm run chaos', () => {
     );
   });
 
+  test('every cell runs once by default, and --short runs a fixed selection, both without a time limit', () => {
+    const once = { runs: 'once', limitMs: Number.POSITIVE_INFINITY };
+    expect(parse('')).toMatchObject({ ...once, cells });
+    expect(parse('--short')).toMatchObject(once);
+    expect(names('--short')).toEqual(shortCells);
+  });
+
   test('time', () => {
-    expect(parse('')).toMatchObject({ limitMs: 300_000, faultMs: 6_000 });
+    expect(parse('--profile smoke')).toMatchObject({ limitMs: 300_000, faultMs: 6_000 });
     expect(parse('--profile nightly')).toMatchObject({ limitMs: 7_200_000 });
     expect(parse('--once --fault-seconds 0.5')).toMatchObject({ limitMs: Number.POSITIVE_INFINITY, faultMs: 500 });
   });
@@ -40,6 +47,7 @@ describe('arguments of npm run chaos', () => {
     ['--minutes 0', "--minutes is a number above 0, not '0'"],
     ['--minutes x', "not 'x'"],
     ['--once --minutes 3', 'cannot be combined with --minutes'],
+    ['--short --minutes 2', '--minutes: not allowed with --short'],
     ['--runs 0', '--runs is a whole number from 1 on'],
     ['--runs 2 --once', 'both set the number of runs'],
     ['--streams {', '--streams is a JSON object'],

@@ -1,28 +1,31 @@
 import { resolve } from 'node:path';
-import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../harness/command-line.ts';
+import { parseOptions, positiveNumber, refuseTogether, UsageError, wholeNumber } from '../harness/command-line.ts';
 import type { Mutant } from '../simulation/mutants/mutant.ts';
 import { mutantNamed } from '../simulation/mutants/mutants.ts';
-import { type Cell, cells, smokeCells } from './cells.ts';
+import { type Cell, cells, shortCells, smokeCells } from './cells.ts';
 import type { NetworkKind } from './network/network.ts';
 import type { StreamsOverrides } from './workload/streams/settings.ts';
 
 export const usage = `usage: npm run chaos -- [options]
 
+Runs every cell once, unless --short, --cell, --profile, --minutes, --once or --runs is given.
+
+  --short              run a fixed selection of three cells once
   --list               print all cells, or the selected ones, with a description
   --cell NAME          run the cell with this name, or all cells whose names contain it; may be repeated
   --minutes N          start no new cell after N minutes (default 5; nightly 120), and repeat the cells until then
   --once               run every selected cell once, without a time limit
-  --runs N             make N runs of the selected cells in turn; no time limit unless --minutes sets one
+  --runs N             perform N runs, cycling through the selected cells; no time limit unless --minutes sets one
   --profile NAME       smoke (default): one cell of each kind; nightly: all cells
   --network KIND       namespaces or proxies (default: namespaces if the host permits them)
   --fault-seconds N    duration of a fault (default 6)
   --seed N             seed for the random choices of the faults (default: from the clock)
-  --mutant NAME        run the nodes with a wrong rule (npm run sim:mutants -- --list)
+  --mutant NAME        run the nodes with a mutant of the code (npm run sim:mutants -- --list)
   --streams JSON       options for the application of the cells streams/…, such as {"numStandbyReplicas":2}
   --out DIRECTORY      directory for the report and the files of failed runs (default: naru-chaos in the temporary
                        directory, with a number appended while another run uses it)
 
-Exit status 1: an invariant was violated, or nothing ran. 2: wrong arguments. 130: interrupted.
+Exit status 1: an invariant was violated, or nothing ran. 2: invalid arguments. 130: interrupted.
 `;
 
 export interface ChaosOptions {
@@ -30,14 +33,14 @@ export interface ChaosOptions {
   readonly cells: readonly Cell[];
   /** No run starts after this time. May be infinite. */
   readonly limitMs: number;
-  /** The largest number of runs, which may be infinite; `once`: one of each cell. */
+  /** The maximum number of runs, which may be infinite. `once` runs each cell one time. */
   readonly runs: number | 'once';
   readonly streams: StreamsOverrides | undefined;
   readonly network: NetworkKind | undefined;
   readonly faultMs: number;
   readonly seed: number | undefined;
   readonly mutant: Mutant | undefined;
-  /** Undefined: the default directory. */
+  /** Undefined selects the default directory. */
   readonly directory: string | undefined;
 }
 
@@ -48,11 +51,12 @@ export type Command =
 
 const minutesDefault = { smoke: '5', nightly: '120' } as const;
 
-/** Throws a UsageError if they are invalid. */
+/** Throws a UsageError if the arguments are invalid. */
 export function parseArguments(argv: readonly string[]): Command {
   const values = parseOptions(argv, {
     list: { type: 'boolean' },
     help: { type: 'boolean' },
+    short: { type: 'boolean' },
     once: { type: 'boolean', default: false },
     cell: { type: 'string', multiple: true },
     minutes: { type: 'string' },
@@ -72,17 +76,20 @@ export function parseArguments(argv: readonly string[]): Command {
   if (values.once && values.minutes !== undefined)
     throw new UsageError('--once has no time limit: it cannot be combined with --minutes');
   if (values.once && values.runs !== undefined) throw new UsageError('--once and --runs both set the number of runs');
-  const chosen = values.cell?.flatMap(cellsNamed) ?? (profile === 'nightly' ? cells : smokeCells.flatMap(cellsNamed));
-  const once = new Set(chosen);
-  if (values.list)
-    return { kind: 'list', cells: values.cell === undefined && profile === undefined ? cells : [...once] };
+  const extent = ['cell', 'profile', 'minutes', 'runs'] as const;
+  if (values.short) refuseTogether(values, extent, 'not allowed with --short, which runs a fixed selection');
+  const isEverything = !values.short && !values.once && extent.every((option) => values[option] === undefined);
+  const named = values.cell ?? (values.short ? shortCells : smokeCells);
+  const chosen = isEverything || profile === 'nightly' ? cells : [...new Set(named.flatMap(cellsNamed))];
+  if (values.list) return { kind: 'list', cells: chosen };
   const minutes = positiveNumber('minutes', values.minutes ?? minutesDefault[profile ?? 'smoke']);
   const runs = values.runs === undefined ? Number.POSITIVE_INFINITY : wholeNumber('runs', values.runs, 1);
-  const isCounted = values.once || values.runs !== undefined;
+  const isOnce = values.once || values.short || isEverything;
+  const isCounted = isOnce || values.runs !== undefined;
   return {
     kind: 'run',
-    cells: [...once],
-    runs: values.once ? 'once' : runs,
+    cells: chosen,
+    runs: isOnce ? 'once' : runs,
     streams: values.streams === undefined ? undefined : streamsOptions(values.streams),
     limitMs: isCounted && values.minutes === undefined ? Number.POSITIVE_INFINITY : minutes * 60_000,
     network: oneOf('network', values.network, ['namespaces', 'proxies']),

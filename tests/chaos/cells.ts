@@ -65,7 +65,7 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'clock-jump-leader',
     'outage-kill-older',
   ],
-  // An odd number: consecutive seeds then give each cell every combination of settings.
+  // The number of faults is odd, so that consecutive seeds give each cell every combination of settings.
   streams: [
     'kill-leader',
     'cut-leader',
@@ -94,6 +94,13 @@ export const cells: readonly Cell[] = [
   ...Object.entries(faultsOf).flatMap(([workload, names]) =>
     names.map((name) => cell(workloads[workload as WorkloadName], faultNamed(name))),
   ),
+];
+
+/** The cells of `--short`: a killed leader, a power loss on all nodes, and rebalances during faults. */
+export const shortCells: readonly string[] = [
+  'transactions/kill-leader',
+  'steady/power-loss-everything',
+  'groups/group-storm',
 ];
 
 /** One cell of each kind first, for a run of a few minutes. */

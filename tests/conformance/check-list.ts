@@ -15,7 +15,7 @@ export interface Check {
 export class CheckList {
   readonly checks: Check[] = [];
 
-  /** `detail` says why it has failed, `figure` is printed with a passed check. */
+  /** `detail` is printed if the check failed, and `figure` if it passed. */
   verdict(name: string, isGood: boolean, detail: string, figure?: string): void {
     const passed: Outcome = figure === undefined ? { kind: 'passed' } : { kind: 'passed', detail: figure };
     this.checks.push({ name, outcome: isGood ? passed : { kind: 'failed', detail } });

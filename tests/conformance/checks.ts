@@ -98,7 +98,7 @@ class Checks {
     await this.#createTopic(this.#topic);
     const commands: Extract<Command, { do: 'produce' }>[] = [
       ...codecs.map((codec) => this.#produce(codec, -1, false)),
-      // Before acks=0, so that a client that gets no responses already knows the leaders.
+      // This precedes acks=0, so that a client that receives no responses already knows the leaders.
       this.#produce('none', 1, false),
       this.#produce('none', 0, false),
       this.#produce('none', -1, true),

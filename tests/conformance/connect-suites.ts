@@ -27,7 +27,8 @@ async function files(world: World, list: CheckList, version: string): Promise<st
   const directory = await mkdtemp(join(tmpdir(), 'naru-connect-files-'));
   try {
     const [from, to] = [join(directory, 'from.txt'), join(directory, 'to.txt')];
-    // Only ASCII: Kafka's source counts its position in characters, and skips as many bytes after a restart.
+    // The lines are ASCII, because Kafka's file source counts its position in characters but skips that many bytes
+    // after a restart.
     const linesOf = (first: number, end: number): string[] =>
       Array.from({ length: end - first }, (_, i) => `line ${first + i} of the file`);
     await writeFile(from, `${linesOf(0, 500).join('\n')}\n`);

@@ -1,10 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { mavenClassPath, Unavailable } from '../harness/installed.ts';
+import { keepLogs } from '../harness/logs.ts';
 import { freePort } from '../harness/ports.ts';
-import { run } from '../harness/processes.ts';
+import { isInstalled, Program } from '../harness/processes.ts';
 
 /** A worker needs both cores for several seconds until it is ready. */
 const startMsMax = 90_000;
@@ -25,8 +26,7 @@ export class ConnectWorker implements AsyncDisposable {
   readonly #url: string;
   readonly #command: readonly string[];
   readonly #directory: string;
-  #process: ChildProcess | undefined;
-  #output = '';
+  #program: Program | undefined;
 
   private constructor(port: number, directory: string, command: readonly string[]) {
     this.#url = `http://127.0.0.1:${port}`;
@@ -41,7 +41,7 @@ export class ConnectWorker implements AsyncDisposable {
     version: string,
     plugins: readonly string[],
   ): Promise<ConnectWorker> {
-    if ((await run('java', ['-version'])).status !== 0) throw new Unavailable('java is not installed');
+    if (!(await isInstalled('java'))) throw new Unavailable('java is not installed');
     const artifacts = [`org.apache.kafka:connect-runtime:${version}`, ...plugins, 'org.slf4j:slf4j-simple:1.7.36'];
     const jars = await mavenClassPath(group, artifacts);
     const [port, directory] = [await freePort(), await mkdtemp(join(tmpdir(), 'naru-connect-'))];
@@ -55,7 +55,7 @@ export class ConnectWorker implements AsyncDisposable {
       'key.converter.schemas.enable=false',
       'value.converter.schemas.enable=false',
       'offset.flush.interval.ms=1000',
-      // A worker that is killed and restarted gets its tasks back immediately.
+      // A worker that is killed and restarted is reassigned its tasks immediately.
       'scheduled.rebalance.max.delay.ms=0',
       'session.timeout.ms=6000',
       'heartbeat.interval.ms=1000',
@@ -73,14 +73,15 @@ export class ConnectWorker implements AsyncDisposable {
     return worker;
   }
 
-  /** The causes of its errors, or else the end of its output. */
+  /** The causes of the worker's errors, or the end of its output if there are none. */
   get errors(): string {
-    const causes = this.#output.match(/^Caused by: .*|^.* ERROR .*/gm) ?? [];
-    return causes.length > 0 ? [...new Set(causes)].slice(-3).join('; ') : this.#output.slice(-500);
+    const output = this.#program?.output.slice(-20_000) ?? '';
+    const causes = output.match(/^Caused by: .*|^.* ERROR .*/gm) ?? [];
+    return causes.length > 0 ? [...new Set(causes)].slice(-3).join('; ') : output.slice(-500);
   }
 
   async killAndRestart(): Promise<void> {
-    await this.#end('SIGKILL');
+    await this.#program?.kill();
     await this.#start();
   }
 
@@ -91,7 +92,7 @@ export class ConnectWorker implements AsyncDisposable {
     const answer = await fetch(`${this.#url}/connectors/${name}/config`, { method: 'PUT', headers, body });
     if (!answer.ok) throw new Error(`Connect rejected ${name}: ${await answer.text()}`);
     let status: Status = {};
-    for (const until = performance.now() + runningMsMax; performance.now() < until; await pause()) {
+    for (const until = performance.now() + runningMsMax; performance.now() < until; await delay(250)) {
       status = (await this.#get(`/connectors/${name}/status`)) ?? {};
       const { connector, tasks = [] } = status;
       const states = [connector, ...tasks].map((part) => part?.state);
@@ -102,33 +103,18 @@ export class ConnectWorker implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#end('SIGTERM');
+    await this.#program?.stop();
+    keepLogs(this.#directory);
     await rm(this.#directory, { recursive: true, force: true });
   }
 
   async #start(): Promise<void> {
-    const child = spawn('java', this.#command, { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#process = child;
-    for (const stream of [child.stdout, child.stderr])
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        this.#output = (this.#output + text).slice(-20_000);
-      });
-    for (const until = performance.now() + startMsMax; performance.now() < until; await pause()) {
-      // Its connectors are listed as soon as it has joined its group.
-      if ((await this.#get('/connectors')) !== undefined) return;
-      if (child.exitCode !== null) break;
-    }
-    throw new Error(`Connect did not start: ${this.errors}`);
-  }
-
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#process;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = new Promise((resolve) => child.once('close', resolve));
-    child.kill(signal);
-    const overdue = setTimeout(() => child.kill('SIGKILL'), 20_000);
-    await ended;
-    clearTimeout(overdue);
+    this.#program = new Program('java', this.#command, { logFile: join(this.#directory, 'output.txt') });
+    // The worker lists its connectors as soon as it has joined its group.
+    const isReady = async (): Promise<boolean> => (await this.#get('/connectors')) !== undefined;
+    await this.#program.waitUntilReady('Connect', isReady, startMsMax, 250).catch((error: Error) => {
+      throw new Error(`${error.message}; ${this.errors}`);
+    });
   }
 
   async #get(path: string): Promise<Status | undefined> {
@@ -139,8 +125,4 @@ export class ConnectWorker implements AsyncDisposable {
       return undefined;
     }
   }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 250));
 }

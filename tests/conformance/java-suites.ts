@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { KafkaRelease } from '../harness/kafka-release.ts';
-import { type Output, run } from '../harness/processes.ts';
+import { type Output, Program, run } from '../harness/processes.ts';
 import { continueInStreamsGroup } from './streams-group-checks.ts';
 import type { Suite, World } from './suite.ts';
 import { codecs } from './third-party-client.ts';
@@ -165,7 +164,7 @@ async function performanceTools(suite: JavaSuite): Promise<void> {
 async function compatibilityTest(suite: JavaSuite): Promise<void> {
   const supported = ['offsets-for-times', 'cluster-id', 'create-topics', 'describe-configs', 'idempotent-producer'];
   const flags = supported.flatMap((name) => [`--${name}-supported`, 'True']);
-  // There is no authorizer yet. ACL requests are answered like those to a Kafka without an authorizer.
+  // This cluster has no authorizer. It responds to ACL requests as Kafka does without an authorizer.
   flags.push('--describe-acls-supported', 'True', '--expect-record-too-large-exception', 'False');
   await suite.createTopic(1);
   // The test creates a topic with this name and does not delete it.
@@ -197,7 +196,7 @@ async function wordCount(suite: JavaSuite): Promise<void> {
   await producer.sendMany(lines.map((value) => ({ topic: input, value })));
   const classes = await release.compile(join(import.meta.dirname, 'drivers/WordCount.java'));
   const application = `${topic}.app`;
-  const child = spawn('java', [
+  await using counter = new Program('java', [
     '-Xmx256m',
     '-XX:TieredStopAtLevel=1',
     '-cp',
@@ -208,15 +207,6 @@ async function wordCount(suite: JavaSuite): Promise<void> {
     input,
     output,
   ]);
-  let printed = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      printed += text;
-    });
-  const ended = new Promise<number | null>((resolve) => {
-    child.once('error', () => resolve(null));
-    child.once('close', resolve);
-  });
   const expected = new Map([
     ['the', '4'],
     ['ferry', '2'],
@@ -233,8 +223,8 @@ async function wordCount(suite: JavaSuite): Promise<void> {
   for (const until = Date.now() + 60_000; !isDone() && Date.now() < until; ) {
     for (const { key, value } of await consumer.poll(500)) found.set(String(key), String(value));
   }
-  child.stdin.end();
-  const status = await ended;
+  const status = await counter.closeInput();
+  const printed = counter.output;
   suite.verdict('counts words', isDone(), `${JSON.stringify([...found])} ${printed.slice(-500)}`);
   suite.verdict('exits without an error', status === 0, `status ${status}: ${printed.slice(-500)}`);
   await using admin = world.sdk.admin();

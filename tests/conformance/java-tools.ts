@@ -9,7 +9,7 @@ import type { Command, ConsumedRecord, Result, ThirdPartyClient } from './third-
 
 const separator = '|';
 const fieldSeparator = '\t';
-/** The console consumer ends when there are no records for this long. */
+/** The console consumer exits when it receives no records for this long. */
 const silenceMs = 4_000;
 
 /** Apache Kafka's own command-line tools with its Java client, as started by the kafka-*.sh of its distribution. */
@@ -25,7 +25,7 @@ export function javaTools(release: KafkaRelease): ThirdPartyClient {
 
 interface ConfigFile {
   readonly path: string;
-  /** Path of the token to which it refers. */
+  /** The path of the token file that the settings refer to. */
   readonly token: string | undefined;
 }
 
@@ -140,7 +140,7 @@ class JavaTools {
 
   async #produce(servers: string, command: Extract<Command, { do: 'produce' }>): Promise<Result> {
     const { topic, acks, codec, idempotent, records } = command;
-    // The default of 1.5 s is too short for a login on a busy machine, and the tool does not tell that it has failed.
+    // The default of 1.5 s is too short for authentication on a busy machine, and the tool does not report the failure.
     const argv = ['--topic', topic, '--compression-codec', codec, '--request-timeout-ms', '30000'];
     for (const property of ['parse.key=true', 'parse.headers=true', `key.separator=${separator}`]) {
       argv.push('--property', property);

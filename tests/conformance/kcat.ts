@@ -4,7 +4,7 @@ import { librdkafkaSettings } from './security/access.ts';
 import type { Command, Connect, ConsumedRecord, Result, ThirdPartyClient } from './third-party-client.ts';
 
 const cannot: Result = { unsupported: 'it has no admin commands' };
-/** The arguments with the servers, and how to connect. */
+/** The arguments that specify the servers and the connection settings. */
 type Place = readonly string[];
 /** Separates key and value. No key contains it. */
 const separator = '|';
@@ -106,8 +106,8 @@ async function offsets(place: Place, command: Extract<Command, { do: 'offsets' }
 }
 
 /**
- * The error is all that kcat has printed. Its cause is not in the last lines: kcat exits while its threads still
- * connect, and they report that as further failures.
+ * The error contains the complete output of kcat. The cause is not in the last lines, because kcat exits while its
+ * threads are still connecting, and those threads report further failures.
  */
 function resultOf({ status, stdout, stderr }: Output, value: (stdout: string) => unknown): Result {
   return status === 0 ? { value: value(stdout) } : { error: stderr.trim() };

@@ -1,11 +1,7 @@
 /**
- * Tests third-party clients with a cluster of real processes: `npm run test:conformance [-- --only kcat,java]
- * [--minutes 7]`.
- *  Clients are installed outside the project when they are needed. A client that is not available, or for which there
- *  is no time left, is reported as skipped, never as passed. The exit status is 1 if a check failed. Writes its counts
- *  to $NARU_TEST_REPORT (scripts/ci.ts).
+ * Runs third-party clients against a cluster of real processes: `npm run test:conformance`. Clients are installed
+ * outside the project on first use. A client that is not available is reported as skipped, never as passed.
  */
-
 import { parseOptions, positiveNumber, runCommand, UsageError } from '../harness/command-line.ts';
 import { Unavailable } from '../harness/installed.ts';
 import { KafkaRelease } from '../harness/kafka-release.ts';
@@ -18,7 +14,7 @@ import { suitesOf } from './java-suites.ts';
 import { javaTools } from './java-tools.ts';
 import { kcat } from './kcat.ts';
 import { sdkOnKafka } from './on-kafka/suite.ts';
-import { scriptClients } from './script-clients.ts';
+import { kafkaJs, scriptClients } from './script-clients.ts';
 import { securityMatrix } from './security/matrix.ts';
 import { sdkClient } from './security/sdk-client.ts';
 import { securityTools } from './security/tools.ts';
@@ -39,7 +35,14 @@ const [security, restOfSecurity] = securityMatrix(
   [sdkClient, kcat, ...scriptClients, javaClient(newest), javaTools(newest)],
   [kcat, javaClient(newest)],
 );
-/** In order of execution. First what has all clients, then transactions, then fast clients that differ most. */
+/** Three independent implementations of the protocol that install within seconds: librdkafka, KafkaJS and Java. */
+const shortClients = [kcat, kafkaJs, javaClient(newest)];
+/** The suites of `--short`: all checks of those clients, and every listener type and SASL mechanism once. */
+const short: readonly (Suite | OwnSuite)[] = [
+  ...shortClients.map(asSuite),
+  securityMatrix([sdkClient, ...shortClients], [kcat, javaClient(newest)])[0],
+];
+/** All suites, in order of execution. The broadest come first, because `--minutes` skips the last ones. */
 const all: readonly (Suite | OwnSuite)[] = [
   security,
   transactionalJava(newest),
@@ -64,11 +67,12 @@ type Report =
   | { readonly name: string; readonly version: string; readonly checks: readonly Check[]; readonly seconds: number }
   | { readonly name: string; readonly skipped: string };
 
-const usage = `npm run test:conformance -- [--only kcat,java] [--minutes 7] [--list]
-   --only kcat,java   only clients whose names start with one of these
-   --minutes 7        skip the clients that have not started after this time
-   --list             print the clients
-Exit status 1: a check failed. 2: wrong arguments.`;
+const usage = `npm run test:conformance -- [--short] [--only kcat,java] [--minutes 7] [--list]
+   --short            run a fixed selection: kcat, KafkaJS and the Java client, also with TLS and SASL
+   --only kcat,java   run only the suites whose names start with one of these prefixes
+   --minutes 7        skip the suites that have not started after this time
+   --list             print the names of the suites
+Exit status 1: a check failed. 2: invalid arguments.`;
 
 interface Options {
   readonly suites: readonly (Suite | OwnSuite)[];
@@ -77,12 +81,13 @@ interface Options {
 
 await runCommand(async () => {
   const values = parseOptions(process.argv.slice(2), {
+    short: { type: 'boolean' },
     only: { type: 'string' },
     minutes: { type: 'string' },
     list: { type: 'boolean' },
     help: { type: 'boolean' },
   });
-  const suites = chosen(values.only);
+  const suites = chosen(values.short ? short : all, values.only);
   if (values.help) console.log(usage);
   else if (values.list) for (const { name } of suites) console.log(name);
   if (values.help || values.list) return 0;
@@ -90,12 +95,12 @@ await runCommand(async () => {
   return summarize(await examineAll({ suites, minutes })) ? 0 : 1;
 });
 
-function chosen(only: string | undefined): Options['suites'] {
+function chosen(suites: Options['suites'], only: string | undefined): Options['suites'] {
   const prefixes = only?.split(',') ?? [''];
-  const unknown = prefixes.filter((prefix) => !all.some(({ name }) => name.startsWith(prefix)));
+  const unknown = prefixes.filter((prefix) => !suites.some(({ name }) => name.startsWith(prefix)));
   if (unknown.length > 0)
-    throw new UsageError(`no client name starts with '${unknown.join(`', '`)}'; --list prints them`);
-  return all.filter(({ name }) => prefixes.some((prefix) => name.startsWith(prefix)));
+    throw new UsageError(`no suite name starts with '${unknown.join(`', '`)}'; --list prints them`);
+  return suites.filter(({ name }) => prefixes.some((prefix) => name.startsWith(prefix)));
 }
 
 async function examineAll({ suites, minutes }: Options): Promise<readonly Report[]> {
@@ -106,7 +111,7 @@ async function examineAll({ suites, minutes }: Options): Promise<readonly Report
     const isInTime = performance.now() <= endMs;
     const report = isInTime
       ? await examine(suite, world)
-      : { name: suite.name, skipped: `the limit of ${minutes} minutes is over` };
+      : { name: suite.name, skipped: `the limit of ${minutes} minutes was reached` };
     print(report);
     reports.push(report);
   }

@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Unavailable } from '../harness/installed.ts';
 import { freePort } from '../harness/ports.ts';
-import { lastLine, type Output, run } from '../harness/processes.ts';
+import { lastLine, type Output, Program, run } from '../harness/processes.ts';
 
 const host = '127.0.0.1';
 const user = 'naru';
@@ -38,23 +37,19 @@ export class Postgres implements AsyncDisposable {
     const port = await freePort();
     const settings = [`port=${port}`, `listen_addresses=${host}`, 'wal_level=logical', 'fsync=off'];
     const flags = [...settings, 'unix_socket_directories='].flatMap((setting) => ['-c', setting]);
-    const server = spawn(first, [...rest, join(bin, 'postgres'), '-D', join(directory, 'data'), ...flags], {
-      cwd: directory,
-      stdio: 'ignore',
-    });
-    const ended = new Promise<void>((resolve) => server.once('close', () => resolve()));
+    const command = [...rest, join(bin, 'postgres'), '-D', join(directory, 'data'), ...flags];
+    const server = new Program(first, command, { cwd: directory });
     const postgres = new Postgres(bin, port, async () => {
-      // SIGINT does not wait for connected clients.
-      server.kill('SIGINT');
-      await ended;
+      // After SIGINT, the server does not wait for connected clients.
+      await server.stop('SIGINT');
       await rm(directory, { recursive: true, force: true });
     });
-    for (let attempt = 0; attempt < 100; attempt++) {
-      if ((await postgres.#psql('SELECT 1')).status === 0) return postgres;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-    await postgres.#stop();
-    throw new Unavailable('PostgreSQL did not start');
+    const isReady = async (): Promise<boolean> => (await postgres.#psql('SELECT 1')).status === 0;
+    await server.waitUntilReady('PostgreSQL', isReady).catch(async (error: Error) => {
+      await postgres.#stop();
+      throw new Unavailable(error.message);
+    });
+    return postgres;
   }
 
   async execute(sql: string): Promise<void> {

@@ -16,7 +16,9 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 
 /** Uses real sockets and a real broker, so that the behaviour of the kernel is included. */
 const log: { peer: string; reason: string }[] = [];
-/** Only about connections: on a busy machine, the broker also reports that it has waited for the processor. */
+/**
+ * Only warnings about connections are collected. On a busy machine, the broker also warns that it waited for the CPU.
+ */
 const warn = (fields: Readonly<Record<string, unknown>>): void => {
   if ('peer' in fields) log.push({ ...fields } as (typeof log)[0]);
 };
@@ -156,7 +158,7 @@ test('connections.max.idle.ms: idle connections and those with an incomplete req
   const waiting = new Peer();
   waiting.send(apis.fetch, 11, 7, longPoll(2 * idleMs));
   await Promise.all([idle.closed, half.closed]);
-  // The second one is only counted, because it has the same host and reason.
+  // The second disconnect is counted but not logged, because it has the same host and reason.
   expect(log.map(({ reason }) => reason)).toEqual(['idle']);
   expect(await waiting.answers(1)).toEqual([7]);
 });

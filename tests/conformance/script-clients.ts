@@ -6,9 +6,11 @@ import type { Command, PreparedClient, Result, ThirdPartyClient } from './third-
 
 const drivers = join(dirname(fileURLToPath(import.meta.url)), 'drivers');
 
+export const kafkaJs = fromNpm('kafkajs', ['kafkajs', 'kafkajs-snappy']);
+
 /** Clients with a driver script in their language, which reads commands and prints results as JSON. */
 export const scriptClients: readonly ThirdPartyClient[] = [
-  fromNpm('kafkajs', ['kafkajs', 'kafkajs-snappy']),
+  kafkaJs,
   fromNpm('platformatic', ['@platformatic/kafka@2', 'lz4-napi', 'snappy']),
   nodeRdkafka(),
   fromPyPi('confluent', ['confluent-kafka']),

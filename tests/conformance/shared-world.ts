@@ -2,7 +2,7 @@ import { Client } from '@naru/client';
 import { type LocalCluster, startLocalCluster } from '../harness/local-cluster.ts';
 import type { World } from './suite.ts';
 
-/** The cluster of most suites. It starts with the first one that needs it. */
+/** The cluster that most suites share. It is started for the first suite that needs it. */
 export class SharedWorld implements AsyncDisposable {
   #cluster: LocalCluster | undefined;
   #world: World | undefined;

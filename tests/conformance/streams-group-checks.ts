@@ -1,11 +1,10 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Consumer, StreamsGroupDescription } from '@naru/client';
 import type { KafkaRelease } from '../harness/kafka-release.ts';
-import { run } from '../harness/processes.ts';
+import { Program, run } from '../harness/processes.ts';
 import type { World } from './suite.ts';
 
 /** A `WordCount.java` that has run in a classic group, has counted "ferry" twice, and has stopped. */
@@ -24,7 +23,7 @@ export interface CountedWords {
 const ourTool = join(import.meta.dirname, '..', '..', 'bin', 'kafka-streams-groups.sh');
 const waitMs = 90_000;
 
-/** The application goes on in a streams group (KIP-1071), with two instances and exactly-once processing. */
+/** The application continues in a streams group (KIP-1071), with two instances and exactly-once processing. */
 export async function continueInStreamsGroup(counted: CountedWords): Promise<void> {
   const { world, application, verdict } = counted;
   await using admin = world.sdk.admin();
@@ -50,15 +49,15 @@ export async function continueInStreamsGroup(counted: CountedWords): Promise<voi
   verdict('streams group: four threads share active and standby tasks', isShared, JSON.stringify(group));
   const knowsHosts = await until(async () => {
     second.child.stdin.write('?');
-    return /hosts \[first 2 (0, second 2 2|1, second 2 1|2, second 2 0)\]/.test(second.printed);
+    return /hosts \[first 2 (0, second 2 2|1, second 2 1|2, second 2 0)\]/.test(second.output);
   });
-  verdict('streams group: an instance knows the partitions of both', knowsHosts, second.printed.slice(-500));
+  verdict('streams group: an instance knows the partitions of both', knowsHosts, second.output.slice(-500));
   await checkTools(counted);
   await checkRecords(counted);
-  const statuses = [await first.stop()];
+  const statuses = [await first.closeInput()];
   await checkCount(counted, 'the second instance takes over', 4, second);
-  statuses.push(await second.stop());
-  verdict('streams group: both exit without an error', statuses.join() === '0,0', first.printed + second.printed);
+  statuses.push(await second.closeInput());
+  verdict('streams group: both exit without an error', statuses.join() === '0,0', first.output + second.output);
 }
 
 async function checkCount(counted: CountedWords, name: string, expected: number, instance: Instance): Promise<void> {
@@ -70,7 +69,7 @@ async function checkCount(counted: CountedWords, name: string, expected: number,
     return counts.length > 0;
   });
   const isRight = counts.join() === `ferry ${expected}`;
-  counted.verdict(`streams group: ${name}`, isRight, `${counts} ${instance.printed.slice(-500)}`);
+  counted.verdict(`streams group: ${name}`, isRight, `${counts} ${instance.output.slice(-500)}`);
 }
 
 async function checkTools({ release, world, application, input, verdict }: CountedWords): Promise<void> {
@@ -120,11 +119,8 @@ async function until(isDone: () => Promise<boolean>): Promise<boolean> {
   return false;
 }
 
-class Instance implements AsyncDisposable {
-  readonly child: ChildProcessWithoutNullStreams;
-  printed = '';
+class Instance extends Program {
   readonly #directory: string;
-  readonly #ended: Promise<number | null>;
 
   /** The endpoint is only a name: nothing listens there. */
   static async start(
@@ -149,24 +145,12 @@ class Instance implements AsyncDisposable {
   }
 
   private constructor(argv: readonly string[], directory: string) {
+    super('java', argv);
     this.#directory = directory;
-    this.child = spawn('java', argv);
-    const note = (text: unknown): void => {
-      this.printed += text;
-    };
-    for (const stream of [this.child.stdout, this.child.stderr]) stream.setEncoding('utf8').on('data', note);
-    this.child.stdin.on('error', note);
-    this.#ended = new Promise((resolve) => this.child.once('error', () => resolve(null)).once('close', resolve));
   }
 
-  stop(): Promise<number | null> {
-    this.child.stdin.end();
-    return this.#ended;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.child.kill('SIGKILL');
-    await this.#ended;
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
     await rm(this.#directory, { recursive: true });
   }
 }

@@ -3,7 +3,7 @@ import type { Access } from './security/access.ts';
 /** A command for a third-party client. Every record has the header h=x. */
 export type Command =
   | { readonly do: 'version' }
-  /** The commands after this one use other servers, with TLS or a login. */
+  /** Subsequent commands use other servers, with TLS or SASL authentication. */
   | Connect
   | {
       readonly do: 'create';

@@ -20,7 +20,7 @@ function isProgram(path: string): boolean {
   }
 }
 
-/** Starts it without the services that it would look for on the internet. */
+/** Starts Chromium with its background network services disabled. */
 export function launchChromium(executablePath: string): Promise<Browser> {
   const args = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map((part) => `--disable-${part}`);
   return chromium.launch({ executablePath, args: ['--no-first-run', ...args] });

@@ -14,7 +14,7 @@ export class ConsoleCluster implements AsyncDisposable {
   readonly #coordinator: Coordinator;
   readonly #settings: Readonly<Record<string, unknown>>;
   readonly #nodes = new Map<number, { readonly broker: Broker; readonly close: () => Promise<void> }>();
-  /** The ports of each broker, which a restart keeps. */
+  /** The ports of each broker, which stay the same across restarts. */
   readonly #ports = new Map<number, { readonly client: number; readonly http: number }>();
 
   private constructor(directory: string, coordinator: Coordinator, settings: Readonly<Record<string, unknown>>) {

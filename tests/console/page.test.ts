@@ -16,7 +16,10 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
   let cluster: ConsoleCluster;
   let browser: Browser;
   let page: Page;
-  /** What a page must never do: fail, break the content security policy, or ask another host. */
+  /**
+   * Collects script errors, violations of the content security policy and requests to other hosts. A page must cause
+   * none of these.
+   */
   let surprises: string[] = [];
 
   beforeAll(async () => {
@@ -78,7 +81,7 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
       expect(text).toContain(written);
     }
     expect(await page.locator('main :is(img, script, svg, b, iframe)').count()).toBe(0);
-    // What would turn the order of reading around is spelled out.
+    // Characters that reverse the text direction are shown as code points.
     expect(text).toContain('invoiceU+202Efdp.exe');
     expect(text).not.toContain('\u202e');
     expect(text).toContain('null: in a compacted topic this deletes the key');
@@ -140,8 +143,8 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
 });
 
 /**
- * Elements that a screen reader could not name, and headers of tables that belong to nothing. It is text, because the
- * types of a browser's objects are not those of this program.
+ * Finds elements without an accessible name and table headers without a scope. The script is a string, because the DOM
+ * types are not available in this program.
  */
 const namelessElements = `(() => {
   const controls = [...document.querySelectorAll('a, button, input, select, textarea, [role=region]')];

@@ -1,9 +1,7 @@
 /**
- * Proves that Naru can be deployed as the manual says: `npm run test:deploy [-- PART … --short]`. A part that this
- * machine does not allow is reported as skipped, with the reason. The exit status is 1 if a check failed. Writes its
- * counts to $NARU_TEST_REPORT (scripts/ci.ts).
+ * Verifies that Naru can be deployed as the manual describes: `npm run test:deploy [-- PART … --short]`. A part that
+ * cannot run on this machine is reported as skipped, with the reason.
  */
-
 import { parseArgs } from 'node:util';
 import { interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
@@ -13,15 +11,17 @@ import { part as kubernetes, changePart as kubernetesToTls } from './kubernetes/
 import { part as monitoring } from './monitoring/part.ts';
 import { type Form, type Part, Results } from './part.ts';
 
-/** In order of execution. The hosts take longest, so that a time limit ends them and not the others. */
+/** All parts, in order of execution. */
 const parts: readonly Part[] = [checks, kubernetes, kubernetesToTls, monitoring, hosts, upgrade];
+/** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
+const shortParts: readonly Part[] = [checks, kubernetes, monitoring];
 
 const usage = `npm run test:deploy -- [PART …] [--short]
    PART      ${parts.map(({ name }) => name).join(', ')}; default: all
-   --short   only what CI has time for
-Exit status 1: a check failed. 2: wrong arguments.`;
+   --short   run a fixed subset of the checks; default parts: ${shortParts.map(({ name }) => name).join(', ')}
+Exit status 1: a check failed. 2: invalid arguments.`;
 
-// What a part has started ends with this process.
+// The processes that a part has started exit with this process.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(interruptedStatus));
 
 await runCommand(async () => {
@@ -35,7 +35,8 @@ await runCommand(async () => {
   }
   const unknown = positionals.filter((name) => !parts.some((part) => part.name === name));
   if (unknown.length > 0) throw new UsageError(`unknown part: ${unknown.join(', ')}`);
-  const chosen = parts.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
+  const defaults = values.short ? shortParts : parts;
+  const chosen = positionals.length === 0 ? defaults : parts.filter(({ name }) => positionals.includes(name));
   const all: TestResult[] = [];
   for (const part of chosen) all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
   return summarize(all) ? 0 : 1;
@@ -43,11 +44,17 @@ await runCommand(async () => {
 
 async function run(part: Part, form: Form): Promise<Results> {
   const results = new Results(part.name);
+  const startedMs = performance.now();
   try {
     await part.run(results, form);
   } catch (error) {
-    results.check('runs to its end', false, error instanceof Error ? (error.stack ?? error.message) : String(error));
+    results.check(
+      'completes without an error',
+      false,
+      error instanceof Error ? (error.stack ?? error.message) : String(error),
+    );
   }
+  results.say(`finished in ${Math.round((performance.now() - startedMs) / 1_000)} s`);
   return results;
 }
 

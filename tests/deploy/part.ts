@@ -1,38 +1,35 @@
 import type { TestResult } from '../harness/report.ts';
 
-/** `short`: what CI has time for. */
+/** The `short` form of a part runs a fixed subset of its checks. */
 export type Form = 'short' | 'whole';
 
-/** One kind of proof that deployment works. `npm run test:deploy -- NAME` runs it alone. */
+/** One group of deployment checks. `npm run test:deploy -- NAME` runs only that part. */
 export interface Part {
   readonly name: string;
   run(results: Results, form: Form): Promise<void>;
 }
 
-/** What a part has shown. */
+/** The results of one part. */
 export class Results {
   readonly part: string;
   readonly all: TestResult[] = [];
-  /** What was printed last. */
-  last = '';
 
   constructor(part: string) {
     this.part = part;
   }
 
-  /** Prints what runs now. */
+  /** Prints a progress message. */
   say(line: string): void {
-    this.last = line;
     console.log(`${this.part}: ${line}`);
   }
 
-  /** `detail` says what was seen instead. */
+  /** `detail` describes the actual result if the check failed. */
   check(what: string, isGood: boolean, detail = ''): void {
     this.all.push({ suite: this.part, name: what, outcome: isGood ? 'passed' : 'failed', detail });
     this.say(isGood ? `ok      ${what}` : `FAILED  ${what}: ${detail}`);
   }
 
-  /** What this machine does not allow. It is counted and printed, never passed over in silence. */
+  /** Records a check that cannot run on this machine. Skipped checks are counted and printed. */
   skip(what: string, reason: string): void {
     this.all.push({ suite: this.part, name: what, outcome: 'skipped', detail: reason });
     this.say(`SKIPPED ${what}: ${reason}`);

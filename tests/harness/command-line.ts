@@ -53,7 +53,7 @@ export async function runCommand(main: () => Promise<number> | number): Promise<
 
 /**
  * Returns a signal that is aborted by the first Ctrl-C or SIGTERM, or when the output is closed (`| head`). The program
- * then stops its work, cleans up and prints a summary. A second Ctrl-C ends the process immediately.
+ * then stops its work, cleans up and prints a summary. A second Ctrl-C terminates the process immediately.
  */
 export function interruption(): AbortSignal {
   const controller = new AbortController();

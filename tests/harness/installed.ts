@@ -29,7 +29,7 @@ export async function npmPackages(name: string, packages: readonly string[]): Pr
 
 /** Builds a native package with the headers of the installed Node, without downloads. Returns the path of that Node. */
 export async function builtAddon(directory: string, name: string): Promise<string> {
-  // Not the project's pinned Node, which has no headers.
+  // The project's pinned Node.js cannot be used, because it has no headers.
   const installed = await run('sh', ['-c', 'PATH=/usr/local/bin:/usr/bin:/bin; command -v node; npm root -g']);
   const [node = '', modules = ''] = installed.stdout.trim().split('\n');
   const headers = join(dirname(dirname(node)), 'include', 'node', 'node.h');

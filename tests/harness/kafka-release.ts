@@ -38,7 +38,7 @@ export class KafkaRelease {
     // For a short run the optimising compiler costs more than it saves.
     const java = ['-Xmx256m', '-XX:TieredStopAtLevel=1', ...allowing(token), '-cp', classPath, mainClass];
     const output = await run('java', [...java, ...argv], { timeoutMs: 90_000, ...options });
-    // Remove the messages about the choice of the silent logger.
+    // Remove SLF4J's messages about its choice of logger.
     return { ...output, stderr: output.stderr.replaceAll(/^SLF4J:.*\n/gm, '') };
   }
 

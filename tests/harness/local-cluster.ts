@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { bootstrapServers, type ClusterLayout, Supervisor } from '@naru/cli';
 import { keepLogs } from './logs.ts';
 import { freePortOffset } from './ports.ts';
-
-// The compile cache halves the startup time of a node, as it does in `bin/naru`.
-process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '../../node_modules/.cache/naru');
+// Enables the compile cache for the nodes.
+import './processes.ts';
 
 export interface LocalCluster extends AsyncDisposable {
   readonly supervisor: Supervisor;

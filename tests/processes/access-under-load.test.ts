@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { Client, type CommonConfigInput, TopicAuthorizationError } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
+import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { type Lines, RollingNodes } from './rolling-nodes.ts';
+import { RollingNodes } from './rolling-nodes.ts';
 
 const nodes = new RollingNodes();
 const offset = await freePortOffset(4, 1);
@@ -18,13 +19,13 @@ afterAll(async () => {
   await nodes.close();
 });
 
-/** The listener for clients in each step of its way, and a port that it keeps. */
+/** The client listener for each step of the migration, with its fixed port. */
 const ports = { PLAINTEXT: 9092, SSL: 9093, SASL_SSL: 9102 } as const;
 type Protocol = keyof typeof ports;
 const portOf = (protocol: Protocol, id: number): number => ports[protocol] + 20 * (id - 1) + offset;
 const serversOf = (protocol: Protocol): string => brokerIds.map((id) => `localhost:${portOf(protocol, id)}`).join(',');
 
-const coordinator: Lines = {
+const coordinator: Settings = {
   'node.id': 1,
   'data.dir': `${nodes.folder}/coordinator-1`,
   'client.port': 2181 + offset,
@@ -35,8 +36,8 @@ const keystores = new Map(brokerIds.map((id) => [id, nodes.tls(`b${id}`)]));
 const module = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 const users = Object.entries(passwords).map(([name, password]) => `user_${name}="${password}"`);
 
-/** Brokers keep a listener of their own, while that for clients changes. */
-function broker(id: number, protocols: readonly Protocol[]): Lines {
+/** The inter-broker listener stays the same while the client listener changes. */
+function broker(id: number, protocols: readonly Protocol[]): Settings {
   const internal = `INTERNAL://localhost:${9103 + 20 * (id - 1) + offset}`;
   const listeners = protocols.map((protocol) => `${protocol}://localhost:${portOf(protocol, id)}`);
   return {
@@ -149,7 +150,7 @@ test('a client that writes and reads gets the typed error when its rights are re
   }
 }, 60_000);
 
-/** The serial number of the certificate that a broker shows to new connections. */
+/** Returns the serial number of the certificate that a broker presents to new connections. */
 function serialNumber(): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port: portOf('SASL_SSL', 1), host: 'localhost', ALPNProtocols: ['h2'], ...ssl }, () => {

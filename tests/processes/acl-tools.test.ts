@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Finished } from './commands.ts';
+import type { Output } from '../harness/processes.ts';
 import { TestCluster } from './test-cluster.ts';
 
 // The expected output is that of Apache Kafka 4's `kafka-acls.sh`.
@@ -12,7 +12,7 @@ const cluster = new TestCluster({ brokers: 2, coordinators: 1, brokerSettings })
 const acls = cluster.tool('kafka-acls.sh');
 
 /** On a busy machine, a client may report on standard error that it still waits for a broker. */
-function printed(...lines: string[]): Omit<Finished, 'stderr'> {
+function printed(...lines: string[]): Omit<Output, 'stderr'> {
   return { status: 0, stdout: lines.map((line) => `${line}\n`).join('') };
 }
 
@@ -53,7 +53,7 @@ test('ACLs are added, listed and removed', async () => {
 
 test('--remove asks, and removes nothing without a yes', async () => {
   await acls('--add', '--cluster', '--allow-principal', 'User:ops', '--operation', 'describe-configs');
-  const remove = (input: string): Promise<Finished> => cluster.run('kafka-acls.sh', ['--remove', '--cluster'], input);
+  const remove = (input: string): Promise<Output> => cluster.run('kafka-acls.sh', ['--remove', '--cluster'], input);
   const filter = resource('CLUSTER', 'kafka-cluster');
   const question = `Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`;
   expect(await remove('n\n')).toMatchObject(printed(question));

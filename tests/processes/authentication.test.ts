@@ -14,7 +14,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 const runtime = createNodeRuntime();
 const admin = { mechanism: 'SCRAM-SHA-512', username: 'admin', password: 'pä=s,s' } as const;
 const plain = { mechanism: 'plain', username: 'alice', password: 'secret' } as const;
-/** A login is valid for this time: the SDK has to log in again during the tests. */
+/** A SASL session expires after this time, so the SDK has to reauthenticate during the tests. */
 const validMs = 1_500;
 
 let directory: string;
@@ -113,7 +113,9 @@ test('no answer tells whether a user exists, and the audit log has the reasons',
 });
 
 describe("in Kafka's protocol", () => {
-  /** Sends the frames and returns those that come back until the broker has sent `count` or closed the connection. */
+  /**
+   * Sends the frames and returns the responses, until the broker has sent `count` frames or has closed the connection.
+   */
   async function exchange(socket: Socket, chunks: readonly Uint8Array[], count: number): Promise<Uint8Array[]> {
     const frames = new FrameSplitter(1_000_000);
     const received: Uint8Array[] = [];

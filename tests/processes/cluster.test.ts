@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { freePortOffset } from '../harness/ports.ts';
+import { freePort, freePortOffset } from '../harness/ports.ts';
+import { runTool } from '../harness/processes.ts';
 import { createTopic, partitionsOf } from '../harness/topics.ts';
-import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 3, coordinators: 3 });
@@ -82,7 +82,7 @@ describe('three brokers, three coordinators, real processes', () => {
     expect(refused.stderr.trim().split('\n')).toHaveLength(1);
   });
 
-  test.each([
+  test.concurrent.each([
     [['--create', '--topic', 'bad name'], /bad name/],
     [['--create', '--topic', 'words2', '--config', 'retention.sm=1'], /retention\.ms/],
     [['--create', '--topik', 'x'], /did you mean --topic/],
@@ -100,7 +100,7 @@ describe('three brokers, three coordinators, real processes', () => {
     const produced = await cluster.run('kafka-console-producer.sh', ['--topic', 'console'], `${lines.join('\n')}\n`);
     expect(produced).toMatchObject({ status: 0, stderr: '' });
     const second = cluster.bootstrapServers.split(',')[1] as string;
-    const consumed = await run('kafka-console-consumer.sh', [
+    const consumed = await runTool('kafka-console-consumer.sh', [
       '--bootstrap-server',
       second,
       '--topic',
@@ -179,7 +179,7 @@ describe('three brokers, three coordinators, real processes', () => {
   }, 90_000);
 
   test('status shows roles and under-replicated partitions', async () => {
-    const status = await run('naru', ['cluster', 'status', '--data-dir', cluster.local.dataDirectory]);
+    const status = await runTool('naru', ['cluster', 'status', '--data-dir', cluster.local.dataDirectory]);
     expect(status.stdout).toMatch(/coordinator-\d\s+localhost:\d+\s+running \(pid \d+\) {2}leader, term \d+/);
     expect(status.stdout).toMatch(/broker-1\s+localhost:\d+\s+running \(pid \d+\) {2}registered, leads \d+ partitions/);
     expect(status.stdout).toMatch(/under-replicated partitions: 0\n/);
@@ -187,34 +187,38 @@ describe('three brokers, three coordinators, real processes', () => {
   });
 
   test('a second start in the same directory is rejected', async () => {
-    const refused = await run('naru', ['cluster', 'start', '--data-dir', cluster.local.dataDirectory]);
+    const refused = await runTool('naru', ['cluster', 'start', '--data-dir', cluster.local.dataDirectory]);
     expect(refused).toMatchObject({ status: 1, stdout: '' });
     expect(refused.stderr).toMatch(/already running .*pid \d+/);
   });
 });
 
-test('an unreachable bootstrap address is named in the error', async () => {
-  const refused = await run('kafka-topics.sh', [
+// The command retries for 15 seconds, so the remaining tests run in the meantime.
+test.concurrent('an unreachable bootstrap address is named in the error', async () => {
+  const address = `localhost:${await freePort()}`;
+  const refused = await runTool('kafka-topics.sh', [
     '--bootstrap-server',
-    'localhost:1',
+    address,
     '--list',
     '--command-config',
     '/dev/null',
   ]);
   expect(refused.status).toBe(1);
-  expect(refused.stderr).toMatch(/localhost:1/);
+  expect(refused.stderr).toContain(address);
 }, 90_000);
 
-test.each([
+test.concurrent.each([
   ['broker', 'log.dirs'],
   ['coordinator', 'data.dir'],
 ])('naru %s --help lists its settings', async (name, setting) => {
-  const { status, stdout, stderr } = await run('naru', [name, '--help']);
+  const { status, stdout, stderr } = await runTool('naru', [name, '--help']);
   expect([status, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`\n  ${setting}  `);
 });
 
-test('`naru cluster start` keeps running when all its nodes have ended, and can restart them', async () => {
+test.concurrent('`naru cluster start` keeps running when all its nodes have exited, and can restart them', async ({
+  expect,
+}) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'naru-'));
   const offset = await freePortOffset(1, 1);
   const argv = [
@@ -229,8 +233,8 @@ test('`naru cluster start` keeps running when all its nodes have ended, and can 
     '--port-offset',
     `${offset}`,
   ];
-  const starter = run('naru', argv);
-  const ask = (...words: string[]) => run('naru', ['cluster', ...words, '--data-dir', dataDirectory]);
+  const starter = runTool('naru', argv);
+  const ask = (...words: string[]) => runTool('naru', ['cluster', ...words, '--data-dir', dataDirectory]);
   try {
     await expect.poll(async () => (await ask('status')).status, { timeout: 20_000, interval: 200 }).toBe(0);
     // Ctrl-C reaches a whole process group. Only the parent process may be in it, which then stops the nodes

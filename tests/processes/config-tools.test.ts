@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { launcher, type Output, runTool } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
-import { type Finished, launcher, run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 // The expected output is that of Apache Kafka 4.3's `kafka-configs.sh` with the same brokers.
@@ -16,13 +16,13 @@ beforeAll(async () => {
 
 const configs = cluster.tool('kafka-configs.sh');
 
-const printed = (...lines: string[]): Finished => ({
+const printed = (...lines: string[]): Output => ({
   status: 0,
   stdout: lines.map((line) => `${line}\n`).join(''),
   stderr: '',
 });
 
-const failed = (stderr: string): Finished => ({ status: 1, stdout: '', stderr: `${stderr}\n` });
+const failed = (stderr: string): Output => ({ status: 1, stdout: '', stderr: `${stderr}\n` });
 
 const retention =
   '  retention.ms=0 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=0, DEFAULT_CONFIG:retention.ms=604800000}';
@@ -120,7 +120,7 @@ test('kafka-configs shows, sets and removes quotas of clients', async () => {
 });
 
 test('kafka-topics names the tools that change settings and replicas of an existing topic', async () => {
-  const topics = (...argv: string[]): Promise<Finished> =>
+  const topics = (...argv: string[]): Promise<Output> =>
     cluster.run('kafka-topics.sh', ['--alter', '--topic', 't', ...argv]);
   const hint = '(naru topics --help shows the flags)';
   expect(await topics('--partitions', '2', '--config', 'retention.ms=5')).toEqual(
@@ -142,7 +142,7 @@ num.io.threads=8
 `;
 
   test('explains how to configure the coordinators', async () => {
-    expect(await run('kafka-server-start.sh', [cluster.file('kafka.properties', ofKafka)])).toEqual(
+    expect(await runTool('kafka-server-start.sh', [cluster.file('kafka.properties', ofKafka)])).toEqual(
       failed(
         "broker: line 4: configuration 'controller.quorum.bootstrap.servers' cannot be used: name the coordinators with 'coordinator.connect', such as 127.0.0.1:2181; then this key is ignored",
       ),

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { serdes } from '@naru/client';
 import { expect, test } from 'vitest';
+import { launcher, type Output } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
-import { type Finished, launcher } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
@@ -11,13 +11,13 @@ const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
 const topic = (name: string, partitions = 1): Promise<void> =>
   createTopic(cluster.client, { name, partitions, replicationFactor: 1 });
 
-const produce = (name: string, input: string, ...argv: string[]): Promise<Finished> =>
+const produce = (name: string, input: string, ...argv: string[]): Promise<Output> =>
   cluster.run('kafka-console-producer.sh', ['--topic', name, ...argv], input);
 
-const consume = (...argv: string[]): Promise<Finished> =>
+const consume = (...argv: string[]): Promise<Output> =>
   cluster.run('kafka-console-consumer.sh', ['--timeout-ms', '8000', ...argv]);
 
-const silent: Finished = { status: 0, stdout: '', stderr: '' };
+const silent: Output = { status: 0, stdout: '', stderr: '' };
 
 test('keys, headers and null through producer and consumer, with the flags of Kafka 4 and of earlier versions', async () => {
   await topic('full');
@@ -36,7 +36,7 @@ test('keys, headers and null through producer and consumer, with the flags of Ka
   expect(
     await produce('full', 'h:x\tk4|v4\n', '--reader-config', config, '--reader-property', 'key.separator=|'),
   ).toEqual(silent);
-  const expected: Finished = {
+  const expected: Output = {
     status: 0,
     stdout: [
       'Partition:0\tOffset:0\ta:1,b:2\tk1\tv1',

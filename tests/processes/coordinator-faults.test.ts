@@ -7,11 +7,12 @@ import { encryptedRuntime, type Runtime } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { run } from './commands.ts';
-import { type Lines, RollingNodes } from './rolling-nodes.ts';
+import { runTool } from '../harness/processes.ts';
+import { RollingNodes } from './rolling-nodes.ts';
 
-/** Stands in front of a coordinator's client port, and refuses or silently drops its traffic on request. */
+/** A proxy for a coordinator's client port that can reject or silently drop its traffic. */
 class PortProxy {
   readonly #sockets = new Set<Socket>();
   #mode: 'open' | 'refuse' | 'drop' = 'open';
@@ -67,7 +68,7 @@ const servers = proxyPorts.map((port) => `127.0.0.1:${port}`);
 const bootstrapServers = `127.0.0.1:${9092 + offset}`;
 const soon = { timeout: 30_000, interval: 100 };
 
-function coordinator(id: number): Lines {
+function coordinator(id: number): Settings {
   return {
     'node.id': id,
     'data.dir': directoryOf(id),
@@ -130,7 +131,7 @@ async function expectWrites(client: Client, topic: string): Promise<void> {
 test.each(['refuse', 'drop'] as const)(
   "row 71: while the leader's client port does %s everything, a broker works through another coordinator",
   async (mode) => {
-    // A new leader ends a relay that remains from the previous case.
+    // A leader change closes any relay that remains from the previous case.
     const { leaderId, leaderAddress } = await statusOf(1);
     const next = (leaderId % ids.length) + 1;
     await transferLeadership(operator, leaderAddress, next);
@@ -187,7 +188,7 @@ test('row 70: an older copy and a lagging coordinator wait for the third one, or
   const withoutFirst = Promise.all([start(2), start(3)]);
   for (const id of [2, 3])
     await expect.poll(() => statusOf(id).then(({ isUnconfirmed }) => isUnconfirmed), soon).toBe(true);
-  const elected = await run('naru', ['coordinator', 'elect', '--config', nodes.file('elect', coordinator(2))]);
+  const elected = await runTool('naru', ['coordinator', 'elect', '--config', nodes.file('elect', coordinator(2))]);
   expect(elected).toMatchObject({ status: 0, stdout: expect.stringMatching(/^coordinator [23] was elected/) });
   await withoutFirst;
   expect(await exists('/late')).toBeDefined();

@@ -1,23 +1,18 @@
 // The example that stores its offsets with its data. It is killed, restarted, and run in parallel.
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
+
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
-import { afterEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { Program } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const example = fileURLToPath(new URL('../../examples/exactly-once.ts', import.meta.url));
 const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
-const running = new Set<ChildProcess>();
-
-afterEach(() => {
-  for (const child of running) child.kill('SIGKILL');
-});
 
 /** Resolves after the first line of output. From then on the program shuts down gracefully on SIGTERM. */
-async function start(): Promise<ChildProcess> {
+async function start(): Promise<Program> {
   const argv = [
     example,
     '--bootstrap-server',
@@ -27,11 +22,9 @@ async function start(): Promise<ChildProcess> {
     '--out',
     cluster.path('db'),
   ];
-  const child = spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'inherit'] });
-  running.add(child);
-  await once(child.stdout, 'data');
-  child.stdout.resume();
-  return child;
+  const program = new Program(process.execPath, argv);
+  await program.waitUntilReady('the example', () => program.stdout !== '', 60_000, 10);
+  return program;
 }
 
 function stored(): number[] {
@@ -59,20 +52,16 @@ test('exactly-once: each number is stored once although the program is killed, r
     await producer.sendMany(numbers);
   };
   await send(0, count / 2);
-  const first = await start();
+  await using first = await start();
   await until(1_000);
-  first.kill('SIGKILL');
-  await once(first, 'close');
+  await first.kill();
   expect(stored().length, 'killed before it had finished').toBeLessThan(count / 2);
-  const second = await start();
+  await using second = await start();
   await until(count / 2);
-  const third = await start();
+  await using third = await start();
   await send(count / 2, count);
   await until(count);
-  for (const child of [second, third]) {
-    child.kill('SIGTERM');
-    expect(await once(child, 'close')).toEqual([0, null]);
-  }
+  for (const program of [second, third]) expect(await program.stop(), program.stderr).toBe(0);
   const numbers = stored().sort((a, b) => a - b);
   expect(numbers).toHaveLength(count);
   expect(numbers.every((value, index) => value === index)).toBe(true);

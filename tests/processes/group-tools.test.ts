@@ -1,7 +1,7 @@
 import type { Consumer } from '@naru/client';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { runTool } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
-import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
@@ -154,7 +154,7 @@ describe('describe and list', () => {
     expect(described.stdout).toContain(offsetRow('partly', 't', 0, 1, 10, 9, '-', '-', '-'));
   });
 
-  test.each([
+  test.concurrent.each([
     [['--describe'], /--describe needs --group or --all-groups/],
     [['--list', '--describe'], /exactly one of --list, --describe/],
     [['--describe', '--group', 'g', '--members', '--state'], /one of --members, --offsets, --state/],
@@ -172,12 +172,12 @@ describe('describe and list', () => {
   });
 
   test('--validate-regex needs no broker', async () => {
-    expect(await run('kafka-consumer-groups.sh', ['--validate-regex', 't.*'])).toEqual({
+    expect(await runTool('kafka-consumer-groups.sh', ['--validate-regex', 't.*'])).toEqual({
       status: 0,
       stdout: 'The regular expression `t.*` is valid.\n',
       stderr: '',
     });
-    const bad = await run('kafka-consumer-groups.sh', ['--validate-regex', '(']);
+    const bad = await runTool('kafka-consumer-groups.sh', ['--validate-regex', '(']);
     expect(bad.stdout).toMatch(/^The regular expression `\(` is invalid: .+\.\n$/);
   });
 });
@@ -190,7 +190,7 @@ describe('reset-offsets', () => {
       ['t', 1, 5n],
     ]);
 
-  test.each([
+  test.concurrent.each([
     [['--to-earliest'], 0, 0],
     [['--to-latest'], 10, 10],
     [['--to-current'], 5, 5],

@@ -8,6 +8,7 @@ import { ChaosCluster, endpoints, proxiedPorts } from '../chaos/cluster/chaos-cl
 import { ShimControl } from '../chaos/cluster/preload-shim.ts';
 import { ProxyNetwork } from '../chaos/network/proxies.ts';
 import { probeHost } from '../chaos/run/host.ts';
+import { keepLogs } from '../harness/logs.ts';
 
 const topic = 'events';
 const partitions = [0, 1, 2];
@@ -49,6 +50,7 @@ describe.skipIf(process.platform !== 'linux')('writes continue without an impair
   afterAll(async () => {
     await client?.close();
     await cluster?.close();
+    keepLogs(directory);
     network.close();
     host.close();
     if (host.canMount) execFileSync('umount', [disk]);

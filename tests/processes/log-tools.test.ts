@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { OffsetOutOfRangeError, UnknownTopicOrPartitionError } from '@naru/client';
 import { beforeAll, expect, test } from 'vitest';
-import { type Finished, run } from './commands.ts';
+import { type Output, runTool } from '../harness/processes.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 2, coordinators: 1 });
@@ -44,7 +44,7 @@ test('kafka-log-dirs.sh prints the replicas of every broker, as Kafka does', asy
 
 test('kafka-dump-log.sh prints batches and records of a segment, as Kafka does', async () => {
   const segment = join(cluster.local.dataDirectory, 'broker-1', 'data', 't-0', '00000000000000000000.log');
-  const { stdout } = await run('kafka-dump-log.sh', ['--files', segment, '--print-data-log']);
+  const { stdout } = await runTool('kafka-dump-log.sh', ['--files', segment, '--print-data-log']);
   const [dumping, starting, batch, record] = stdout.split('\n');
   expect(dumping).toBe(`Dumping ${segment}`);
   expect(starting).toBe('Log starting offset: 0');
@@ -57,7 +57,7 @@ test('kafka-dump-log.sh prints batches and records of a segment, as Kafka does',
   const bytes = readFileSync(segment);
   bytes[70] = (bytes[70] as number) ^ 1;
   const damaged = cluster.file('00000000000000000000.log', bytes.subarray(0, -1));
-  const { stdout: found } = await run('kafka-dump-log.sh', ['--files', damaged]);
+  const { stdout: found } = await runTool('kafka-dump-log.sh', ['--files', damaged]);
   expect(found).toMatch(/isvalid: false\n[\s\S]*isvalid: true\nFound \d+ invalid bytes at the end of 0+\.log\n$/);
 });
 
@@ -67,11 +67,11 @@ test("kafka-dump-log.sh and the console consumer's formatters print __consumer_o
   // Kafka's rule: the hash of 'g' in Java is 103, and there are 50 partitions.
   const replica = join(cluster.local.dataDirectory, 'broker-1', 'data', '__consumer_offsets-3');
   const files = ['--files', join(replica, '00000000000000000000.log')];
-  const dumped = await run('kafka-dump-log.sh', ['--offsets-decoder', ...files]);
+  const dumped = await runTool('kafka-dump-log.sh', ['--offsets-decoder', ...files]);
   expect(dumped.stdout).toMatch(
     /\n\| offset: 0 .* key: \{"type":"1","data":\{"group":"g","topic":"t","partition":1\}\} payload: \{"version":"3","data":\{"offset":7,"leaderEpoch":-1,"metadata":"by hand","commitTimestamp":\d+\}\}\n$/,
   );
-  const consume = (formatter: string): Promise<Finished> => {
+  const consume = (formatter: string): Promise<Output> => {
     const from = ['--topic', '__consumer_offsets', '--partition', '3', '--from-beginning', '--max-messages', '1'];
     const name = `org.apache.kafka.tools.consumer.${formatter}`;
     return cluster.run('kafka-console-consumer.sh', [...from, '--formatter', name]);

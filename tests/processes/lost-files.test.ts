@@ -43,7 +43,7 @@ async function assign(topic: string, replicas: number[]): Promise<void> {
   await vi.waitFor(() => admin.alterPartitionReassignments([{ topic, partition: 0, replicas }]).orThrow(), patiently);
 }
 
-/** The values that a consumer with `read_committed` gets from broker 3, up to the value `last`. */
+/** Returns the values that a `read_committed` consumer receives from broker 3, up to the value `last`. */
 async function committedAtThirdBroker(topic: string): Promise<Set<string>> {
   await assign(topic, [3, 1, 2]);
   await vi.waitFor(async () => {

@@ -25,7 +25,7 @@ async function scrape(port: number, query = ''): Promise<Page> {
   return new Map(lines.map((line) => [line.slice(0, line.lastIndexOf(' ')), Number(line.split(' ').at(-1))]));
 }
 
-/** The pages of all brokers that run. */
+/** Returns the metrics pages of all running brokers. */
 async function scrapeBrokers(query = ''): Promise<readonly Page[]> {
   const pages = await Promise.allSettled([9404, 9414, 9424].map((port) => scrape(port, query)));
   return pages.flatMap((page) => (page.status === 'fulfilled' ? [page.value] : []));

@@ -2,8 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { httpAddress, nodesOf } from '@naru/cli';
 import { beforeAll, expect, test } from 'vitest';
+import { runTool } from '../harness/processes.ts';
 import { createTopic, partitionsOf } from '../harness/topics.ts';
-import { run } from './commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 3, coordinators: 3 });
@@ -48,7 +48,7 @@ test.each([
   const mayRestart = () => ask(`${kind}-1`, '/v1/can-restart');
   await expect.poll(mayRestart, patience).toMatchObject({ status: 200 });
   kill(`${kind}-3`);
-  // At once, although the session of a broker that was killed has not expired yet.
+  // The result changes immediately, although the session of the killed broker has not expired yet.
   await expect
     .poll(mayRestart, patience)
     .toEqual({ status: 503, text: expect.stringContaining(`waiting for ${reason}`) });
@@ -95,7 +95,7 @@ test('the log level changes at once', async () => {
   const setLevel = (level: string) => ask('broker-1', '/v1/log-level', 'PUT', { level });
   const before = (await readFile(logFile, 'utf8')).length;
   expect(await setLevel('silent')).toMatchObject({ status: 200 });
-  // The broker logs both before it answers.
+  // The broker logs both changes before it responds.
   await ask('broker-1', '/v1/maintenance', 'PUT');
   await setLevel('info');
   await ask('broker-1', '/v1/maintenance', 'DELETE');
@@ -105,7 +105,7 @@ test('the log level changes at once', async () => {
 });
 
 test('naru doctor is calm about a healthy cluster and names a broker that was killed', async () => {
-  const doctor = () => run('naru', ['doctor', '--bootstrap-server', cluster.bootstrapServers, '--json']);
+  const doctor = () => runTool('naru', ['doctor', '--bootstrap-server', cluster.bootstrapServers, '--json']);
   const examined = async () => {
     const { status, stdout } = await doctor();
     return { status, ...JSON.parse(stdout) };

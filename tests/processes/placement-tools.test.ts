@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import type { Finished } from './commands.ts';
+import type { Output } from '../harness/processes.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 3, coordinators: 1 });
@@ -132,7 +132,7 @@ test('kafka-leader-election.sh elects preferred leaders, with the output of Kafk
 }, 60_000);
 
 test('invalid input is a one-line error and changes nothing', async () => {
-  const usage = async (finished: Promise<Finished>): Promise<string> => (await finished).stderr;
+  const usage = async (finished: Promise<Output>): Promise<string> => (await finished).stderr;
   expect(await usage(reassign())).toContain('exactly one action');
   expect(await usage(reassign('--execute'))).toContain('--reassignment-json-file is missing');
   expect(await reassign('--list', '--throttle', '100')).toMatchObject({

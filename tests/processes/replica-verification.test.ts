@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { orThrow } from '@naru/client';
 import { batchesOf, batchLayout, computeBatchCrc, writeInt32 } from '@naru/record';
 import { beforeAll, expect, test } from 'vitest';
-import { launcher } from './commands.ts';
+import { launcher, Program } from '../harness/processes.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const brokerSettings = { 'log.scrub.enable': 'false', 'log.scrub.interval.ms': '1', 'log.cleaner.backoff.ms': '100' };
@@ -86,19 +84,12 @@ test('a replica with other records and a valid checksum is found, and the tool r
     writeInt32(batch, batchLayout.crc, computeBatchCrc(batch, 0, batch.length));
   });
   const argv = ['--broker-list', cluster.bootstrapServers, '--topic-white-list', 'diff.*', '--time', '-2'];
-  const child = spawn(launcher('kafka-replica-verification.sh'), [...argv, '--report-interval-ms', '0']);
-  const closed = once(child, 'close');
-  let stdout = '';
-  child.stdout.on('data', (text: Buffer) => {
-    stdout += text;
-  });
-  try {
-    await expect.poll(() => stdout, patience).toContain('max lag is 0 for partition different-0 at offset 20 among 1');
-  } finally {
-    child.kill('SIGINT');
-  }
-  expect(stdout).toContain(`partition different-0 has unmatched checksum at offset ${offset}; replica`);
-  expect((await closed)[0]).toBe(1);
+  await using tool = new Program(launcher('kafka-replica-verification.sh'), [...argv, '--report-interval-ms', '0']);
+  await expect
+    .poll(() => tool.stdout, patience)
+    .toContain('max lag is 0 for partition different-0 at offset 20 among 1');
+  expect(tool.stdout).toContain(`partition different-0 has unmatched checksum at offset ${offset}; replica`);
+  expect(await tool.stop('SIGINT')).toBe(1);
 }, 90_000);
 
 test('a flipped bit on a follower and a deleted file on a leader are reported, and the scrubber repairs both', async () => {

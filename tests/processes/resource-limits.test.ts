@@ -8,8 +8,8 @@ import { bootstrapServers, type ClusterLayout, httpAddress, nodesOf } from '@nar
 import { Client } from '@naru/client';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freePortOffset } from '../harness/ports.ts';
+import { launcher, runTool } from '../harness/processes.ts';
 import { createTopic, partitionsOf } from '../harness/topics.ts';
-import { launcher, run } from './commands.ts';
 
 const openFilesMax = 256;
 const patience = { timeout: 120_000, interval: 200 };
@@ -28,7 +28,7 @@ const pathOf = (node: string, name = ''): string => join(folder, node, name);
 const logOf = (node: string): string => readFileSync(pathOf(node, 'node.log'), 'utf8');
 const pidOf = (node: string): string => readFileSync(pathOf(node, 'node.pid'), 'utf8').trim();
 const pids = (): string[] => nodesOf(layout).map(({ name }) => pidOf(name));
-const cluster = (...argv: string[]) => run('naru', ['cluster', ...argv, '--data-dir', folder]);
+const cluster = (...argv: string[]) => runTool('naru', ['cluster', ...argv, '--data-dir', folder]);
 
 function httpOf(node: string): string {
   const found = nodesOf(layout).find(({ name }) => name === node);
@@ -141,7 +141,7 @@ describe.skipIf(!hasPrlimit)(`a cluster whose nodes may open ${openFilesMax} fil
     expect(await get('broker-1', '/metrics')).toMatch(/^naru_descriptors_refused_connections_total [1-9]/m);
     values.push(...(await write('first', 3, 'during')));
     expect(pids()).toEqual(before);
-    // A broker that starts now still gets its session and reaches its leaders.
+    // A broker that starts now can still open its session and connect to its leaders.
     expect(await cluster('restart', 'broker-2')).toMatchObject({ status: 0 });
     await untilInSync('first');
     await expectValues('first', 3, values);

@@ -3,13 +3,15 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
+import { releases } from '../compatibility/releases.ts';
+import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { type Lines, RollingNodes } from './rolling-nodes.ts';
+import { RollingNodes } from './rolling-nodes.ts';
 
-const release = '0f6ea45';
+const release = releases['0.2.0'];
 const project = join(import.meta.dirname, '../..');
 /** A shallow clone or a source archive does not have the release. */
-const hasRelease = spawnSync('git', ['-C', project, 'cat-file', '-e', `${release}^{commit}`]).status === 0;
+const hasRelease = spawnSync('git', ['-C', project, 'cat-file', '-e', `${release.commit}^{commit}`]).status === 0;
 
 const nodes = new RollingNodes();
 const offset = await freePortOffset(6, 3);
@@ -17,7 +19,7 @@ const ids = [1, 2, 3];
 afterAll(() => nodes.close());
 
 const port = (base: number, id: number): number => base + 10 * (id - 1) + offset;
-const coordinator = (id: number): Lines => ({
+const coordinator = (id: number): Settings => ({
   'node.id': id,
   'data.dir': `${nodes.folder}/coordinator-${id}`,
   'client.port': port(2181, id),
@@ -25,7 +27,7 @@ const coordinator = (id: number): Lines => ({
   'metrics.port': port(9434, id),
   members: ids.map((each) => `${each}@localhost:${port(2888, each)}:${port(2181, each)}`).join(','),
 });
-const broker = (id: number): Lines => ({
+const broker = (id: number): Settings => ({
   'broker.id': id,
   'log.dirs': `${nodes.folder}/broker-${id}`,
   listeners: `PLAINTEXT://localhost:${port(9092, id)}`,
@@ -37,7 +39,7 @@ const broker = (id: number): Lines => ({
 
 /** Returns the `naru` command of the release. It runs its own sources, with the libraries of this checkout. */
 function checkOutRelease(): string {
-  const root = join(nodes.folder, release);
+  const root = join(nodes.folder, release.version);
   mkdirSync(join(root, 'node_modules'), { recursive: true });
   const archive = join(nodes.folder, 'release.tar');
   execFileSync('git', [
@@ -46,7 +48,7 @@ function checkOutRelease(): string {
     'archive',
     '-o',
     archive,
-    release,
+    release.commit,
     'bin',
     'packages',
     'services',
@@ -63,7 +65,7 @@ function checkOutRelease(): string {
 }
 
 test.skipIf(!hasRelease)(
-  `a cluster of release ${release} is upgraded under load, and one node is downgraded again`,
+  `a cluster of release ${release.version} is upgraded under load, and one node is downgraded again`,
   async () => {
     const earlier = checkOutRelease();
     const restartHost = (id: number, signal: 'SIGTERM' | 'SIGKILL', command?: string) =>

@@ -85,7 +85,7 @@ function clientOf(username: string, password: string): Client {
   return client;
 }
 
-/** Sends a Metadata request of Kafka's protocol without a login. Resolves when the broker has closed the connection. */
+/** Sends a Kafka Metadata request without authenticating. Resolves when the broker has closed the connection. */
 function skipLogin(): Promise<void> {
   return new Promise((resolve) => {
     const port = broker.addresses.get('CLIENTS')?.port;
@@ -104,7 +104,7 @@ function filesIn(directory: string): string[] {
 
 type Described = Awaited<ReturnType<ReturnType<Client['admin']>['describeConfigs']>>;
 
-/** The settings of the listener for clients, by what is shown of them. */
+/** Returns the visible parts of the client listener's settings. */
 function ofListener([described]: Described): readonly (readonly unknown[])[] {
   const prefix = 'listener.name.clients.';
   const found = described?.entries.filter(({ name }) => name.startsWith(prefix)) ?? [];

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { Client, type ClientOptions } from '@naru/client';
 import { afterAll, expect, test } from 'vitest';
 import { freePortOffset } from '../harness/ports.ts';
-import { type Finished, run } from './commands.ts';
+import { type Output, runTool } from '../harness/processes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-secure-'));
 const data = join(folder, 'data');
@@ -14,16 +14,16 @@ const clientProperties = join(data, 'client.properties');
 const portOffset = await freePortOffset(1, 1);
 const servers = `localhost:${9092 + portOffset}`;
 
-const cluster = (...argv: string[]): Promise<Finished> => run('naru', ['cluster', ...argv, '--data-dir', data]);
+const cluster = (...argv: string[]): Promise<Output> => runTool('naru', ['cluster', ...argv, '--data-dir', data]);
 const size = ['--brokers', '1', '--coordinators', '1', '--port-offset', `${portOffset}`];
-let running: Promise<Finished> | undefined;
+let running: Promise<Output> | undefined;
 
 async function start(...argv: string[]): Promise<void> {
   running = cluster('start', ...size, ...argv);
   await expect.poll(async () => (await cluster('status')).status, { timeout: 60_000, interval: 200 }).toBe(0);
 }
 
-/** Returns what the cluster has printed. */
+/** Stops the cluster and returns its output. */
 async function stop(): Promise<string> {
   await cluster('stop');
   const finished = await running;
@@ -37,8 +37,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, 60_000);
 
-function tool(name: string, argv: readonly string[], input = ''): Promise<Finished> {
-  return run(name, ['--bootstrap-server', servers, ...argv], { input });
+function tool(name: string, argv: readonly string[], input = ''): Promise<Output> {
+  return runTool(name, ['--bootstrap-server', servers, ...argv], { input });
 }
 
 /** The options in the program that the cluster prints. */

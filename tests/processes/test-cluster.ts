@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Client } from '@naru/client';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { type LocalCluster, type LocalClusterOptions, startLocalCluster } from '../harness/local-cluster.ts';
-import { type Finished, run } from './commands.ts';
+import { type Output, runTool } from '../harness/processes.ts';
 
 /**
  * A cluster of real processes for one test file. It starts before the first test, and is stopped and deleted after the
@@ -17,7 +17,7 @@ export class TestCluster {
 
   constructor(options: Omit<LocalClusterOptions, 'dataDirectory'>) {
     beforeAll(async () => {
-      this.#cluster = await startLocalCluster(options);
+      this.#cluster = await startLocalCluster({ name: basename(expect.getState().testPath ?? 'test'), ...options });
       this.#client = new Client({ bootstrapServers: this.bootstrapServers });
     }, 60_000);
     afterAll(async () => {
@@ -53,13 +53,13 @@ export class TestCluster {
     return this.path(name);
   }
 
-  /** Runs a launcher of `bin/` to its end, with the cluster's bootstrap servers. */
-  run(name: string, argv: readonly string[], input = ''): Promise<Finished> {
-    return run(name, ['--bootstrap-server', this.bootstrapServers, ...argv], { input });
+  /** Runs a command in `bin/` to completion, with the cluster's bootstrap servers. */
+  run(name: string, argv: readonly string[], input = ''): Promise<Output> {
+    return runTool(name, ['--bootstrap-server', this.bootstrapServers, ...argv], { input });
   }
 
   /** Returns a function that runs a launcher with the given arguments. */
-  tool(name: string): (...argv: string[]) => Promise<Finished> {
+  tool(name: string): (...argv: string[]) => Promise<Output> {
     return (...argv) => this.run(name, argv);
   }
 }

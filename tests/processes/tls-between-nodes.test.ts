@@ -1,25 +1,20 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { changeMembership, coordinatorStatus, openSession, type QuorumMember } from '@naru/coordinator-client';
 import { controllerMethods, createRpc, replicationMethods } from '@naru/rpc';
 import { encryptedRuntime, type Runtime } from '@naru/runtime';
 import { RenewableTls } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, expect, test } from 'vitest';
+import type { Settings } from '../harness/node-process.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { launcher, run } from './commands.ts';
-import { type Lines, RollingNodes } from './rolling-nodes.ts';
+import { launcher, Program, runTool } from '../harness/processes.ts';
+import { RollingNodes } from './rolling-nodes.ts';
 
 const nodes = new RollingNodes();
 const offset = await freePortOffset(6, 3);
 const ids = [1, 2, 3];
 const brokerIds = [1, 2];
-const started: ChildProcess[] = [];
 
-afterAll(async () => {
-  for (const child of started) child.kill('SIGKILL');
-  await nodes.close();
-});
+afterAll(() => nodes.close());
 
 const clientPort = (id: number): number => 2171 + 10 * id + offset;
 const plainPort = (id: number): number => 9082 + 10 * id + offset;
@@ -27,7 +22,7 @@ const tlsPort = (id: number): number => 9083 + 10 * id + offset;
 const plainServers = brokerIds.map((id) => `localhost:${plainPort(id)}`).join(',');
 
 /** The settings of a node at each step of the change. */
-type Steps = Readonly<Record<'plaintext' | 'both' | 'changing' | 'encrypted', (id: number) => Lines>>;
+type Steps = Readonly<Record<'plaintext' | 'both' | 'changing' | 'encrypted', (id: number) => Settings>>;
 
 const principals = { 'broker.principals': 'User:CN=broker-{id}' };
 
@@ -88,39 +83,25 @@ async function restartAll(step: keyof Steps): Promise<void> {
   }
 }
 
-/** Sends records until `stop`, which returns the acknowledged values. */
-function startProducer(): () => Promise<readonly string[]> {
-  const argv = ['--bootstrap-server', plainServers, '--topic', 't', '--throughput', '200'];
-  const child = spawn(launcher('kafka-verifiable-producer.sh'), argv, { stdio: ['ignore', 'pipe', 'inherit'] });
-  started.push(child);
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    output += text;
-  });
-  return async () => {
-    child.kill('SIGTERM');
-    await once(child, 'close');
-    expect(output).not.toContain('producer_send_error');
-    return [...output.matchAll(/"producer_send_success".*?"value":"(\d+)"/g)].map(([, value = '']) => value);
-  };
-}
-
 test('a cluster changes from plaintext to TLS by rolling restarts, and no acknowledged record is lost', async () => {
   await Promise.all(ids.map((id) => nodes.restart('coordinator', id, coordinator.plaintext(id))));
   await Promise.all(brokerIds.map((id) => nodes.restart('broker', id, broker.plaintext(id))));
   const create = ['--bootstrap-server', plainServers, '--create', '--topic', 't', '--partitions', '6'];
-  expect(await run('kafka-topics.sh', create)).toMatchObject({ status: 0 });
-  const stop = startProducer();
+  expect(await runTool('kafka-topics.sh', create)).toMatchObject({ status: 0 });
+  const produce = ['--bootstrap-server', plainServers, '--topic', 't', '--throughput', '200'];
+  await using producer = new Program(launcher('kafka-verifiable-producer.sh'), produce);
   for (const step of ['both', 'changing', 'encrypted'] as const) await restartAll(step);
-  const sent = await stop();
+  await producer.stop('SIGTERM', 180_000);
+  expect(producer.stdout).not.toContain('producer_send_error');
+  const sent = [...producer.stdout.matchAll(/"producer_send_success".*?"value":"(\d+)"/g)].map(([, value]) => value);
   expect(sent.length).toBeGreaterThan(1_000);
   const read = ['--topic', 't', '--group-id', 'g', '--max-messages', String(sent.length), '--verbose'];
-  const consumed = await run('kafka-verifiable-consumer.sh', ['--bootstrap-server', plainServers, ...read]);
+  const consumed = await runTool('kafka-verifiable-consumer.sh', ['--bootstrap-server', plainServers, ...read]);
   const values = [...consumed.stdout.matchAll(/"value":"(\d+)"/g)].map(([, value]) => value);
   expect(new Set(values)).toEqual(new Set(sent));
 }, 400_000);
 
-/** Connects as the owner of a certificate; without a name in plain text. */
+/** Returns a runtime that connects with a certificate for this name, or in plaintext if no name is given. */
 function runtimeOf(commonName?: string): Runtime {
   const runtime = createNodeRuntime();
   if (commonName === undefined) return runtime;
@@ -142,7 +123,7 @@ test('afterwards coordinators serve brokers and operators only', async () => {
 test('naru doctor asks the coordinators with the certificate of its --command-config', async () => {
   const connection = nodes.file('operator', { 'security.protocol': 'SSL', ...nodes.tls('operator') });
   const argv = ['--bootstrap-server', `localhost:${tlsPort(1)}`, '--command-config', connection];
-  const { stdout } = await run('naru', ['doctor', ...argv]);
+  const { stdout } = await runTool('naru', ['doctor', ...argv]);
   expect(stdout).toContain('brokers 1, 2');
   expect(stdout).not.toContain('the coordinators, which do not answer');
 });
@@ -183,7 +164,7 @@ test('afterwards brokers fetch and forward only by a certificate that belongs to
 
 test('a broker that others would refuse does not start', async () => {
   const settings = { ...broker.encrypted(2), 'log.dirs': `${nodes.folder}/other`, 'broker.id': 4 };
-  const refused = await run('naru', ['broker', '--config', nodes.file('other', settings)]);
+  const refused = await runTool('naru', ['broker', '--config', nodes.file('other', settings)]);
   expect(refused.status).toBe(1);
   expect(refused.stderr).toContain("User:CN=broker-2, which is not broker 4 by 'broker.principals'");
   expect(refused.stderr).toContain('broker.principals=4=User:CN=broker-2');

@@ -127,7 +127,7 @@ test('a client has the rights of the user in its certificate', async () => {
   expect(String(refused && 'error' in refused && refused.error)).toContain('User:bob');
 });
 
-/** The reasons in the audit log for refused connections on this listener. */
+/** Returns the reasons in the audit log for rejected connections on this listener. */
 function audited(listener: string): string[] {
   const lines = readFileSync(auditLog, 'utf8').split('\n').filter(Boolean);
   const refused = lines.map((line) => JSON.parse(line)).filter(({ event }) => event === 'connection-refused');
@@ -165,7 +165,7 @@ describe('what cannot connect gets an error at once that says what to change', (
   });
 });
 
-/** Brokers do not start with such certificates, but can have them later. */
+/** A broker does not start with such a certificate, but its certificate can become unusable later. */
 describe('a certificate of the broker that cannot be used is named', () => {
   const names = ['localhost'];
   const servant = (dates: Partial<CertificateOptions>): KeyPair =>

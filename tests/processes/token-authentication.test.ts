@@ -80,7 +80,7 @@ test('a client goes on while its tokens end and the issuer changes its key', asy
   let calls = 0;
   await using log = withToken(async () => {
     calls++;
-    // KafkaJS has an object, programs of today a text.
+    // A KafkaJS token provider returns an object, whereas newer programs return a string.
     return calls % 2 === 0 ? issuer.token('alice') : { value: await issuer.token('alice') };
   });
   await log.admin().createTopics([{ name: 'orders' }]);
@@ -114,7 +114,7 @@ describe("with Java's settings", () => {
     await admin.createTopics([{ name: 'java' }]);
     await admin.describeTopics(['java']);
     expect(issuer.issuedCount).toBe(before + 1);
-    // The names before Kafka 4.1.
+    // These are the option names before Kafka 4.1.
     const options = `clientId="${issuer.clientId}" clientSecret="${issuer.clientSecret}" scope="logs"`;
     await using older = clientWith(settings('', '', options));
     expect(await older.admin().listTopics()).toContainEqual(expect.objectContaining({ name: 'java' }));
@@ -153,7 +153,10 @@ test('refused tokens all get the same answer; the audit log has the reason', asy
 });
 
 describe("in Kafka's protocol", () => {
-  /** A connection that sends requests one after the other. An answer is undefined when the broker has closed it. */
+  /**
+   * Opens a connection that sends requests in sequence. A response is undefined if the broker has closed the
+   * connection.
+   */
   function open() {
     const socket = connect(port, '127.0.0.1');
     const frames = new FrameSplitter(1_000_000);

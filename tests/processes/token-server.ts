@@ -3,16 +3,16 @@ import type { AddressInfo } from 'node:net';
 import { TestAuthority } from '@naru/runtime/certificates';
 import { TokenIssuer } from '../../services/broker/src/security/sasl/testing/token-issuer.ts';
 
-/** An issuer of tokens at a port of this machine, as an organization has one: keys at `/keys`, tokens at `/token`. */
+/** An OAuth token issuer on a local port. It serves its keys at `/keys` and tokens at `/token`. */
 export class TokenServer {
   readonly issuer: TokenIssuer;
-  /** Signs the certificate of this server, PEM. */
+  /** The CA that signed this server's certificate, in PEM format. */
   readonly authority: string;
   readonly clientId = 'orders';
   readonly clientSecret = 'se cret:+%';
-  /** How long its tokens are valid. */
+  /** The lifetime of the issued tokens. */
   seconds = 300;
-  /** Tokens that clients have asked for. */
+  /** The number of tokens that clients have requested. */
   issuedCount = 0;
   readonly #server: Server;
 

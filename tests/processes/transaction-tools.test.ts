@@ -7,7 +7,7 @@ const topic = ['--topic', 't', '--partition', '0'];
 
 /** The cells of a table, which are padded and end with a tab. */
 async function table(...argv: string[]): Promise<readonly (readonly string[])[]> {
-  // On a busy machine, standard error may say that a broker has not answered yet.
+  // On a busy machine, the tool may report on standard error that a broker has not responded yet.
   const { status, stdout } = await transactions(...argv);
   expect(status).toBe(0);
   const lines = stdout.slice(0, -1).split('\n');

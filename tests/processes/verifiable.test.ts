@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { type Finished, launcher } from './commands.ts';
+import { launcher, type Output } from '../harness/processes.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
@@ -20,7 +20,7 @@ function eventsOf(text: string): Event[] {
   return lines.map((line) => JSON.parse(line));
 }
 
-const consume = (group: string, ...more: string[]): Promise<Finished> =>
+const consume = (group: string, ...more: string[]): Promise<Output> =>
   cluster.run('kafka-verifiable-consumer.sh', ['--topic', 'v', '--group-id', group, ...more]);
 
 function startConsumer(group: string, ...more: string[]): ChildProcessByStdio<null, Readable, null> {
@@ -88,7 +88,7 @@ test('--group-protocol consumer: the group is server-assigned, and consumer-grou
   expect(listed.stdout).toMatch(/^kip848 +Consumer +$/m);
 });
 
-test.each([
+test.concurrent.each([
   [['--assignment-strategy', 'org.apache.kafka.clients.consumer.NoSuchAssignor'], /NoSuchAssignor.*available: range/],
   [['--reset-policy', 'sometimes'], /auto\.offset\.reset.*latest, earliest, none/],
   [['--max-messages', 'many'], /--max-messages must be a whole number/],

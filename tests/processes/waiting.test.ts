@@ -7,7 +7,7 @@ import { Client } from '@naru/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type LocalCluster, startLocalCluster } from '../harness/local-cluster.ts';
 import { freePortOffset } from '../harness/ports.ts';
-import { launcher, run } from './commands.ts';
+import { launcher, runTool } from '../harness/processes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-waiting-'));
 
@@ -75,7 +75,7 @@ describe('a cluster', () => {
     kill(cluster, 'coordinator-2');
     await expect.poll(() => conditionsOf(cluster, 'coordinator-3'), soon).toContain('2 of 3 must run');
     await expect.poll(() => conditionsOf(cluster, 'broker-1'), soon).toContain('the coordinators have no leader');
-    const shown = await run('naru', ['cluster', 'status', '--data-dir', cluster.dataDirectory]);
+    const shown = await runTool('naru', ['cluster', 'status', '--data-dir', cluster.dataDirectory]);
     expect(shown.status).toBe(1);
     expect(shown.stdout).toMatch(/broker-1 .*\n {2}error: the coordinators have no leader/);
     await Promise.all(['coordinator-1', 'coordinator-2'].map((name) => cluster.supervisor.restart(name)));
@@ -101,15 +101,15 @@ describe('a cluster', () => {
     expect(readFileSync(join(directory, 'replaced-1', 'raft', basename(file))).equals(damaged)).toBe(true);
 
     const config = ['--config', join(directory, 'coordinator.properties')];
-    const whileRunning = await run('naru', ['coordinator', 'replace', ...config]);
+    const whileRunning = await runTool('naru', ['coordinator', 'replace', ...config]);
     expect([whileRunning.status, whileRunning.stderr]).toEqual([1, expect.stringContaining('is running')]);
     kill(cluster, 'coordinator-2');
     await expect.poll(() => cluster.supervisor.statuses[1]?.state, soon).toBe('down');
-    const replaced = await run('naru', ['coordinator', 'replace', ...config]);
+    const replaced = await runTool('naru', ['coordinator', 'replace', ...config]);
     expect([replaced.status, replaced.stderr]).toEqual([0, '']);
     expect(replaced.stdout).toContain('coordinator 2 is a voter again');
     await cluster.supervisor.restart('coordinator-2');
-    // It is a voter again: without another coordinator there is still a majority.
+    // The coordinator is a voter again, so a majority remains when another coordinator is killed.
     kill(cluster, 'coordinator-1');
     await expect.poll(() => conditionsOf(cluster, 'coordinator-2'), soon).toContain('cannot reach coordinator 1');
     await expect.poll(() => conditionsOf(cluster, 'coordinator-2'), soon).not.toContain('no leader');

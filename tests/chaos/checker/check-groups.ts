@@ -5,8 +5,8 @@ import { type Violation, Violations } from './violation.ts';
 type CommitEvent = MemberEvent & { kind: 'commit' };
 
 /**
- * The time in which a member held a partition, as the member saw it: from its assignment until it was revoked or the
- * member ended.
+ * The period in which a member owned a partition, from the member's point of view. It lasts from the assignment until
+ * the revocation or the member's exit.
  */
 interface Tenure {
   readonly member: string;
@@ -18,9 +18,9 @@ interface Tenure {
 
 /**
  * Checks the recorded events of the members of a group (group G of the invariants). Has no side effects. A paused
- * member does not know that its partitions have new owners, and continues to process records for a moment. So ownership
- * is judged by acknowledged commits only (G1, G4).
- *  G2 and G8 concern the state of the coordinator. The simulation checks them.
+ * member does not know that its partitions have new owners, and briefly continues to process records. Ownership is
+ * therefore judged by acknowledged commits only (G1, G4). G2 and G8 concern the state of the coordinator and are
+ * checked by the simulation.
  */
 export function checkGroups(history: History, members: MemberHistories): Violation[] {
   const violations = new Violations();
@@ -49,7 +49,7 @@ function tenuresOf(member: string, events: readonly MemberEvent[]): Tenure[] {
         }
         break;
       case 'revoked':
-        // The tenure stays: the commit of its last records may end after the revocation.
+        // The tenure is kept, because the commit of its last records may complete after the revocation.
         break;
       case 'processed':
         current.get(event.partition)?.processed.push(event);
@@ -129,7 +129,7 @@ function checkObserved(
   }
 }
 
-/** G5: no committed offset is larger than the end offset that a client gets later. */
+/** G5: no committed offset is larger than an end offset that a client receives later. */
 function checkEnds({ ends, committed }: History, violations: Violations): void {
   for (const one of committed) {
     const later = ends.find((end) => end.partition === one.partition && end.invokedMs > one.endedMs);
@@ -157,7 +157,7 @@ function checkAllProcessed(history: History, tenures: readonly Tenure[], violati
   }
 }
 
-/** What the rebalances of the group cost. */
+/** The cost of the group's rebalances. */
 export interface GroupFigures {
   /** How often a member was assigned partitions. */
   readonly assignments: number;

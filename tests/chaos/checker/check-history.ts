@@ -1,3 +1,4 @@
+import { judgeDelivery, type Verdict } from '../../harness/delivery.ts';
 import { type History, type Read, recordKey, type Send } from '../workload/history.ts';
 import { type Violation, Violations } from './violation.ts';
 
@@ -15,26 +16,36 @@ export function checkHistory(history: History): Violation[] {
   checkPolls(history, violations);
   checkPollsStay(history, finals, violations);
   checkEnds(history, violations);
-  if (history.isIdempotent) checkOnce(history, violations);
+  const { duplicated, reordered } = judgeFinalRead(history);
+  if (history.isIdempotent) {
+    for (const read of duplicated) violations.add('C4', `record ${recordKey(read)} is duplicated at ${place(read)}`);
+  }
   if (history.acks === 'all') {
     checkAcked(history, finals, violations);
-    checkSendOrder(history, finals, violations);
+    checkSendOrder(history, violations);
+    for (const read of reordered)
+      violations.add('C5', `record ${recordKey(read)} at ${place(read)} follows a later record`);
     checkRealTime(history, violations);
   }
   return violations.list;
 }
 
-export interface FinalState {
-  /** By partition and offset: the record that is there. */
-  readonly at: ReadonlyMap<number, ReadonlyMap<number, string>>;
-  /** First offset of each record. */
-  readonly first: ReadonlyMap<string, number>;
+/** Checks the final read for lost, duplicated and reordered records. Only acknowledged records have a defined order. */
+export function judgeFinalRead({ sends, final }: History): Verdict<Read> {
+  const acked = new Set(sends.filter(({ outcome }) => outcome === 'acked').map(recordKey));
+  const intact = final.filter(({ producer }) => producer >= 0);
+  return judgeDelivery(acked, intact, (read) => {
+    const id = recordKey(read);
+    return { id, stream: acked.has(id) ? `${read.producer} in ${read.partition}` : id, sequence: read.sequence };
+  });
 }
+
+/** The key of the record at each partition and offset. */
+type FinalState = ReadonlyMap<number, ReadonlyMap<number, string>>;
 
 /** The final read: its offsets start at 0 and have no gaps (C7). */
 function indexFinal(history: History, violations: Violations): FinalState {
   const at = new Map<number, Map<number, string>>();
-  const first = new Map<string, number>();
   const next = new Map<number, number>();
   for (const read of history.final) {
     const expected = next.get(read.partition) ?? 0;
@@ -44,33 +55,20 @@ function indexFinal(history: History, violations: Violations): FinalState {
     next.set(read.partition, read.offset + 1);
     const offsets = at.get(read.partition) ?? new Map<number, string>();
     at.set(read.partition, offsets.set(read.offset, recordKey(read)));
-    const key = recordKey(read);
-    if (!first.has(key)) first.set(key, read.offset);
   }
-  return { at, first };
+  return at;
 }
 
 /** C1: an acknowledged record can be read at exactly its offset. */
 function checkAcked(history: History, finals: FinalState, violations: Violations): void {
   for (const send of history.sends) {
     if (send.outcome !== 'acked') continue;
-    const found = finals.at.get(send.partition)?.get(send.offset);
+    const found = finals.get(send.partition)?.get(send.offset);
     if (found === recordKey(send)) continue;
     violations.add(
       'C1',
       `${describe(send)} was acknowledged at ${place(send)}, where ${found === undefined ? 'nothing is' : `${found} is`}`,
     );
-  }
-}
-
-/** C4: a record of an idempotent producer is at no more than one offset, however often it was sent. */
-function checkOnce(history: History, violations: Violations): void {
-  const known = new Map<string, Read>();
-  for (const read of history.final) {
-    if (read.producer < 0) continue;
-    const before = known.get(recordKey(read));
-    if (before === undefined) known.set(recordKey(read), read);
-    else violations.add('C4', `record ${recordKey(read)} is at ${place(before)} and at ${place(read)}`);
   }
 }
 
@@ -125,17 +123,14 @@ function checkPolls(history: History, violations: Violations): void {
 /** C8, C9: a record that was once read never disappears. */
 function checkPollsStay(history: History, finals: FinalState, violations: Violations): void {
   for (const read of history.polls) {
-    const found = finals.at.get(read.partition)?.get(read.offset);
+    const found = finals.get(read.partition)?.get(read.offset);
     if (found === undefined)
       violations.add('C8', `${recordKey(read)}, once read at ${place(read)}, is no longer there`);
   }
 }
 
-/**
- * C5: the records of one producer in a partition are in the order of their sends, both by their acknowledged offsets
- * and by the first offsets at which they are found.
- */
-function checkSendOrder(history: History, finals: FinalState, violations: Violations): void {
+/** C5: the acknowledged offsets of one producer in one partition increase in the order of the sends. */
+function checkSendOrder(history: History, violations: Violations): void {
   const streams = Map.groupBy(
     history.sends.filter((send) => send.outcome === 'acked'),
     (send) => `${send.producer}/${send.partition}`,
@@ -150,10 +145,6 @@ function checkSendOrder(history: History, finals: FinalState, violations: Violat
           'C5',
           `${describe(before)} at ${before.offset} was sent before ${describe(send)} at ${send.offset}`,
         );
-      }
-      const firsts = [finals.first.get(recordKey(before)), finals.first.get(recordKey(send))] as const;
-      if (firsts[0] !== undefined && firsts[1] !== undefined && firsts[0] > firsts[1]) {
-        violations.add('C5', `${describe(before)} is first at ${firsts[0]}, after ${describe(send)} at ${firsts[1]}`);
       }
     }
   }

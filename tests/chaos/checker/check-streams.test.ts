@@ -11,7 +11,7 @@ const input = Array.from({ length: 120 }, (_, sequence) => ({ sequence, timestam
 const all = input.map(({ sequence }) => sequence);
 const faults = requiredFaults.map((kind) => ({ kind, timestamp: 1_000 }));
 
-/** What an application without a cache writes when it processes these records. */
+/** Returns the output of an application without a cache for these input records. */
 function outputOf(sequences: readonly number[]): Omit<StreamsRecords, 'input'> {
   const counts: Update[] = [];
   const sums: Update[] = [];

@@ -21,7 +21,7 @@ type Table = Map<string, number>;
 
 const inputMin = 100;
 
-/** Compares what an application has committed with what follows from its input. Has no side effects. */
+/** Compares the committed output of an application with the output that its input implies. Has no side effects. */
 export function checkStreams({ records, isCaching, faults }: StreamsHistory): Violation[] {
   if (records === undefined) return [{ rule: 'vacuous', message: 'the output of the application was not read' }];
   const violations = new Violations();
@@ -33,7 +33,7 @@ export function checkStreams({ records, isCaching, faults }: StreamsHistory): Vi
     for (const text of wrongSteps(records[name], stepMax)) violations.add('A2', `${name}: ${text}`);
   }
   if (input.length < inputMin) violations.add('vacuous', `the application had only ${input.length} input records`);
-  // Wrong state shows only when a later record uses it.
+  // Incorrect state becomes visible only when a later record uses it.
   const tested = faults.filter((fault) => input.some(({ timestamp }) => timestamp > fault.timestamp));
   for (const kind of requiredFaults) {
     if (!tested.some((fault) => fault.kind === kind))

@@ -11,7 +11,7 @@ import { checkTransactions, transactionFiguresOf } from './check-transactions.ts
 
 const asked = 10;
 
-/** Two records, in partitions 0 and 1. Without `outcome` the writer died after it had asked for the commit. */
+/** Two records, in partitions 0 and 1. Without `outcome`, the writer died after it had requested the commit. */
 function transaction(name: string, outcome?: 'committed' | 'aborted', offsets: readonly number[] = []): WriterEvent[] {
   const begin = { kind: 'begin', transaction: name, partitions: [0, 1], atMs: 0 } as const;
   const commit = { kind: 'commit', transaction: name, atMs: asked } as const;
@@ -26,7 +26,7 @@ function read(view: View, isFinal: boolean, partition: number, offset: number, v
 
 type Places = readonly (readonly [partition: number, offset: number, value: string])[];
 
-/** Each reader has read the same during the run and at the end. */
+/** Each reader reads the same records during the run and at the end. */
 function reads(committed: Places, uncommitted: Places, copies: Places = committed): TransactionalRead[] {
   return Object.entries({ committed, uncommitted, copies }).flatMap(([view, places]) =>
     [false, true].flatMap((isFinal) => places.map((place) => read(view as View, isFinal, ...place))),

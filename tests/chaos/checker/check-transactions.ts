@@ -12,7 +12,7 @@ import { type Violation, Violations } from './violation.ts';
 interface Written {
   readonly name: string;
   readonly partitions: readonly number[];
-  /** Infinity: the writer never asked for the commit. */
+  /** Infinity if the writer never requested the commit. */
   readonly commitMs: number;
   readonly outcome: 'committed' | 'aborted' | 'unknown';
   readonly offsets: readonly number[];
@@ -45,7 +45,7 @@ function writtenIn(events: readonly WriterEvent[]): ReadonlyMap<string, Written>
     const known = written.get(event.transaction);
     if (event.kind === 'begin') {
       const { transaction: name, partitions } = event;
-      // Until the writer asks for the commit.
+      // The state of a transaction until the writer requests the commit.
       const nothing = { commitMs: Number.POSITIVE_INFINITY, outcome: 'aborted', offsets: [] } as const;
       written.set(name, { name, partitions, ...nothing });
     } else if (known !== undefined) {
@@ -57,7 +57,9 @@ function writtenIn(events: readonly WriterEvent[]): ReadonlyMap<string, Written>
   return written;
 }
 
-/** C2: all reads of an offset find the same record. C7: no reader goes back. C4: no record is at two offsets. */
+/**
+ * C2: all reads of an offset return the same record. C7: no reader moves backwards. C4: no record is at two offsets.
+ */
 function checkPlaces(reads: readonly TransactionalRead[], violations: Violations): void {
   const valueAt = new Map<string, string>();
   const next = new Map<string, number>();
@@ -83,7 +85,7 @@ function checkPlaces(reads: readonly TransactionalRead[], violations: Violations
   }
 }
 
-/** C3, T4, T5: a reader gets what was sent, and with read_committed only after the commit. */
+/** C3, T4, T5: a reader receives only records that were sent, and with read_committed only after their commit. */
 function checkRead(read: TransactionalRead, written: ReadonlyMap<string, Written>, violations: Violations): void {
   if (read.value === lastValue) return;
   const value = decodeRecord(read.value);
@@ -100,7 +102,7 @@ function checkRead(read: TransactionalRead, written: ReadonlyMap<string, Written
   }
 }
 
-/** T1: a transaction is there as a whole or not at all. T21: it is there if its commit was answered. */
+/** T1: a transaction is visible completely or not at all. T21: it is visible if its commit was acknowledged. */
 function checkWhole(
   reads: readonly TransactionalRead[],
   written: ReadonlyMap<string, Written>,
@@ -128,7 +130,7 @@ function checkWhole(
 }
 
 /**
- * C5: the records of a transactional id are in each partition in the order in which they were sent. A later process
+ * C5: in each partition, the records of a transactional id are in the order in which they were sent. A later process
  * fences the earlier ones.
  */
 function checkOrder(reads: readonly TransactionalRead[], violations: Violations): void {
@@ -195,7 +197,7 @@ function nameOf({ view, isFinal }: TransactionalRead): string {
   return `the ${isFinal ? 'last ' : ''}${view === 'uncommitted' ? 'read_uncommitted' : 'read_committed'}`;
 }
 
-/** Transactions that were to be committed, and whose producer was not replaced. */
+/** Returns the transactions that were aborted although the writer intended to commit them and was not replaced. */
 export function abortedByErrors({ events }: TransactionsHistory): (WriterEvent & { readonly kind: 'end' })[] {
   return events
     .filter((event) => event.kind === 'end')
@@ -204,7 +206,7 @@ export function abortedByErrors({ events }: TransactionsHistory): (WriterEvent &
     );
 }
 
-/** How the transactions of a run ended. */
+/** The outcomes of the transactions of a run. */
 export interface TransactionFigures {
   readonly committed: number;
   readonly aborted: number;

@@ -1,4 +1,5 @@
 import { type History, recordKey } from '../workload/history.ts';
+import { judgeFinalRead } from './check-history.ts';
 
 /** The statistics of a run. */
 export interface Figures {
@@ -9,7 +10,7 @@ export interface Figures {
   readonly lost: number;
   /** Records that are at more than one offset. */
   readonly duplicated: number;
-  /** Pairs of consecutive sends of one producer to one partition whose records are in the wrong order. */
+  /** Acknowledged records that follow a later record of the same producer in their partition. */
   readonly reordered: number;
   readonly torn: number;
   /**
@@ -30,37 +31,18 @@ export interface Window {
 /** `fault` is the time in which gaps are measured. Has no side effects. */
 export function figuresOf(history: History, fault: Window): Figures {
   const acked = history.sends.filter((send) => send.outcome === 'acked');
-  const places = new Map<string, number[]>();
-  for (const read of history.final) {
-    const key = recordKey(read);
-    places.set(key, [...(places.get(key) ?? []), read.offset]);
-  }
+  const { lost, duplicated, reordered } = judgeFinalRead(history);
   return {
     acked: acked.length,
     unknown: history.sends.filter((send) => send.outcome === 'unknown').length,
     failed: history.sends.filter((send) => send.outcome === 'failed').length,
-    lost: acked.filter((send) => !places.has(recordKey(send))).length,
-    duplicated: [...places.values()].filter((offsets) => offsets.length > 1).length,
-    reordered: reordered(history, places),
+    lost: lost.length,
+    duplicated: new Set(duplicated.map(recordKey)).size,
+    reordered: reordered.length,
     torn: [...history.polls, ...history.final].filter((read) => read.producer < 0).length,
     availability: availability(history),
     longestGapMs: longestGapMs(history, fault),
   };
-}
-
-function reordered(history: History, places: ReadonlyMap<string, readonly number[]>): number {
-  let count = 0;
-  const acked = history.sends.filter((send) => send.outcome === 'acked');
-  for (const stream of Map.groupBy(acked, (send) => `${send.producer}/${send.partition}`).values()) {
-    let before = -1;
-    for (const send of stream.toSorted((a, b) => a.sequence - b.sequence)) {
-      const first = places.get(recordKey(send))?.[0];
-      if (first === undefined) continue;
-      if (first < before) count++;
-      before = first;
-    }
-  }
-  return count;
 }
 
 function availability({ sends }: History): number {

@@ -4,20 +4,17 @@ import { fileURLToPath } from 'node:url';
 
 type Response = { readonly id: number; readonly ok: boolean; readonly value?: number; readonly message?: string };
 
-/** Compiled code is kept, because a run starts many processes. */
-export const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/chaos', import.meta.url));
-
 export interface AgentOptions {
   readonly script: URL;
   readonly commandPrefix: readonly string[];
-  /** Its standard error is appended to this file. */
+  /** The file to which the standard error of the process is appended. */
   readonly errorFile: string;
   /** Receives messages that are not responses. */
   readonly onMessage?: (message: object) => void;
   readonly onStarted: (pid: number) => void;
 }
 
-/** A helper process of the harness at its own place in the network. Requests and responses use Node's IPC channel. */
+/** A helper process of the harness with its own network endpoint. Requests and responses use Node's IPC channel. */
 export class Agent {
   readonly #child: ChildProcess;
   readonly #pending = new Map<number, { resolve(value: number): void; reject(error: Error): void }>();
@@ -27,7 +24,6 @@ export class Agent {
     const command = [...commandPrefix, process.execPath, fileURLToPath(script)];
     this.#child = spawn(command[0] as string, command.slice(1), {
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
-      env: { NODE_COMPILE_CACHE: compiledPath, ...process.env },
     });
     if (this.#child.pid !== undefined) onStarted(this.#child.pid);
     this.#child.stderr?.on('data', (text: Buffer) => appendFileSync(errorFile, text));
@@ -63,7 +59,7 @@ export class Agent {
     this.#child.kill(signal);
   }
 
-  /** Lets the process end by itself, and kills it after a timeout. */
+  /** Lets the process exit on its own, and kills it after a timeout. */
   async close(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const ended = new Promise<void>((resolve) => this.#child.once('exit', () => resolve()));

@@ -1,13 +1,14 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatProperties } from '@naru/config';
+import { fileURLToPath } from 'node:url';
 import type { MembershipChangeKind } from '@naru/coordinator-client';
+import { NodeProcess } from '../../harness/node-process.ts';
+import { waitUntil } from '../../harness/wait.ts';
 import { type ChaosNetwork, client, type Endpoint, observer } from '../network/network.ts';
 import type { ProxiedPort } from '../network/proxies.ts';
 import { Agent } from './agent.ts';
 import { ClusterView } from './cluster-view.ts';
 import { delay } from './monotonic.ts';
-import { ChaosNode, type NodeKind } from './node.ts';
 
 export const brokerCount = 3;
 export const coordinatorCount = 3;
@@ -35,18 +36,20 @@ export interface ChaosClusterOptions {
   readonly directory: string;
   readonly network: ChaosNetwork;
   readonly brokerSettings: Readonly<Record<string, string>>;
-  /** The limit of open files of each broker; undefined: that of the harness. */
+  /** The open file limit of each broker. If undefined, brokers inherit the limit of the harness. */
   readonly openFilesMax?: number | undefined;
   /** Additional environment variables of a node's process. */
   readonly environmentOf: (name: Endpoint) => Readonly<Record<string, string>>;
 }
 
-/** Three coordinators and three brokers, each a process at its own place in a network that can be cut. */
+/**
+ * Three coordinators and three brokers. Each is a process with its own endpoint in a network that can be partitioned.
+ */
 export class ChaosCluster {
   readonly view = new ClusterView();
   readonly directory: string;
   readonly network: ChaosNetwork;
-  readonly #nodes = new Map<Endpoint, ChaosNode>();
+  readonly #nodes = new Map<Endpoint, NodeProcess>();
   readonly #observer: Agent;
 
   constructor(options: ChaosClusterOptions) {
@@ -70,11 +73,11 @@ export class ChaosCluster {
     return coordinatorNames.map((name) => `${this.network.advertisedHost(name)}:${ports.coordinatorClient}`);
   }
 
-  get nodes(): readonly ChaosNode[] {
+  get nodes(): readonly NodeProcess[] {
     return [...this.#nodes.values()];
   }
 
-  node(name: Endpoint): ChaosNode {
+  node(name: Endpoint): NodeProcess {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`no node '${name}'`);
     return node;
@@ -85,7 +88,7 @@ export class ChaosCluster {
     await this.#observer.request({ command: 'watch', coordinators: this.coordinatorAddresses });
   }
 
-  /** Starts all of them, even if one fails; then throws its error. */
+  /** Starts all the named nodes, even if one fails, and then throws the first error. */
   async startNodes(names: readonly Endpoint[]): Promise<void> {
     const outcomes = await Promise.allSettled(names.map((name) => this.node(name).start()));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
@@ -104,14 +107,14 @@ export class ChaosCluster {
   ): Promise<void> {
     const topic = { name, partitions, replicationFactor: brokerCount, configs };
     await this.#observer.request({ command: 'create-topic', servers: this.bootstrapServers, topic });
-    if (!(await this.waitUntil(() => this.view.isFull(name, partitions, brokerCount), timeoutMs))) {
+    if (!(await waitUntil(() => this.view.isFull(name, partitions, brokerCount), timeoutMs))) {
       throw new Error(`the ISRs of ${name} were not complete: ${this.view.describe(name)}`);
     }
   }
 
   /**
-   * Opens `count` connections to each broker and sends nothing; closes those of the previous call. Returns how many
-   * were opened, including those that a broker closed at once.
+   * Opens `count` idle connections to each broker and closes the connections of the previous call. Returns the number
+   * of connections opened, including those that a broker closed immediately.
    */
   holdConnections(count: number): Promise<number> {
     return this.#observer.request({ command: 'hold-connections', servers: this.bootstrapServers, count });
@@ -149,40 +152,30 @@ export class ChaosCluster {
     await this.#observer.request({ command: 'change-members', leader, change, member });
   }
 
-  async waitUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
-    const deadline = performance.now() + timeoutMs;
-    while (!condition()) {
-      if (performance.now() > deadline) return false;
-      await delay(25);
-    }
-    return true;
-  }
-
   async close(): Promise<void> {
     await this.#observer.close();
     for (const node of this.nodes) node.signal('SIGCONT');
     await Promise.all(this.nodes.map((node) => node.kill()));
   }
 
-  #makeNode(name: Endpoint, options: ChaosClusterOptions): ChaosNode {
-    const [kind, id] = name.split('-') as [NodeKind, string];
+  #makeNode(name: Endpoint, options: ChaosClusterOptions): NodeProcess {
+    const [kind] = name.split('-');
     const directory = join(this.directory, name);
+    // `environmentOf` may create files here.
     mkdirSync(directory, { recursive: true });
-    const properties = join(directory, `${kind}.properties`);
     const settings =
-      kind === 'broker' ? this.#brokerSettings(name, directory) : this.#coordinatorSettings(name, directory);
-    const own = kind === 'broker' ? options.brokerSettings : {};
-    writeFileSync(properties, formatProperties({ ...settings, ...own }));
+      kind === 'broker'
+        ? { ...this.#brokerSettings(name, directory), ...options.brokerSettings }
+        : this.#coordinatorSettings(name, directory);
     const limit = kind === 'broker' && options.openFilesMax ? ['prlimit', `--nofile=${options.openFilesMax}`] : [];
-    return new ChaosNode({
-      name,
-      kind,
-      id: Number(id),
-      directory,
-      properties,
-      commandPrefix: [...this.network.commandPrefix(name), ...limit],
-      environment: options.environmentOf(name),
-      onStarted: (pid) => this.network.started(name, pid),
+    // `env` keeps the preloaded shim out of the commands that precede it.
+    const env = ['env', ...Object.entries(options.environmentOf(name)).map(([key, value]) => `${key}=${value}`)];
+    const main = fileURLToPath(import.meta.resolve(`@naru/${kind}/main`));
+    return new NodeProcess(this.directory, name, {
+      // A supervised node exits when its standard input closes, so no node outlives the test.
+      command: [...this.network.commandPrefix(name), ...limit, ...env, process.execPath, main, '--supervised'],
+      settings,
+      onSpawned: (pid) => this.network.started(name, pid),
     });
   }
 
@@ -199,7 +192,7 @@ export class ChaosCluster {
       'client.port': String(ports.coordinatorClient),
       'peer.port': String(ports.coordinatorPeer),
       members: members.join(','),
-      // Small, so that a run takes and transfers snapshots.
+      // The threshold is low, so that snapshots are created and transferred during a run.
       'snapshot.threshold.entries': '64',
     };
   }

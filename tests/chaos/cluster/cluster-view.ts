@@ -12,7 +12,7 @@ export class ClusterView {
     for (const change of message.changes as readonly ClusterChange[]) this.#apply(change);
   }
 
-  /** -1: there is none. */
+  /** The controller's broker id, or -1 if there is no controller. */
   get controller(): number {
     return this.#controller;
   }

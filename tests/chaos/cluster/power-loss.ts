@@ -32,9 +32,9 @@ export type NameChange =
     }
   | { readonly kind: 'removal'; readonly kept: string | undefined; readonly inode: number; readonly path: string };
 
-/** What the shim has recorded about a node's files. */
+/** The shim's record of the syncs and renames of a node's files. */
 export interface SyncJournal {
-  /** By inode: size of the synced part of a file. */
+  /** The size of the synced part of each file, by inode. */
   readonly synced: ReadonlyMap<number, number>;
   /** Renames and removals whose directory has not been synced since, in order. */
   readonly openChanges: readonly NameChange[];
@@ -63,7 +63,7 @@ export function parseJournal(text: string): SyncJournal {
 const notData =
   /^(?:node\.log|node\.pid|stderr\.txt|shim-.*|(?:broker|coordinator)\.properties|LOCK|LOG|LOG\.old|\.lock)$/;
 
-/** What the power loss has destroyed. */
+/** The data that a power loss destroyed. */
 export interface PowerLoss {
   readonly bytesLost: number;
   readonly bytesFlipped: number;
@@ -78,7 +78,7 @@ export interface PowerLoss {
  */
 export function losePower(nodeDirectory: string, journalFile: string, dice: Dice): PowerLoss {
   const journal = parseJournal(existsSync(journalFile) ? readFileSync(journalFile, 'utf8') : '');
-  // File systems journal renames and removals in order: only the last of them can be missing.
+  // File systems journal renames and removals in order, so only the most recent ones can be lost.
   const survivors = Math.floor(dice() * (journal.openChanges.length + 1));
   const undone = journal.openChanges.slice(survivors).toReversed();
   const namesUndone = undone.filter((change) => undo(change, journalFile)).length;

@@ -3,7 +3,10 @@ import { closeSync, existsSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Path of the library to preload; undefined if this host cannot use it, for the reason in `refused`. */
+/**
+ * The path of the library to preload. It is undefined if this host cannot use the library, and `refused` gives the
+ * reason.
+ */
 export interface Shim {
   readonly library: string | undefined;
   readonly refused: string;
@@ -58,7 +61,7 @@ export class ShimControl {
     this.#write(0, fails ? 1 : 0, delayMs);
   }
 
-  /** Negative: the clock is behind. */
+  /** A negative value sets the clock back. */
   setClock(aheadMs: number): void {
     this.#write(2, aheadMs);
   }
@@ -70,7 +73,7 @@ export class ShimControl {
 
   #write(first: number, ...numbers: readonly number[]): void {
     const words = Buffer.from(Int32Array.from(numbers).buffer);
-    // Written in place, because a new file would not be the one that is mapped.
+    // The file is written in place, because the process would not map a new file.
     const file = openSync(this.#controlFile, existsSync(this.#controlFile) ? 'r+' : 'w');
     writeSync(file, words, 0, words.length, 4 * first);
     closeSync(file);

@@ -3,8 +3,8 @@ import type { Endpoint } from '../network/network.ts';
 import { type Fault, type FaultContext, repeatedly, type Targets } from './fault.ts';
 
 /**
- * Less than message.timestamp.after.max.ms (an hour). With a larger error a broker would reject the records of
- * producers whose clocks are right.
+ * Less than message.timestamp.after.max.ms (one hour). With a larger error, a broker would reject the records of
+ * producers whose clocks are correct.
  */
 const wrongMaxMs = 50 * 60_000;
 const strobeMs = 200;
@@ -30,7 +30,9 @@ function anyOffset(context: FaultContext): number {
   return Math.round((2 * context.dice() - 1) * wrongMaxMs);
 }
 
-/** Wrong wall clocks; the monotonic clock is always right. No invariant and no timeout may depend on wall clocks. */
+/**
+ * Faults that skew the wall clock but not the monotonic clock. No invariant and no timeout may depend on wall clocks.
+ */
 export const clockFaults: readonly Fault[] = [
   jump('leader', "a partition's leader", (targets) => [targets.leader]),
   jump('coordinator-leader', "the coordinators' leader", (targets) => [targets.coordinatorLeader]),

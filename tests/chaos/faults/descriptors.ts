@@ -1,7 +1,7 @@
 import { type Fault, type FaultContext, holdWithoutExit, resumeMs } from './fault.ts';
 
 const openFilesMax = 256;
-/** More than the limit allows, if each took a descriptor. */
+/** The number of connections beyond the open file limit. */
 const excess = 300;
 
 function atTheLimit(name: string, doc: string, exhaust: (context: FaultContext) => Promise<void>): Fault {

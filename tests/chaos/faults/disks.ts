@@ -8,7 +8,7 @@ import { type Fault, type FaultContext, holdWithoutExit, resumeMs, type Targets 
 type Choice = (targets: Targets) => readonly Endpoint[];
 
 /**
- * The nodes lose power at the same time, and their files the unsynced data. The nodes restart in the middle of the
+ * The nodes lose power simultaneously, and their files lose all unsynced data. The nodes restart in the middle of the
  * fault.
  */
 function powerLoss(name: string, doc: string, isSurvivable: boolean, choose: Choice): Fault {
@@ -23,7 +23,7 @@ function powerLoss(name: string, doc: string, isSurvivable: boolean, choose: Cho
       await Promise.all(victims.map((victim) => context.cluster.node(victim).kill()));
       for (const victim of victims) {
         const node = context.cluster.node(victim);
-        const lost = losePower(node.options.directory, context.shim(victim).journalFile, context.dice);
+        const lost = losePower(node.directory, context.shim(victim).journalFile, context.dice);
         context.note(
           `${victim}: ${lost.bytesLost} bytes lost, ${lost.bytesFlipped} flipped, ${lost.namesUndone} renames and removals undone`,
         );
@@ -72,7 +72,7 @@ function damage(
       const victim = choose(context)[0] as Endpoint;
       const node = context.cluster.node(victim);
       await node.kill();
-      context.note(`${victim}: ${apply(context, node.options.directory)}`);
+      context.note(`${victim}: ${apply(context, node.directory)}`);
       await context.sleep(context.faultMs / 6);
       await node.start();
       await context.sleep(context.faultMs / 2);
@@ -194,7 +194,7 @@ function emptied(_: FaultContext, directory: string): string {
   return 'emptied';
 }
 
-/** A flipped bit usually makes a file unreadable, a changed digit does not. */
+/** A flipped bit usually makes a file unreadable, whereas a changed digit does not. */
 function damageNumbers(context: FaultContext, directory: string): string {
   const paths = filesBelow(directory).filter((path) => /(?:checkpoint|partition\.metadata)$/.test(path));
   const damaged = paths
@@ -212,7 +212,10 @@ function changeDigit(context: FaultContext, path: string): string {
   return `${short(path)}: ${text[at]} became ${other} at ${at}`;
 }
 
-/** Logs start at 0 in these runs, so the file has no entry that could be changed. Write wrong ones. */
+/**
+ * Logs start at offset 0 in these runs, so the file has no entry to change. This function writes incorrect entries
+ * instead.
+ */
 function writeWrongLogStarts(context: FaultContext, data: string): string {
   const logs = readdirSync(data).flatMap((name) => /^([\w.]+)-(\d+)$/.exec(name)?.slice(1).join(' ') ?? []);
   const lines = logs.map((log) => `${log} ${1 + Math.floor(context.dice() * 1_000)}`);

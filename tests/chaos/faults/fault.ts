@@ -5,8 +5,8 @@ import type { Endpoint } from '../network/network.ts';
 import type { GroupMembers } from '../workload/groups/members.ts';
 
 /**
- * What a fault needs from the host. `delay`: delayed messages; `shim`: preloaded syncs and clocks; `mount`: small file
- * systems; `prlimit`: a limit of open files.
+ * A host capability that a fault requires. `delay` delays messages, `shim` intercepts syncs and clocks, `mount`
+ * provides small file systems, and `prlimit` limits open files.
  */
 export type Capability = 'delay' | 'shim' | 'mount' | 'prlimit';
 
@@ -44,8 +44,8 @@ export interface FaultContext extends Targets {
 }
 
 /**
- * A fault that happens during a cell. `run` need not clean up: afterwards the harness continues paused processes, heals
- * the network and the syncs, frees disks and restarts nodes that are down.
+ * A fault that is injected during a cell. `run` does not need to clean up. Afterwards, the harness resumes paused
+ * processes, restores the network and the syncs, frees disks, and restarts nodes that are down.
  */
 export interface Fault {
   readonly name: string;
@@ -54,7 +54,7 @@ export interface Fault {
    * The remaining nodes can serve every partition, so acknowledgements must resume within the session timeout plus 2 s.
    */
   readonly isSurvivable: boolean;
-  /** Replaces that limit, for a fault that does not end a session and so takes longer to detect. */
+  /** Overrides that limit for a fault that does not expire a session and therefore takes longer to detect. */
   readonly resumeMs?: number;
   readonly needs: readonly Capability[];
   readonly brokerSettings?: Readonly<Record<string, string>>;
@@ -71,8 +71,8 @@ export interface Fault {
 export const resumeMs = 10_000;
 
 /**
- * Lets a fault with `resumeMs` last clearly longer than that, so that writes must resume while it lasts. No node may
- * end meanwhile.
+ * Holds a fault for clearly longer than `resumeMs`, so that writes must resume during the fault. No node may exit in
+ * the meantime.
  */
 export async function holdWithoutExit(context: FaultContext): Promise<void> {
   await context.sleep(Math.max(context.faultMs, resumeMs + 6_000));

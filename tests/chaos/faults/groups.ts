@@ -3,7 +3,7 @@ import { oneOf, repeatedly } from './fault.ts';
 
 const needs = [] as const;
 
-/** Longer than a member's session timeout, so that its partitions have new owners when it continues. */
+/** Longer than a member's session timeout, so that its partitions have new owners when it resumes. */
 const pauseMs = 8_000;
 
 async function memberJoins(context: FaultContext): Promise<void> {

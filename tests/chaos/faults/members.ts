@@ -32,7 +32,7 @@ async function recycleOne(context: FaultContext, victim: Endpoint): Promise<void
   await context.sleep(500);
 }
 
-/** A stopped broker cannot get a replica, so this is retried until it is back. */
+/** A replica cannot be assigned to a stopped broker, so the reassignment is retried until the broker has restarted. */
 async function move(context: FaultContext, partition: number, replicas: readonly number[]): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -30,7 +30,7 @@ function partition(name: string, doc: string, isSurvivable: boolean, choose: (ta
   };
 }
 
-/** A cut that the cluster survives only if a node that still runs gives up its role, or is bypassed. */
+/** A network partition that the cluster survives only if a running node resigns its role or is bypassed. */
 function bypassed(name: string, doc: string, choose: (targets: Targets) => Pairs): Fault {
   return {
     ...partition(name, doc, true, choose),

@@ -1,14 +1,15 @@
 import { cpSync, readdirSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { waitUntil } from '../../harness/wait.ts';
 import { brokerCount, brokerNames, coordinatorNames } from '../cluster/chaos-cluster.ts';
 import { flipBit } from '../cluster/power-loss.ts';
 import type { Fault, FaultContext } from './fault.ts';
 
-/** What happens to the data directory of one broker. */
+/** Damage to the data directory of one broker. */
 interface Damage {
   readonly name: string;
   readonly doc: string;
-  /** Runs while the cluster still serves. */
+  /** Runs while the cluster is still serving clients. */
   readonly prepare?: (context: FaultContext, data: string) => Promise<void>;
   /** Runs while all nodes are down. */
   readonly apply: (context: FaultContext, data: string) => void;
@@ -45,7 +46,7 @@ const damages: readonly Damage[] = [
     name: 'older',
     doc: 'its data directory is replaced by an older copy',
     prepare: async (context, data) => {
-      // Like a snapshot of the file system, the copy shows one moment.
+      // The process is paused, so that the copy is consistent, like a file system snapshot.
       const node = context.cluster.node(context.leader);
       node.signal('SIGSTOP');
       await context.sleep(50);
@@ -60,7 +61,7 @@ const damages: readonly Damage[] = [
   },
 ];
 
-/** The whole cluster goes down, the files of the leader are damaged, and that broker returns first (rows 66, 67). */
+/** The whole cluster goes down, the files of the leader are damaged, and that broker restarts first (rows 66, 67). */
 function outage(how: 'stop' | 'kill', damage: Damage): Fault {
   return {
     name: `outage-${how}-${damage.name}`,
@@ -71,11 +72,10 @@ function outage(how: 'stop' | 'kill', damage: Damage): Fault {
     brokerSettings: { 'log.scrub.interval.ms': '1000' },
     run: async (context) => {
       const { cluster, leader, followers } = context;
-      const data = join(cluster.node(leader).options.directory, 'data');
+      const data = join(cluster.node(leader).directory, 'data');
       const { view } = cluster;
       const expect = async (failure: string, condition: () => boolean): Promise<void> => {
-        if (!(await cluster.waitUntil(condition, 30_000)))
-          throw new Error(`${failure}: ${view.describe(context.topic)}`);
+        if (!(await waitUntil(condition, 30_000))) throw new Error(`${failure}: ${view.describe(context.topic)}`);
       };
       await damage.prepare?.(context, data);
       await expect('the ISRs were not complete', () => view.isFull(context.topic, context.partitions, brokerCount));
@@ -89,10 +89,11 @@ function outage(how: 'stop' | 'kill', damage: Damage): Fault {
       context.note(`${leader}: ${damage.doc}`);
       await cluster.startNodes(coordinatorNames);
       await cluster.refresh();
-      // While the old sessions last, the broker would take the others for alive and remove itself from every ISR.
+      // Until the old sessions expire, the broker would consider the other brokers alive and remove itself from every
+      // ISR.
       await expect('the old sessions did not expire', () => view.registered.size === 0);
       await cluster.startNodes([leader]);
-      // Alone as the controller, it has every opportunity to elect itself.
+      // As the controller and the only live broker, it has every opportunity to elect itself.
       await expect(`${leader} did not become the controller`, () => `broker-${view.controller}` === leader);
       await context.sleep(context.faultMs / 6);
       context.note(`${followers[0]} returns; ${view.describe(context.topic)}`);
@@ -113,7 +114,7 @@ function partitionDirectories(data: string): string[] {
   return names.sort().map((name) => join(data, name));
 }
 
-/** Of each log that has records, the last segment that has some. */
+/** Returns the last non-empty segment of each non-empty log. */
 function lastSegments(data: string): string[] {
   return partitionDirectories(data).flatMap((directory) => {
     const segments = readdirSync(directory).filter((name) => name.endsWith('.log'));

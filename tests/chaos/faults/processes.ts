@@ -37,7 +37,8 @@ function pause(name: string, doc: string, isSurvivable: boolean, choose: Choice)
 }
 
 /**
- * Restarts the nodes repeatedly, within the session timeout: the others notice it only by the new incarnation (row 10).
+ * Restarts the nodes repeatedly within the session timeout. The other nodes detect a restart only by the new
+ * incarnation (row 10).
  */
 function bounce(name: string, doc: string, isSurvivable: boolean, choose: Choice): Fault {
   return {
@@ -177,7 +178,7 @@ export const processFaults: readonly Fault[] = [
 async function restartInTurn(context: FaultContext, names: readonly Endpoint[]): Promise<void> {
   for (const name of names) {
     const node = context.cluster.node(name);
-    if (!(await node.stop())) context.note(`${name} did not shut down gracefully: ${node.reason}`);
+    if (!(await node.stop())) context.note(`${name} did not shut down gracefully; it ${node.reason}`);
     await node.start();
     await context.sleep(700);
   }

@@ -49,7 +49,7 @@ test.skipIf(network === undefined)('a cut silently drops one direction only, unt
   const atClient = talk(client, broker);
   await expect.poll(() => Math.min(atBroker(), atClient()), { timeout: 10_000, interval: 5 }).toBeGreaterThan(3);
   net.cut(client, broker);
-  // Datagrams in flight arrive.
+  // Wait for datagrams that are in flight.
   await pause(50);
   const before = { broker: atBroker(), client: atClient() };
   await expect.poll(atClient, { timeout: 10_000, interval: 5 }).toBeGreaterThan(before.client + 10);

@@ -67,8 +67,8 @@ export class NamespaceNetwork implements ChaosNetwork {
   }
 
   /**
-   * netem delays everything that leaves an interface towards `to`, regardless of the sender: there is one delay for
-   * each receiver.
+   * netem delays every packet that leaves an interface towards `to`, regardless of the sender, so each receiver has a
+   * single delay.
    */
   delay(_from: Endpoint, to: Endpoint, delayMs: number): void {
     const device = `v${this.#number(to)}`;

@@ -29,7 +29,7 @@ export interface ChaosNetwork {
   cut(from: Endpoint, to: Endpoint): void;
   /** Delays everything that is sent from `from` to `to`, in order. */
   delay(from: Endpoint, to: Endpoint, delayMs: number): void;
-  /** Ends all cuts and delays. What was held back arrives. */
+  /** Removes all cuts and delays. Delayed data is then delivered. */
   heal(): void;
   close(): void;
 }

@@ -134,7 +134,7 @@ class Pump {
   readonly #source: Socket;
   readonly #target: Socket;
   readonly #direction: Direction;
-  /** Data that waits, in order, with the time at which it is due; undefined bytes mean the end of the connection. */
+  /** The queued data, in order, with its delivery time. Undefined bytes mark the end of the connection. */
   readonly #queue: { readonly atMs: number; readonly bytes: Buffer | undefined; readonly broken: boolean }[] = [];
   #timer: NodeJS.Timeout | undefined;
 
@@ -185,7 +185,8 @@ class Pump {
 
   #end(broken: boolean): void {
     if (!broken) this.#target.end();
-    // Node cannot reset a socket during its shutdown: the socket would stay open, and the process spin when it exits.
+    // Node cannot reset a socket during its shutdown. The socket would stay open, and the process would spin when it
+    // exits.
     else if (this.#target.writableEnded && !this.#target.writableFinished) this.#target.destroy();
     else this.#target.resetAndDestroy();
     if (this.#source.destroyed) this.onEnd();
@@ -202,7 +203,7 @@ function ownerOf(port: number, pids: ReadonlyMap<number, Endpoint>): Endpoint | 
         if (readLink(`/proc/${pid}/fd/${name}`) === `socket:[${inode}]`) return endpoint;
       }
     } catch {
-      // The process has ended.
+      // The process has exited.
     }
   }
   return undefined;

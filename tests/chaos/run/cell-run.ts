@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { keepLogs } from '../../harness/logs.ts';
+import { waitUntil } from '../../harness/wait.ts';
 import type { Mutant } from '../../simulation/mutants/mutant.ts';
 import type { Cell } from '../cells.ts';
 import { checkGroups, checkNoRebalance, groupFiguresOf } from '../checker/check-groups.ts';
@@ -54,7 +56,7 @@ export interface CellRunOptions {
   readonly shim: string | undefined;
   /** Path of the library that the workload's clients use. */
   readonly library: string;
-  /** A wrong rule in all nodes. */
+  /** A mutant that is injected into all nodes. */
   readonly mutant?: Mutant | undefined;
   readonly streams?: StreamsOverrides | undefined;
 }
@@ -68,7 +70,7 @@ const recoveryMs = 3_000;
 /** If enough nodes remain, writes must resume within the session timeout plus this time. */
 const resumeSlackMs = 2_000;
 const fullIsrTimeoutMs = 60_000;
-/** Limit of C11. */
+/** The time limit of C11. */
 const unseenTimeoutMs = 30_000;
 const finalReadTimeoutMs = 60_000;
 const ackedMin = 100;
@@ -130,9 +132,9 @@ export class CellRun {
       window.fullIsrMs = await full;
       await this.#streams?.finish();
       await this.#finalRead(traffic);
-      // A complete ISR may still shrink: 1. All links stall, no write is possible, and no ISR shrinks. 2. The links
-      // heal, but TCP retransmits on some of them only after seconds. 3. A leader finds that those followers lag.
-      // Compare the logs when no follower lags.
+      // A complete ISR may still shrink. While all links stall, no write is possible and no ISR shrinks. After the
+      // links recover, TCP may take seconds to retransmit on some of them, and a leader then finds that those followers
+      // lag. The logs are therefore compared only when no follower lags.
       await cluster.refresh();
       if (window.fullIsrMs !== undefined && !this.#isFull(cluster)) {
         window.fullIsrMs = await this.#awaitFullIsr(cluster, window.toMs);
@@ -170,6 +172,7 @@ export class CellRun {
     };
     writeFileSync(join(directory, 'result.json'), JSON.stringify(result, undefined, 1));
     if (this.#violations.length === 0) rmSync(directory, { recursive: true, force: true });
+    else keepLogs(directory, undefined, '**/{node.log*,*.txt,result.json}');
     return result;
   }
 
@@ -220,7 +223,7 @@ export class CellRun {
     return cluster;
   }
 
-  /** With their numbers of partitions. */
+  /** The names and partition counts of the workload's topics. */
   get #topics(): readonly (readonly [string, number])[] {
     const { partitions, hasTransactions, hasStreams } = this.#options.cell.workload;
     const transactional = hasTransactions ? [transactionalTopics.source, transactionalTopics.copies] : [];
@@ -342,7 +345,7 @@ export class CellRun {
   async #targets(cluster: ChaosCluster): Promise<Targets> {
     const { view } = cluster;
     const known = () => (view.partition(topic, 0)?.leader ?? -1) > 0 && view.controller > 0;
-    if (!(await cluster.waitUntil(known, 20_000))) throw new Error(`no leader or controller: ${view.describe(topic)}`);
+    if (!(await waitUntil(known, 20_000))) throw new Error(`no leader or controller: ${view.describe(topic)}`);
     const leader = `broker-${view.partition(topic, 0)?.leader}`;
     const coordinatorLeader = await cluster.coordinatorLeader();
     return {
@@ -362,13 +365,13 @@ export class CellRun {
     await cluster.holdConnections(0);
     for (const control of this.#shims.values()) control.reset();
     for (const name of brokerNames) rmSync(join(cluster.directory, name, 'data', fillerName), { force: true });
-    // A process that is about to end, because an fsync failed, needs a moment.
+    // Wait for processes that are about to exit because an fsync failed.
     await delay(100);
     await Promise.all(
       cluster.nodes
         .filter((node) => !node.isUp)
         .map(async (node) => {
-          this.#note(`${node.name} restarts; it had ${node.reason}`);
+          this.#note(`${node.name} restarts; it ${node.reason}`);
           try {
             await node.start();
           } catch (error) {
@@ -385,7 +388,7 @@ export class CellRun {
   async #awaitFullIsr(cluster: ChaosCluster, healedMs: number): Promise<number | undefined> {
     await Promise.race([cluster.refresh(), delay(fullIsrTimeoutMs)]);
     const leftMs = healedMs + fullIsrTimeoutMs - monotonicMs();
-    if (await cluster.waitUntil(() => this.#isFull(cluster), leftMs)) return monotonicMs() - healedMs;
+    if (await waitUntil(() => this.#isFull(cluster), leftMs)) return monotonicMs() - healedMs;
     this.#violate(
       'liveness',
       `the ISRs were not complete ${fullIsrTimeoutMs} ms after healing: ${cluster.view.describe(topic)}`,
@@ -407,21 +410,20 @@ export class CellRun {
     await traffic.close();
   }
 
-  /** A graceful shutdown, because the logs on the disks are checked afterwards. */
+  /** Shuts the nodes down gracefully, because the logs on the disks are checked afterwards. */
   async #stop(cluster: ChaosCluster): Promise<void> {
     await delay(300);
     this.#stopMs = monotonicMs();
     this.#note('the nodes shut down');
     for (const node of cluster.nodes) {
       if (node.isUp) continue;
-      this.#violate('liveness', `${node.name} ended after all faults had ended: ${node.reason}`);
+      this.#violate('liveness', `${node.name} ${node.reason} after all faults had ended`);
     }
     for (const names of [brokerNames, coordinatorNames]) {
       const nodes = names.map((name) => cluster.node(name));
       await Promise.all(
         nodes.map(async (node) => {
-          if (node.isUp && !(await node.stop()))
-            this.#violate('liveness', `${node.name}: ${node.reason} after SIGTERM`);
+          if (node.isUp && !(await node.stop())) this.#violate('liveness', `${node.name} ${node.reason} after SIGTERM`);
         }),
       );
     }
@@ -441,9 +443,9 @@ export class CellRun {
     this.#judgeStreams();
     const figures = figuresOf(history, window);
     if (figures.acked < ackedMin) this.#violate('vacuous', `only ${figures.acked} records were acknowledged`);
-    // On a busy machine sessions expire and writes wait because processes do not run.
+    // On a busy machine, sessions expire and writes stall because processes are not scheduled.
     const slackMs = workload.clientSlackMs + Math.round(2 * this.#stalledMs);
-    // With `resumeMs`, no slack excuses writes that resume only when the fault ends.
+    // With `resumeMs`, writes must resume before the fault ends, regardless of the slack.
     const gapMaxMs =
       fault.resumeMs === undefined
         ? sessionTimeoutMs + resumeSlackMs + slackMs

@@ -13,7 +13,7 @@ import { type CellResult, type SkippedCell, summaryLine, totalLines } from './re
 /** Number of violations of a run that are printed. All are in its `result.json`. */
 const violationsShown = 10;
 
-/** Runs one cell after the other while there is time, and collects the results. */
+/** Runs the cells in sequence, up to the limits on time and number of runs, and collects the results. */
 export class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #out: OutDirectory;

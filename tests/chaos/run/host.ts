@@ -13,10 +13,10 @@ import { ProxyNetwork } from '../network/proxies.ts';
 /** The capabilities of this host, found by trying them. */
 export interface Host {
   readonly namespaces: NamespaceNetwork | undefined;
-  /** Why there are none. */
+  /** The reason why namespaces are not available. */
   readonly namespacesRefused: string;
   readonly shim: string | undefined;
-  /** Why there is none. */
+  /** The reason why the shim is not available. */
   readonly shimRefused: string;
   readonly canMount: boolean;
   readonly canLimitFiles: boolean;
@@ -38,7 +38,7 @@ export function probeHost(wanted: NetworkKind | undefined): Host {
   if (wanted === 'namespaces' && namespaces === undefined) {
     throw new UsageError(`this host does not permit network namespaces: ${namespacesRefused}`);
   }
-  // Not in the directory of the runs: LD_PRELOAD cannot contain a path with a space.
+  // The shim is not placed in the output directory, because LD_PRELOAD cannot contain a path with a space.
   const directory = mkdtempSync(join(tmpdir(), 'naru-chaos-shim-'));
   const shim = compileShim(directory);
   const close = (): void => {
@@ -82,7 +82,7 @@ export function describeHost({ namespaces, namespacesRefused, shim, shimRefused,
   ];
 }
 
-/** Why the cell cannot run on this host; undefined if it can. */
+/** Returns the reason why the cell cannot run on this host, or undefined if it can. */
 export function missing(cell: Cell, host: Host): string | undefined {
   if (cell.fault.needs.includes('shim') && host.shim === undefined) return `no preloaded shim (${host.shimRefused})`;
   if (cell.fault.needs.includes('mount') && !host.canMount) return 'mounting is not permitted';

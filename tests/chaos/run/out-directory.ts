@@ -7,8 +7,8 @@ import { isAlive, processIdentity } from '../cluster/process-identity.ts';
 const lockName = 'harness';
 
 /**
- * Directory of the report and of the files of failed runs. Only one harness uses it at a time, and the files of earlier
- * ones stay.
+ * The directory for the report and the files of failed runs. Only one harness uses it at a time, and the files of
+ * earlier runs are kept.
  */
 export class OutDirectory {
   readonly path: string;

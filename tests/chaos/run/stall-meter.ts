@@ -3,8 +3,8 @@ const tickMs = 20;
 const unnoticedMs = 30;
 
 /**
- * Measures how long this process was ready but not running, because the machine was busy. Time limits are extended by
- * this, so that a slow machine is not mistaken for a slow cluster.
+ * Measures how long this process was runnable but not scheduled because the machine was busy. Time limits are extended
+ * by this amount, so that a slow machine is not mistaken for a slow cluster.
  */
 export class StallMeter {
   readonly #timer: NodeJS.Timeout;

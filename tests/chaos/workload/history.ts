@@ -7,7 +7,7 @@ export interface History {
   /** Whether a reader may read records again. It must not skip any in either case. */
   readonly readersGoBack: boolean;
   readonly sends: readonly Send[];
-  /** In the order in which each reader got them. */
+  /** In the order in which each reader received them. */
   readonly polls: readonly Read[];
   /** Responses to ListOffsets requests for the latest offset. */
   readonly ends: readonly ListedOffset[];

@@ -185,7 +185,7 @@ class Traffic {
     let sequence = 0;
     while (!this.#stopping) {
       const due = ((monotonicMs() - began) / 1_000) * (workload.recordsPerSecond / workload.producers);
-      // Do not make up for the records of a long interruption: that would flood the cluster.
+      // Do not catch up on the records that were due during a long interruption, because that would flood the cluster.
       if (due - sequence > openSendsMax) sequence = Math.floor(due - openSendsMax / 2);
       while (sequence < due && open.count < openSendsMax) this.#send(producer, producerNumber, sequence++, open);
       await delay(tickMs);

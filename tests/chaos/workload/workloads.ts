@@ -16,13 +16,13 @@ export interface Workload {
   /** Members of a group that share the partitions, each in its own process; 0: there is no group. */
   readonly members: number;
   readonly strategy: 'range' | 'cooperative-sticky';
-  /** Further clients write, copy and read transactions, in topics of their own. */
+  /** Additional clients write, copy and read transactions in separate topics. */
   readonly hasTransactions: boolean;
   /** A Streams application reads the topic. */
   readonly hasStreams: boolean;
   /**
-   * How much longer than the session timeout writes may stop because of the client, in milliseconds: until its request
-   * times out and it finds the new leader.
+   * The milliseconds beyond the session timeout for which the client may stall writes, until its request times out and
+   * it finds the new leader.
    */
   readonly clientSlackMs: number;
   /** Records per second of all producers together. */
@@ -115,7 +115,7 @@ export const workloads = {
     consumers: 1,
     recordsPerSecond: 100,
     hasTransactions: true,
-    // Its many processes share the machine with the nodes.
+    // The many processes of this workload share the machine with the nodes.
     clientSlackMs: 2_000,
   },
   streams: {
@@ -126,7 +126,8 @@ export const workloads = {
     consumers: 0,
     recordsPerSecond: 12,
     hasStreams: true,
-    // Its processes share the machine with the nodes, and a partition gets only four records a second.
+    // The processes of this workload share the machine with the nodes, and each partition receives only four records
+    // per second.
     clientSlackMs: 3_000,
   },
   kafkajs: {

@@ -56,7 +56,7 @@ const records: Scenario = async (stage, topic) => {
     const sent = await producer.sendMany(numbers(100, 100 * i).map((value) => ({ topic, partition: 1, value })));
     if (options.acks !== 0) assert.equal(sent.at(-1)?.offset, BigInt(100 * i + 99));
   }
-  // Kafka cuts an answer at this size, also within a batch.
+  // Kafka truncates a response at this size, even within a batch.
   const read = (): Promise<string[]> => valuesOf(stage, partitions, { maxPartitionFetchBytes: 700 });
   await eventually(stage, async () => assert.deepEqual(await read(), numbers(700)));
   await using producer = stage.client.producer({ maxRequestSize: 3_000_000 });
@@ -84,7 +84,7 @@ const offsets: Scenario = async (stage, topic) => {
   assert.deepEqual(await admin.listGroupOffsets(topic), []);
 };
 
-/** A member reads alone, shares the partitions with a second one, and leaves all of them to it. */
+/** A member reads alone, shares the partitions with a second member, and then leaves the group. */
 function group(options: ConsumerOptions<string, string>): Scenario {
   return async (stage, topic) => {
     await createTopic(stage, topic, 4);
@@ -128,7 +128,7 @@ const transactions: Scenario = async (stage, topic) => {
     const added = transaction.sendOffsets([{ topic, partition: 0, offset: BigInt(i), metadata: value }], {
       groupId: topic,
     });
-    // Every third transaction is aborted while its requests are on their way.
+    // Every third transaction is aborted while its requests are in flight.
     await (i % 3 === 1 ? stage.pause(i) : Promise.all([sent, added]));
     await (i % 3 === 0 ? transaction.commit() : transaction.abort());
   }
@@ -148,7 +148,7 @@ const fencing: Scenario = async (stage, topic) => {
   assert.partialDeepStrictEqual(await admin.describeTransactions([topic]), [{ state: 'Ongoing', partitions }]);
   assert.partialDeepStrictEqual(await admin.listTransactions({ states: ['Ongoing'] }), [{ transactionalId: topic }]);
   await open.sendOffsets([{ topic, partition: 0, offset: 1n }], { groupId: topic });
-  // An offset that is not decided yet makes its reader wait.
+  // An offset fetch waits while the offset is part of an open transaction.
   const committed = consumer.committed(partitions);
   assert.equal(await Promise.race([committed, stage.pause(1_000)]), undefined);
   await next.transaction((transaction) => transaction.send({ topic, value: 'next' }));
@@ -175,7 +175,7 @@ export const scenarios = {
 
 export const scenariosSinceKafka4 = { 'group.protocol=consumer': group({ groupProtocol: 'consumer' }) };
 
-/** Only with `transaction.version=2` does a commit raise the epoch. */
+/** A commit increments the producer epoch only with `transaction.version=2`. */
 export function usesTransactionVersion(level: 1 | 2): Scenario {
   return async (stage, topic) => {
     await createTopic(stage, topic, 1);

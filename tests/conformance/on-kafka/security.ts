@@ -1,31 +1,38 @@
 import assert from 'node:assert/strict';
 import { Client, type ClientOptions } from '@naru/client';
-import { type ApacheBroker, loginMs, user } from './apache-broker.ts';
+import type { ApacheKafka } from '../../harness/apache-kafka.ts';
+import { authority, reauthenticationMs, user } from './apache-broker.ts';
 import { createTopic, type Scenario, valuesOf } from './stage.ts';
 
-export function securityScenarios({ authority, servers }: ApacheBroker): Record<string, Scenario> {
+export function securityScenarios(broker: ApacheKafka): Record<string, Scenario> {
   const ca = authority.certificate;
   const { certificate: cert, key } = authority.issue({ subject: [['CN', 'alice']] });
-  const port = { bootstrapServers: servers.SASL_SSL, ssl: { ca } };
+  const port = { bootstrapServers: broker.servers('SASL_SSL'), ssl: { ca } };
   const plain = { mechanism: 'PLAIN', ...user };
   const bearer = (validSeconds: number): ClientOptions => ({
     ...port,
     sasl: { mechanism: 'OAUTHBEARER', oauthBearerProvider: async () => unsignedToken(validSeconds) },
   });
   return {
-    'TLS with a certificate of the client': admitted({ bootstrapServers: servers.SSL, ssl: { ca, cert, key } }),
+    'TLS with a certificate of the client': admitted({
+      bootstrapServers: broker.servers('SSL'),
+      ssl: { ca, cert, key },
+    }),
     PLAIN: admitted({ ...port, sasl: plain }),
     'SCRAM, for longer than a login lasts': admitted(
       { ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-512' } },
-      loginMs,
+      reauthenticationMs,
     ),
     OAUTHBEARER: admitted(bearer(600)),
     'an expired token': refused(bearer(-600), /^AuthenticationError.*The token was of 'alice'/),
     'a wrong password': refused({ ...port, sasl: { ...plain, password: 'x' } }, /^AuthenticationError.*check the name/),
     'a mechanism that is off': refused({ ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-256' } }, /not offer SCRAM/),
     'a missing login': refused(port, /set 'sasl'/),
-    'a login where there is none': refused({ bootstrapServers: servers.PLAINTEXT, sasl: plain }, /has no logins/),
-    'missing TLS': refused({ bootstrapServers: servers.SSL }, /expects TLS/),
+    'a login where there is none': refused(
+      { bootstrapServers: broker.servers('PLAINTEXT'), sasl: plain },
+      /has no logins/,
+    ),
+    'missing TLS': refused({ bootstrapServers: broker.servers('SSL') }, /expects TLS/),
   };
 }
 

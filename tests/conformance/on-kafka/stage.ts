@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { type Client, type ConsumerOptions, serdes, type TopicPartition } from '@naru/client';
 
-/** A cluster that the SDK reaches in Kafka's protocol: Apache Kafka, or a simulated Naru. */
+/** A cluster that the SDK connects to with Kafka's protocol. It is either Apache Kafka or a simulated Naru cluster. */
 export interface Stage {
   readonly client: Client;
   pause(ms: number): Promise<void>;
 }
 
-/** Throws if it fails. `name` is free for its topics, groups and transactional ids. */
+/** Throws if the scenario fails. The scenario may use `name` for its topics, groups and transactional ids. */
 export type Scenario = (stage: Stage, name: string) => Promise<void>;
 
 export const text = { key: serdes.string(), value: serdes.string() };
@@ -35,7 +35,7 @@ export async function eventually(stage: Stage, check: () => unknown): Promise<vo
   }
 }
 
-/** The values of one partition after the other, up to their present end. */
+/** Reads the partitions one after the other, up to their current end offsets, and returns the values. */
 export async function valuesOf(
   { client }: Stage,
   partitions: readonly TopicPartition[],

@@ -12,7 +12,10 @@ import { createTopic, eventually, type Scenario } from './stage.ts';
 
 const timeoutMs = 60_000;
 
-/** Kafka names new tasks in one answer only. A member must get them although that answer is lost. */
+/**
+ * Kafka sends a new task assignment in only one response. A member must obtain the assignment even if that response is
+ * lost.
+ */
 export function lostStreamsAssignment(bootstrapServers: string): Scenario {
   return async (stage, name) => {
     const cluster = new Cluster(createClientRuntime(), parseCommonConfig({ bootstrapServers }), loggerOf(false, false));

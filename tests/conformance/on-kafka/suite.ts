@@ -1,33 +1,31 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import type { OwnSuite } from '../suite.ts';
-import { ApacheBroker } from './apache-broker.ts';
+import { startApacheBroker } from './apache-broker.ts';
 import { scenarios, scenariosSinceKafka4, usesTransactionVersion } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
 import { wordCount } from './word-count.ts';
 
-/** The SDK and Streams against a release of Apache Kafka, which they must recognize by themselves. */
+/** Tests the SDK and Streams against a release of Apache Kafka. Both must detect the type of broker automatically. */
 export function sdkOnKafka(version: string, only = /./): OwnSuite {
   return {
     name: `sdk-on-kafka-${version}`,
     runAlone: async (list) => {
-      await using broker = await ApacheBroker.install(version);
-      await broker.format();
-      await broker.start();
+      await using broker = await startApacheBroker(version);
       const isRecent = !version.startsWith('3.');
       const all = {
         ...scenarios,
         "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
-        ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.servers.PLAINTEXT) }),
+        ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.bootstrapServers) }),
         ...securityScenarios(broker),
         'Streams counts exactly once through a restart and a killed broker': wordCount(broker, 'classic'),
         ...(isRecent && { 'Streams does the same in a streams group': wordCount(broker, 'streams') }),
       };
       for (const [i, [title, scenario]] of Object.entries(all).entries()) {
         if (!only.test(title)) continue;
-        const client = new Client({ bootstrapServers: broker.servers.PLAINTEXT, logger: false });
+        const client = new Client({ bootstrapServers: broker.bootstrapServers, logger: false });
         const failure = await scenario({ client, pause }, `case${i}`).catch((error: Error) => String(error.stack));
         list.verdict(title, failure === undefined, failure ?? '');
         await client.close({ timeoutMs: 1_000 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { Streams, StreamsBuilder, serdes } from '../../../services/streams/src/index.ts';
-import type { ApacheBroker } from './apache-broker.ts';
+import type { ApacheKafka } from '../../harness/apache-kafka.ts';
 import { createTopic, eventually, numbers, type Scenario, text } from './stage.ts';
 
 type GroupProtocol = 'classic' | 'streams';
@@ -10,7 +10,7 @@ const words = numbers(12).map((number) => `word${number}`);
 const linesPerStep = 100;
 
 /** Two instances count words exactly once, while one of them restarts and the broker is killed. */
-export function wordCount(broker: ApacheBroker, groupProtocol: GroupProtocol): Scenario {
+export function wordCount(broker: ApacheKafka, groupProtocol: GroupProtocol): Scenario {
   return async (stage, name) => {
     await createTopic(stage, `${name}-lines`, 4);
     await using producer = stage.client.producer({ deliveryTimeoutMs: 300_000 });
@@ -66,7 +66,7 @@ export function wordCount(broker: ApacheBroker, groupProtocol: GroupProtocol): S
       await untilShared();
       await countDuring(() => start('a'));
       await untilShared();
-      await countDuring(() => broker.kill().then(() => broker.start()));
+      await countDuring(() => broker.restart());
       await countDuring(async () => instances.get('a')?.close());
     } finally {
       await Promise.allSettled([...instances.values()].map((app) => app.close()));
@@ -74,7 +74,7 @@ export function wordCount(broker: ApacheBroker, groupProtocol: GroupProtocol): S
   };
 }
 
-function instanceOf(broker: ApacheBroker, name: string, id: string, groupProtocol: GroupProtocol): Streams {
+function instanceOf(broker: ApacheKafka, name: string, id: string, groupProtocol: GroupProtocol): Streams {
   const builder = new StreamsBuilder();
   builder
     .stream(`${name}-lines`, text)
@@ -85,7 +85,7 @@ function instanceOf(broker: ApacheBroker, name: string, id: string, groupProtoco
     .to(`${name}-counts`);
   return new Streams(builder.build(), {
     applicationId: name,
-    bootstrapServers: broker.servers.PLAINTEXT,
+    bootstrapServers: broker.bootstrapServers,
     groupProtocol,
     stateDir: join(broker.directory, name, id),
     logger: false,

@@ -1,14 +1,17 @@
 import { pathToFileURL } from 'node:url';
 
-/** How a client reaches a listener and proves who it is. The drivers make the settings of their clients from it. */
+/**
+ * How a client connects to a listener and authenticates. Each driver derives its client's settings from this
+ * description.
+ */
 export interface Access {
   readonly protocol: 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL';
-  /** Path of the authority that signed the broker's certificate, PEM. */
+  /** The path of the CA certificate that signed the broker's certificate, in PEM format. */
   readonly ca?: string;
   /** Paths of the client's certificate and key, PEM. */
   readonly certificate?: string;
   readonly key?: string;
-  /** Path of a file with both, as Java's clients want it. */
+  /** The path of a file with both the certificate and the key, as Java clients require. */
   readonly keystore?: string;
   readonly mechanism?: Mechanism;
   readonly username?: string;

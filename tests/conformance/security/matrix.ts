@@ -7,7 +7,7 @@ import type { Access } from './access.ts';
 import { checkRefusals } from './refusals.ts';
 import { type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';
 
-/** So many clients run at the same time. */
+/** The number of clients that run concurrently. */
 const clientsAtOnce = 3;
 
 interface Job {
@@ -16,20 +16,21 @@ interface Job {
 }
 
 /**
- * Clients on each kind of listener, with each mechanism: they write, and read in a group. The first suite has every
- * client and every mechanism at least once, for runs with little time. The second one has all other combinations.
+ * Tests clients on each type of listener and with each SASL mechanism. Each client produces records and consumes them
+ * in a group. The first suite covers every client and every mechanism at least once. The second suite covers all other
+ * combinations.
  */
 export function securityMatrix(
   clients: readonly ThirdPartyClient[],
   refused: readonly ThirdPartyClient[],
 ): readonly [OwnSuite, OwnSuite] {
-  type Choice = (access: number, client: number, accesses: number) => boolean;
-  const suite = (name: string, isChosen: Choice, tried: readonly ThirdPartyClient[] = []): OwnSuite => ({
+  const suite = (name: string, isSample: boolean, tried: readonly ThirdPartyClient[] = []): OwnSuite => ({
     name,
     runAlone: async (list) => {
       await using cluster = await startSecuredCluster();
       const jobs = clients.map((client, row) => {
-        const accesses = cluster.accesses.filter((_, column, { length }) => isChosen(column, row, length));
+        const isInSample = (column: number): boolean => column % clients.length === row % cluster.accesses.length;
+        const accesses = cluster.accesses.filter((_, column) => isInSample(column) === isSample);
         return { client, accesses };
       });
       const working = Array.from({ length: clientsAtOnce }, () => work(jobs, cluster, list));
@@ -37,14 +38,13 @@ export function securityMatrix(
       return '';
     },
   });
-  const first = suite('security', (column, row, columns) => column === row % columns, refused);
-  return [first, suite('security-matrix', (column, row, columns) => column !== row % columns)];
+  return [suite('security', true, refused), suite('security-matrix', false)];
 }
 
 async function work(jobs: Job[], cluster: SecuredCluster, list: CheckList): Promise<void> {
   for (let job = jobs.shift(); job !== undefined; job = jobs.shift()) {
     const { name } = job.client;
-    // The others continue.
+    // A failure does not stop the other clients.
     await examine(job, cluster, list).catch((error: Error) => list.verdict(name, false, error.message));
   }
 }
@@ -75,7 +75,7 @@ async function tryRefusals(client: ThirdPartyClient, cluster: SecuredCluster, li
   if (prepared !== undefined) await checkRefusals(client.name, prepared, cluster, list);
 }
 
-/** Undefined if the client is not available, which is recorded. */
+/** Returns undefined, and records the reason, if the client is not available. */
 async function prepare(client: ThirdPartyClient, list: CheckList): Promise<PreparedClient | undefined> {
   try {
     return await client.prepare();

@@ -3,10 +3,10 @@ import type { Command, PreparedClient } from '../third-party-client.ts';
 import type { Access } from './access.ts';
 import type { SecuredCluster } from './secured-cluster.ts';
 
-/** What a broker tells every client whose user or password is wrong. */
+/** The error that a broker returns for an unknown user or a wrong password. */
 const refused = /Authentication failed: unknown user, wrong password/;
 
-/** Clients that cannot prove who they are get an error instead of trying again until a timeout. */
+/** A client that fails to authenticate receives an error instead of retrying until a timeout. */
 export async function checkRefusals(
   name: string,
   client: PreparedClient,

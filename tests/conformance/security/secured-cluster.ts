@@ -13,12 +13,12 @@ import type { Access } from './access.ts';
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 type Protocol = (typeof protocols)[number];
 
-/** Commas, equals signs and letters beyond ASCII are where clients and brokers could differ. */
+/** Clients and brokers are most likely to disagree about commas, equals signs and non-ASCII letters. */
 const user = { username: 'alice', password: 'pä=s,s wörd' };
 
 /**
- * Who a client is on each listener. It may use only the topics and groups that begin with the name of the protocol, so
- * a client that the broker takes for another user can do nothing.
+ * The principal of a client on each listener. Each principal may use only the topics and groups whose names begin with
+ * the protocol name, so a client that the broker maps to the wrong principal has no permissions.
  */
 const principals: Readonly<Record<Protocol, string>> = {
   PLAINTEXT: 'User:ANONYMOUS',
@@ -27,9 +27,9 @@ const principals: Readonly<Record<Protocol, string>> = {
   SASL_SSL: `User:${user.username}`,
 };
 
-/** A broker with a listener for each protocol, as `naru cluster start --secure` sets it up otherwise. */
+/** A broker with a listener for each protocol. Its other settings are those of `naru cluster start --secure`. */
 export interface SecuredCluster extends AsyncDisposable {
-  /** Logged in as a super user. */
+  /** A client that is authenticated as a super user. */
   readonly sdk: Client;
   readonly servers: Readonly<Record<Protocol, string>>;
   /** All ways in which a client can connect. */
@@ -95,7 +95,7 @@ export async function startSecuredCluster(): Promise<SecuredCluster> {
   };
 }
 
-/** The first six are of all kinds. All other suites use PLAINTEXT. */
+/** The first six entries cover every kind of access. PLAINTEXT is covered by all other suites. */
 function accessesOf(ca: string, identity: Pick<Access, 'certificate' | 'key' | 'keystore'>, token: string): Access[] {
   const bearer = { token, mechanism: 'OAUTHBEARER' } as const;
   const scram256 = { ...user, mechanism: 'SCRAM-SHA-256' } as const;
@@ -115,7 +115,7 @@ function accessesOf(ca: string, identity: Pick<Access, 'certificate' | 'key' | '
   ];
 }
 
-/** Adds the user, and gives each principal its rights. */
+/** Creates the user and grants each principal its permissions. */
 async function admit(sdk: Client): Promise<void> {
   await using admin = sdk.admin();
   const { username, password } = user;

@@ -12,7 +12,10 @@ const acls = ['kafka-acls.sh', 'org.apache.kafka.tools.AclCommand'] as const;
 
 type Tool = readonly [script: string, mainClass: string];
 
-/** In this order. Both tools get the same arguments, except that NAME is another name for each. */
+/**
+ * The commands run in this order. Both tools receive the same arguments, except that NAME is replaced by a different
+ * name for each tool.
+ */
 const commands: readonly (readonly [tool: Tool, argv: string])[] = [
   [topics, '--create --topic NAME --partitions 2 --config retention.ms=3600000'],
   [topics, '--describe --topic NAME'],
@@ -33,7 +36,7 @@ const commands: readonly (readonly [tool: Tool, argv: string])[] = [
   [topics, '--describe --topic NAME'],
 ];
 
-/** Apache Kafka's own administration tools on a secured listener print what ours print. */
+/** Checks that Apache Kafka's administration tools print the same output on a secured listener as Naru's tools. */
 export function securityTools(release: KafkaRelease): OwnSuite {
   return {
     name: `security-tools-${release.version}`,
@@ -66,8 +69,8 @@ async function askOurs(cluster: SecuredCluster, tool: Tool, argv: string): Promi
 }
 
 /**
- * Without what differs between two runs of the same tool: names, ids, and the order of sets. What is refused by one
- * must be refused by the other, each in its own words.
+ * Removes the parts of the output that differ between two runs of the same tool: names, ids and the order of sets. Both
+ * tools must reject the same commands, but their error messages may differ.
  */
 function comparable({ status, stdout }: Output, name: string): string {
   if (status !== 0) return `refused with status ${status}`;

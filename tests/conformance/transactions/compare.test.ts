@@ -10,11 +10,11 @@ test('a copy may mix the keys, and add to the values', () => {
 });
 
 test.each([
-  ['a lost record', input.slice(1), ['1 missing (0)']],
-  ['a repeated record', [...input, record('k1', '3')], ['1 twice (3)']],
-  ['an aborted record', [...input, record('k0', '2 aborted')], ['1 foreign (2 aborted)']],
-  ['a record that was never written', [...input, record('k0', '6')], ['1 foreign (6)']],
-  ['another order of a key', [...input.slice(2), ...input.slice(0, 2)], ['2 disordered (0, 1)']],
+  ['a lost record', input.slice(1), ['1 lost: 0']],
+  ['a repeated record', [...input, record('k1', '3')], ['1 duplicated: 3']],
+  ['an aborted record', [...input, record('k0', '2 aborted')], ['1 foreign: 2 aborted']],
+  ['a record that was never written', [...input, record('k0', '6')], ['1 foreign: 6']],
+  ['another order of a key', [...input.slice(2), ...input.slice(0, 2)], ['2 reordered: 0, 1']],
 ])('finds %s', (_, output, expected) => {
   expect(differences(input, output)).toEqual(expected);
 });

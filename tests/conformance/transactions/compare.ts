@@ -1,27 +1,25 @@
 import type { ConsumerRecord } from '@naru/client';
+import { describeFaults, judgeDelivery } from '../../harness/delivery.ts';
 import { numberOf } from './records.ts';
 
 type Keyed = Pick<ConsumerRecord, 'key' | 'value'>;
 
-/**
- * Compares a copy with its input: every record once, in the order of its key. Returns what is wrong, with a few
- * examples of each kind.
- */
+/** Returns the differences between a copy and its input. The copy must have each record once, in the order of its key. */
 export function differences(input: readonly Keyed[], output: readonly Keyed[]): readonly string[] {
-  const expected = new Set(input.map(numberOf));
-  const found = new Set<number>();
-  const last = new Map<string, number>();
-  const wrong = { twice: [] as string[], foreign: [] as string[], disordered: [] as string[] };
-  for (const record of output) {
-    const [key, number] = [String(record.key), numberOf(record)];
-    if (!expected.has(number) || String(record.value).includes('aborted')) wrong.foreign.push(String(record.value));
-    else if (found.has(number)) wrong.twice.push(String(number));
-    else if (number < (last.get(key) ?? -1)) wrong.disordered.push(String(number));
-    found.add(number);
-    last.set(key, Math.max(number, last.get(key) ?? -1));
-  }
-  const missing = [...expected].filter((number) => !found.has(number)).map(String);
-  return Object.entries({ missing, ...wrong })
-    .filter(([, numbers]) => numbers.length > 0)
-    .map(([kind, numbers]) => `${numbers.length} ${kind} (${numbers.slice(0, 5).join(', ')})`);
+  const idOf = (record: Keyed): string => String(numberOf(record));
+  const expected = new Set(input.map(idOf));
+  const { own = [], foreign = [] } = Object.groupBy(output, (record) =>
+    expected.has(idOf(record)) && !String(record.value).includes('aborted') ? 'own' : 'foreign',
+  );
+  const { lost, duplicated, reordered } = judgeDelivery(expected, own, (record) => ({
+    id: idOf(record),
+    stream: String(record.key),
+    sequence: numberOf(record),
+  }));
+  return describeFaults({
+    lost,
+    duplicated: duplicated.map(idOf),
+    reordered: reordered.map(idOf),
+    foreign: foreign.map(({ value }) => String(value)),
+  });
 }

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConsumerRecord, TopicPartition } from '@naru/client';
+import { keepLogs } from '../../harness/logs.ts';
 import type { CheckList } from '../check-list.ts';
 import { differences } from './compare.ts';
 import { Copier, type CopierProgram } from './copier.ts';
@@ -15,7 +16,7 @@ const partitions = 4;
 const recordsEach = 100;
 /** The first transaction waits for the clients to start, and for the internal topics. */
 const startMsMax = 60_000;
-/** Clients wait 3 s for an answer, but those of Kafka Streams try a stopped broker one after the other, many times. */
+/** The request timeout is 3 s, but the clients of Kafka Streams each retry a stopped broker many times in sequence. */
 const patienceMs = 60_000;
 const wholeMsMax = 60_000;
 
@@ -42,6 +43,7 @@ export async function copyThroughFaults(run: CopyRun, list: CheckList): Promise<
   const directory = mkdtempSync(join(tmpdir(), 'naru-transactions-'));
   await copyIn(directory, run, list).catch((error: Error) => list.verdict('runs to its end', false, `${error.stack}`));
   const hasFailed = list.checks.some(({ outcome }) => outcome.kind === 'failed');
+  if (hasFailed) keepLogs(directory, undefined, '**/{node.log*,*.txt}');
   if (hasFailed) console.error(`The logs of this run are in ${directory}`);
   else if (process.env.NARU_CONFORMANCE_KEEP === undefined) rmSync(directory, { recursive: true, force: true });
 }
@@ -69,7 +71,9 @@ async function copyIn(parent: string, run: CopyRun, list: CheckList): Promise<vo
   await compareTopics(cluster, run, list);
 }
 
-/** Ends with the first fault that the copy does not survive, because the others would take their whole time, too. */
+/**
+ * Stops at the first fault that the copy does not survive, because each later fault would also run into its timeout.
+ */
 async function goThrough(faults: readonly Fault[], copying: Copying): Promise<void> {
   const { progress, targets, list } = copying;
   const isCopying = await progress.reaches(recordsEach, startMsMax);

@@ -8,7 +8,7 @@ export interface FaultTargets {
   readonly group: string;
 }
 
-/** Something that happens while records are copied. The copy has to go on before it ends. */
+/** A fault that is injected while records are copied. The copy must resume before the fault ends. */
 export interface Fault {
   readonly name: string;
   begin(targets: FaultTargets): Promise<number>;
@@ -67,7 +67,7 @@ export const memberFaults: readonly Fault[] = [
     end: async ({ copiers }) => copiers[1]?.signal('SIGCONT'),
   },
   {
-    // As if their sessions had expired, but at once: they learn it in the middle of a transaction.
+    // This acts like an immediate session expiry. The members detect it in the middle of a transaction.
     name: 'all members are removed from the group',
     begin: async ({ cluster, group }) => {
       await cluster.sdk.admin().removeMembersFromConsumerGroup(group);
@@ -77,7 +77,9 @@ export const memberFaults: readonly Fault[] = [
   },
 ];
 
-/** For clients that cannot be told apart after a rebalance: one member, which continues its own transactional id. */
+/**
+ * Faults for clients that cannot be fenced after a rebalance. A single member restarts with the same transactional id.
+ */
 export const onlyMemberFaults: readonly Fault[] = [
   {
     name: 'the copying process is killed and started again',

@@ -2,8 +2,9 @@ import { Client } from '@naru/client';
 import { brokerCount, ChaosCluster, endpoints, proxiedPorts } from '../../chaos/cluster/chaos-cluster.ts';
 import { type Endpoint, observer } from '../../chaos/network/network.ts';
 import { ProxyNetwork } from '../../chaos/network/proxies.ts';
+import { waitUntil } from '../../harness/wait.ts';
 
-/** Members that fail are noticed soon. */
+/** The session timeout is short, so that failed members are detected quickly. */
 export const groupSessionMs = 3_000;
 
 /** Real processes that can be killed, paused and cut off, behind the proxies of the chaos tests. */
@@ -87,12 +88,12 @@ export class FaultyCluster implements AsyncDisposable {
     this.#network.heal();
   }
 
-  /** Returns whether all partitions got all their replicas back. */
+  /** Returns whether all replicas of all partitions rejoined the ISR in time. */
   async isWhole(timeoutMs: number): Promise<boolean> {
     const { view } = this.#cluster;
     const topics = new Set(view.changes.flatMap((change) => (change.kind === 'partition' ? [change.topic] : [])));
     const isFull = (topic: string) => view.isFull(topic, view.partitionsOf(topic).length, brokerCount);
-    return this.#cluster.waitUntil(() => [...topics].every(isFull), timeoutMs);
+    return waitUntil(() => [...topics].every(isFull), timeoutMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

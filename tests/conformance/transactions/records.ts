@@ -3,7 +3,7 @@ import type { Client, ConsumerRecord, Producer, TopicPartition } from '@naru/cli
 const keys = 20;
 const pauseMs = 20;
 const recordsPerPause = 4;
-/** More than what must be copied during a fault. */
+/** Larger than the number of records that must be copied during a fault. */
 const aheadMax = 200;
 const lookMs = 20;
 const emptyPollsMax = 60;
@@ -31,7 +31,7 @@ export class NumberedInput {
     return this.#count;
   }
 
-  /** Writes what is pending. Returns the errors of records that could not be written. */
+  /** Flushes pending records. Returns the errors of records that could not be written. */
   async end(): Promise<readonly string[]> {
     clearInterval(this.#timer);
     await this.#producer.flush();
@@ -54,7 +54,7 @@ export function numberOf({ value }: Pick<ConsumerRecord, 'value'>): number {
   return Number.parseInt(String(value), 10);
 }
 
-/** Follows the committed records of the output, to know how far the copy is. */
+/** Reads the committed output to track the progress of the copy. */
 export class CopyProgress {
   readonly #seen = new Set<number>();
   readonly #done = new AbortController();
@@ -82,7 +82,7 @@ export class CopyProgress {
 
   /**
    * Waits until every record before this number has been copied. Returns false if nothing was copied for `pauseMsMax`.
-   * The time in which this process does not run itself does not count.
+   * Time in which this process was not scheduled is not counted.
    */
   async reaches(number: number, pauseMsMax: number): Promise<boolean> {
     for (let [pausedMs, before] = [0, this.#next]; this.#next < number; pausedMs += lookMs) {

@@ -11,7 +11,10 @@ import { numberOf } from './records.ts';
 
 const drivers = join(import.meta.dirname, '..', 'drivers');
 const javaOptions = ['-Xmx256m', '-XX:TieredStopAtLevel=1'];
-/** The group gives the partitions of a failed member to the other one, whose commits it can tell apart (KIP-447). */
+/**
+ * The group reassigns the partitions of a failed member to the other member and fences the failed member's commits
+ * (KIP-447).
+ */
 const twoMembers = { members: 2, faults: [...brokerFaults, ...memberFaults] };
 const oneMember = { members: 1, faults: [...brokerFaults, ...onlyMemberFaults] };
 
@@ -25,7 +28,7 @@ export function transactionalJava(release: KafkaRelease): OwnSuite {
   return suite(`java-${release.version}`, twoMembers, () => javaProgram(release, 'TransactionalCopy'));
 }
 
-/** Does not send the generation of its member with the offsets. */
+/** KafkaJS does not send the member's generation with transactional offset commits. */
 export const transactionalKafkaJs = suite('kafkajs', oneMember, async () => ({
   command: [process.execPath, join(drivers, 'watchdog.mjs'), join(drivers, 'transactions_kafkajs.mjs')],
   env: { CONFORMANCE_MODULES: await npmPackages('kafkajs', ['kafkajs', 'kafkajs-snappy']) },

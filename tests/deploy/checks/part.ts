@@ -1,10 +1,11 @@
 /**
- * What can be judged without a cluster: playbooks, shell scripts and systemd units, by the tools of their own fields.
- * Any output of `systemd-analyze verify` is a failure: it reports an unknown setting but exits with 0.
+ * Static checks of playbooks, shell scripts and systemd units with their standard linters. Any output of
+ * `systemd-analyze verify` is a failure, because that command exits with status 0 when it reports an unknown setting.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Output, run } from '../../harness/processes.ts';
+import { isInstalled, type Output, run } from '../../harness/processes.ts';
 import type { Part, Results } from '../part.ts';
 import { verifyUnits } from './units.ts';
 
@@ -45,7 +46,7 @@ async function checkPlaybooks(results: Results): Promise<void> {
     results.skip('ansible-playbook --syntax-check', 'it is not installed');
   }
   if (await isInstalled('ansible-lint')) {
-    // The playbooks import one another, so that one process has less to do than one for each.
+    // The playbooks import one another, so one process for all of them is faster than one process for each.
     const linted = await run('ansible-lint', ['--offline', '--nocolor', '-q', ...playbooks], options);
     report(results, 'ansible-lint', playbooks, linted);
   } else {
@@ -62,10 +63,6 @@ function report(results: Results, tool: string, files: readonly string[], { stat
   const output = `${stdout}${stderr}`.trim().split('\n').slice(0, linesMax).join('\n');
   const isGood = status === 0 && files.length > 0;
   results.check(`${tool} accepts ${files.length} files`, isGood, files.length === 0 ? 'there are none' : output);
-}
-
-async function isInstalled(tool: string): Promise<boolean> {
-  return (await run('sh', ['-c', 'command -v "$0"', tool])).status === 0;
 }
 
 function isPlaybook(path: string): boolean {

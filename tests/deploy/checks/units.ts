@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { run } from '../../harness/processes.ts';
 
-/** Where systemd's own units are, to which the others refer. */
+/** The directory of systemd's own units, which Naru's units refer to. */
 const systemUnits = '/usr/lib/systemd/system';
 
 /**
- * Lets systemd judge units as on a host on which they are installed: in a root directory of their own, in which the
- * programs that they start exist. Returns each unit with what it printed; nothing if the unit is valid.
+ * Verifies units with systemd in a separate root directory that contains the programs that the units start, as on a
+ * real host. Returns each unit with the output for it, which is empty if the unit is valid.
  */
 export async function verifyUnits(files: readonly string[]): Promise<[unit: string, output: string][]> {
   const root = mkdtempSync(join(tmpdir(), 'naru-units-'));
@@ -23,7 +23,7 @@ export async function verifyUnits(files: readonly string[]): Promise<[unit: stri
     }
     const outputs: [string, string][] = [];
     for (const unit of files.map((file) => basename(file))) {
-      // A template is judged by one of its instances.
+      // A template is verified through one of its instances.
       const argv = [`--root=${root}`, 'verify', unit.replace('@.', '@1.')];
       const { stdout, stderr } = await run('systemd-analyze', argv);
       outputs.push([unit, `${stdout}${stderr}`.replaceAll(root, '').trim()]);

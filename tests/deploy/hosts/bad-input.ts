@@ -5,13 +5,16 @@ import type { Inventory } from './playbooks.ts';
 interface BadInput {
   readonly what: string;
   readonly inventory: (cluster: Cluster) => Partial<Inventory>;
-  /** What the message must name: the cause, and what to change. */
+  /** The message must name the cause and the fix. */
   readonly message: RegExp;
 }
 
 const variables = (values: Record<string, string | undefined>) => () => ({ variables: values });
 
-/** For hosts that are in use. Only a version that they do not have yet is compared with its checksum. */
+/**
+ * These inputs are applied to hosts that are in use. The checksum is verified only for a version that the hosts do not
+ * have yet.
+ */
 const badInputs: readonly BadInput[] = [
   {
     what: 'an even number of coordinators',
@@ -52,7 +55,7 @@ const badInputs: readonly BadInput[] = [
   },
 ];
 
-/** Each must stop the playbook before it has changed anything on a host. */
+/** Each invalid input must stop the playbook before it changes anything on a host. */
 export async function refuseBadInput(cluster: Cluster, form: Form, results: Results): Promise<void> {
   for (const host of cluster.hosts) {
     await host.ssh(

@@ -7,7 +7,7 @@ import { type Output, run } from '../../harness/processes.ts';
 
 const script = join(import.meta.dirname, '..', '..', '..', 'deploy', 'certificates.sh');
 const folder = mkdtempSync(join(tmpdir(), 'naru-certificates-'));
-/** Made once; each test changes a copy. */
+/** The folder is created once, and each test modifies a copy. */
 const original = join(folder, 'a folder with $ and #');
 const names = ['broker-1=logs-1.example.com,10.0.0.1', 'operator'];
 let copies = 0;

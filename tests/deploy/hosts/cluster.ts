@@ -8,7 +8,7 @@ import type { Releases } from './releases.ts';
 const bin = join(import.meta.dirname, '..', '..', '..', 'bin');
 const settleMs = 120_000;
 
-/** With TLS and a login, or without both. */
+/** `secure` uses TLS and authentication, and `plaintext` uses neither. */
 export type Access = 'secure' | 'plaintext';
 
 /** Three hosts, each with a coordinator and a broker, which the playbooks set up. */
@@ -27,7 +27,10 @@ export class Cluster {
     this.#version = version;
   }
 
-  /** How clients connect: as an operator's tools do, with the file that the playbooks write beside the inventory. */
+  /**
+   * Returns the connection arguments for tools. Like an operator, the test uses the file that the playbooks write next
+   * to the inventory.
+   */
   connection(access: Access): string[] {
     const port = access === 'secure' ? 9094 : 9092;
     const servers = this.hosts.map(({ name }) => `${name}:${port}`).join(',');
@@ -40,7 +43,10 @@ export class Cluster {
     return { coordinators: this.hosts, brokers: this.hosts, ...changes, variables };
   }
 
-  /** Runs a playbook that must succeed. Throws otherwise: what follows would judge another cluster. */
+  /**
+   * Runs a playbook that must succeed. Throws otherwise, because the subsequent checks would test a cluster in an
+   * unexpected state.
+   */
   async play(name: string, ...argv: string[]): Promise<Played> {
     const played = await this.#playbooks.play(name, this.inventory(), ...argv);
     const { seconds, changed, reason, isGood } = played;
@@ -50,7 +56,7 @@ export class Cluster {
     return played;
   }
 
-  /** Runs a playbook that must refuse an inventory. */
+  /** Runs a playbook that must reject the inventory. */
   refuse(name: string, changes: Partial<Inventory>): Promise<Played> {
     return this.#playbooks.play(name, this.inventory(changes));
   }

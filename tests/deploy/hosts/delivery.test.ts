@@ -22,18 +22,14 @@ test('a value that was written without an acknowledgement may be there', () => {
 });
 
 test.each<[string, Partial<Delivery>, string]>([
-  ['a failed write', { failures: ['timeout'] }, '1 writes failed, the first one: timeout'],
-  ['a lost value', { read: [record(0), record(2)] }, '1 acknowledged values are lost, the first one: 1'],
+  ['a failed write', { failures: ['timeout'] }, '1 failed: timeout'],
+  ['a lost value', { read: [record(0), record(2)] }, '1 lost: 1'],
   [
     'a value at two offsets',
     { read: [record(0), record(1), record(2), record(1, 0, 3)] },
-    '1 values were read again, the first one: 1 (partition 0, offset 3)',
+    '1 duplicated: 1 (partition 0, offset 3)',
   ],
-  [
-    'a wrong order',
-    { read: [record(1), record(0), record(2)] },
-    '1 values came after later ones, the first one: 0 (partition 0, offset 0)',
-  ],
+  ['a wrong order', { read: [record(1), record(0), record(2)] }, '1 reordered: 0 (partition 0, offset 0)'],
   ['no load at all', { acknowledged: new Set() }, 'nothing was acknowledged'],
 ])('%s is found', (_, changes, fault) => {
   expect(faultsOf(stream(changes))).toEqual([fault]);

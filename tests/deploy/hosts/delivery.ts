@@ -1,46 +1,33 @@
-/** A record as a consumer got it. */
+import { describeFaults, judgeDelivery } from '../../harness/delivery.ts';
+
+/** A record as a consumer received it. */
 export interface Delivered {
   readonly partition: number;
   readonly offset: number;
   readonly value: string;
 }
 
-/** What the clients saw of a stream of increasing numbers. */
+/** The clients' view of a stream of increasing numbers. */
 export interface Delivery {
   /** Values whose write was acknowledged. */
   readonly acknowledged: ReadonlySet<string>;
-  /** What the producer reported about values whose write failed. */
+  /** The producer's errors for values whose write failed. */
   readonly failures: readonly string[];
-  /** In the order in which the consumer got them. */
+  /** In the order in which the consumer received them. */
   readonly read: readonly Delivered[];
 }
 
-/**
- * Everything that a cluster must not do to a stream, with an example each: no write may fail, every acknowledged value
- * is read exactly once, and the values of a partition come in the order in which they were sent.
- */
+/** Returns the faults of a delivery. No write may fail, and each partition must deliver its values once and in order. */
 export function faultsOf({ acknowledged, failures, read }: Delivery): string[] {
-  const seen = new Set<string>();
-  const repeated: string[] = [];
-  const disordered: string[] = [];
-  const last = new Map<number, number>();
-  for (const { partition, offset, value } of read) {
-    const where = `${value} (partition ${partition}, offset ${offset})`;
-    if (seen.has(value)) repeated.push(where);
-    else if (Number(value) < (last.get(partition) ?? -1)) disordered.push(where);
-    seen.add(value);
-    last.set(partition, Number(value));
-  }
-  const lost = [...acknowledged].filter((value) => !seen.has(value));
+  const { lost, duplicated, reordered } = judgeDelivery(acknowledged, read, ({ partition, value }) => ({
+    id: value,
+    stream: partition,
+    sequence: Number(value),
+  }));
+  const place = ({ partition, offset, value }: Delivered): string =>
+    `${value} (partition ${partition}, offset ${offset})`;
   return [
-    ...counted('writes failed', failures),
-    ...counted('acknowledged values are lost', lost),
-    ...counted('values were read again', repeated),
-    ...counted('values came after later ones', disordered),
+    ...describeFaults({ failed: failures, lost, duplicated: duplicated.map(place), reordered: reordered.map(place) }),
     ...(acknowledged.size === 0 ? ['nothing was acknowledged'] : []),
   ];
-}
-
-function counted(what: string, examples: readonly string[]): string[] {
-  return examples.length === 0 ? [] : [`${examples.length} ${what}, the first one: ${examples[0]}`];
 }

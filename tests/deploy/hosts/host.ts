@@ -5,14 +5,14 @@ import { controlAddress, type Running, type World } from './world.ts';
 
 const starter = join(import.meta.dirname, 'start-host.sh');
 
-/** What all hosts of a run share. */
+/** The environment that all hosts of a run share. */
 export interface Site {
   readonly world: World;
   /** Root directory of a fresh host. */
   readonly image: string;
-  /** The private key that opens them, made for this run. */
+  /** The private SSH key for the hosts, which is generated for this run. */
   readonly key: string;
-  /** Number of hosts; they know one another by name. */
+  /** The number of hosts. The hosts can resolve each other's names. */
   readonly size: number;
 }
 
@@ -24,10 +24,10 @@ export async function openSite(world: World, image: string, size: number): Promi
   const names = Array.from({ length: size }, (_, index) => `${addressOf(index + 1)} ${nameOf(index + 1)}`);
   const hosts = join(world.folder, 'hosts');
   writeFileSync(hosts, ['127.0.0.1 localhost', ...names, ''].join('\n'));
-  // Clients and Ansible outside of the hosts find them by the same names.
+  // Clients and Ansible, which run outside the hosts, resolve the same names.
   await world.must('mount', '--bind', hosts, '/etc/hosts');
   await world.must('mkdir', join(world.folder, 'machines'));
-  // In memory, and gone with the world.
+  // The hosts' files are kept in memory and disappear with the namespaces.
   await world.must('mount', '-t', 'tmpfs', 'naru', join(world.folder, 'machines'));
   return site;
 }
@@ -40,7 +40,7 @@ function nameOf(number: number): string {
   return `naru-${number}.test`;
 }
 
-/** Options of ssh for hosts that exist for minutes. */
+/** The ssh options for short-lived hosts. */
 export function sshOptions({ world, key }: Site): string[] {
   const options = {
     IdentityFile: key,
@@ -56,7 +56,7 @@ export function sshOptions({ world, key }: Site): string[] {
   return Object.entries(options).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
 }
 
-/** A Debian host with systemd and sshd, as a cloud would give it. */
+/** A Debian host with systemd and sshd, similar to a cloud instance. */
 export class Host {
   readonly name: string;
   readonly address: string;
@@ -71,7 +71,7 @@ export class Host {
     this.#folder = join(site.world.folder, 'machines', this.name);
   }
 
-  /** Resolves when it accepts logins and systemd has started everything. Throws if that takes too long. */
+  /** Resolves when the host accepts SSH connections and systemd has started all units. Throws after a timeout. */
   async start(): Promise<void> {
     const { world, image, key } = this.#site;
     await world.must('mkdir', '-p', this.#folder);
@@ -83,17 +83,18 @@ export class Host {
     if (status !== 0) throw new Error(`${this.name} does not start: ${lastLine(stdout || stderr)}`);
   }
 
-  /** Turns it off without warning. Its files are kept. */
+  /** Powers the host off without warning. Its files are kept. */
   async powerOff(): Promise<void> {
-    // Its first process, with which all others end. Those of the host outlive systemd-nspawn.
+    // Killing the host's init process terminates all its other processes. They would survive if only systemd-nspawn
+    // were killed.
     await this.#site.world.must('sh', '-c', 'pkill -KILL --parent "$(cat "$0/pid")"', this.#folder);
     await this.#machine?.stop();
-    // Kept connections, also those of Ansible, which uses the name.
+    // Close persistent SSH connections, including those of Ansible, which connects by name.
     for (const host of [this.address, this.name])
       await this.#site.world.run(['ssh', ...sshOptions(this.#site), '-O', 'exit', `admin@${host}`]);
   }
 
-  /** A new machine with the old name and address, which has nothing but Debian. */
+  /** Replaces the host with a fresh Debian installation that has the same name and address. */
   async replace(): Promise<void> {
     await this.powerOff();
     await this.#site.world.must('umount', join(this.#folder, 'root'));

@@ -3,16 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lastLine, run } from '../../harness/processes.ts';
 
-/** What takes long to make is kept here for the next run, outside the project. */
+/** Slow build results are cached here, outside the project, for the next run. */
 export const cache = process.env.NARU_DEPLOY_CACHE ?? join(tmpdir(), 'naru-deploy');
 const timeoutMs = 600_000;
 
-/** What an image of Debian for virtual machines has, as far as the playbooks, the hosts and Node need it. */
+/** The packages of a Debian cloud image that the playbooks, the hosts and Node.js require. */
 const packages = ['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'python3', 'sudo', 'iproute2', 'libstdc++6'];
 
 /**
- * $0 is the folder, $1 the packages, which come from where this machine gets its own. Unpacked in memory: thousands of
- * small files take a disk most of the time. With the namespaces everything ends that is mounted and started meanwhile.
+ * $0 is the folder, and $1 lists the packages, which are installed from this machine's package sources. The image is
+ * unpacked in memory, because writing thousands of small files would dominate the time. All mounts and processes of the
+ * build are removed with its namespaces.
  */
 const build = `
   set -eu
@@ -29,8 +30,8 @@ const build = `
   mv "$0.copied" "$0"`;
 
 /**
- * The root directory of a Debian 12 host with the user `admin`, as on AWS. Throws with the reason if it cannot be
- * made.
+ * Returns the root directory of a Debian 12 host with the user `admin`, as on AWS. Throws with the reason if the image
+ * cannot be built.
  */
 export async function debianImage(say: (line: string) => void): Promise<string> {
   const folder = join(cache, 'debian-12');

@@ -5,7 +5,7 @@ import type { Running, World } from './world.ts';
 
 const bin = join(import.meta.dirname, '..', '..', '..', 'bin');
 const recordsPerSecond = 200;
-/** Time without any progress after which the clients wait no longer. */
+/** The test stops waiting for the clients after this time without progress. */
 const idleMs = 60_000;
 
 interface Event {
@@ -19,16 +19,16 @@ interface Event {
 /** Each load has a topic of its own. */
 let topics = 0;
 
-/** The verifiable producer and consumer, at work while something happens to the cluster. */
+/** The verifiable producer and consumer, which run during an operation on the cluster. */
 export class Load {
   readonly #world: World;
-  /** Arguments of the tools that say how to connect. */
+  /** The connection arguments for the tools. */
   readonly #connection: readonly string[];
   readonly #topic: string;
   readonly #acknowledged = new Set<string>();
   readonly #failures: string[] = [];
   readonly #read: Delivered[] = [];
-  /** What the clients wrote to standard error. */
+  /** The lines that the clients wrote to standard error. */
   readonly #complaints: string[] = [];
   readonly #producer: Running;
   readonly #consumer: Running;
@@ -48,7 +48,7 @@ export class Load {
     });
   }
 
-  /** Creates the topic: three replicas, of which two must have a record before it is acknowledged. */
+  /** Creates a topic with three replicas and min.insync.replicas=2, and starts the clients. */
   static async start(world: World, connection: readonly string[]): Promise<Load> {
     const topic = `load-${++topics}`;
     const settings = ['--partitions', '6', '--replication-factor', '3', '--config', 'min.insync.replicas=2'];
@@ -65,8 +65,8 @@ export class Load {
   }
 
   /**
-   * Ends the producer, and the consumer when it has everything. Returns what the cluster did wrong, by what both
-   * reported and by what a second consumer reads from the beginning.
+   * Stops the producer, and stops the consumer once it has received all records. Returns the delivery faults found by
+   * that consumer and by a second consumer that reads from the beginning.
    */
   async stop(): Promise<string[]> {
     const before = this.acknowledged;
@@ -84,7 +84,7 @@ export class Load {
 
   async #judge(consumer: Running, read: readonly Delivered[]): Promise<string[]> {
     const delivery: Delivery = { acknowledged: this.#acknowledged, failures: this.#failures, read };
-    // A value that is lost never comes: then the verdict says so.
+    // If a value is lost, this wait times out and the verdict reports the loss.
     const hasAll = (): boolean => read.length >= this.#acknowledged.size;
     await this.#until(hasAll, 'the last record', () => read.length).catch(() => {});
     await consumer.stop();

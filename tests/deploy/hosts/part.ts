@@ -1,8 +1,3 @@
-/**
- * Real hosts with systemd on this machine, which Ansible reaches over ssh as it would on AWS. While the verifiable
- * clients write and read, hosts are restarted, upgraded, cut off and replaced.
- */
-import { setTimeout as delay } from 'node:timers/promises';
 import { run } from '../../harness/processes.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
@@ -14,21 +9,12 @@ import { World } from './world.ts';
 
 const tools = ['unshare', 'nsenter', 'pgrep', 'systemd-nspawn', 'mmdebstrap', 'ansible-playbook', 'ssh', 'ip'];
 
-/** What the short form has time for, on a slow machine too. */
-const shortMinutesMax = 5;
-
 export const part: Part = {
   name: 'hosts',
-  async run(results, form) {
-    const work = inFreshHosts(results, (cluster) => deploy(cluster, form, results));
-    if (form === 'whole') return work;
-    // Nothing has to be stopped: the hosts end with this process.
-    const isLate = await Promise.race([work.then(() => false), delay(shortMinutesMax * 60_000, true, { ref: false })]);
-    if (isLate) results.skip(`what comes after '${results.last}'`, `the ${shortMinutesMax} minutes for it are over`);
-  },
+  run: (results, form) => inFreshHosts(results, (cluster) => deploy(cluster, form, results)),
 };
 
-/** A cluster of the first release, without TLS and logins, becomes one of today's with both. */
+/** Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication. */
 export const upgradePart: Part = {
   name: 'upgrade',
   async run(results, form) {
@@ -37,7 +23,7 @@ export const upgradePart: Part = {
   },
 };
 
-/** `version`: what the cluster runs first; default: today's. */
+/** `version` is the release that the cluster runs first. The default is the current version. */
 async function inFreshHosts(
   results: Results,
   scenario: (cluster: Cluster, releases: Releases) => Promise<void>,
@@ -66,7 +52,7 @@ async function inFreshHosts(
   }
 }
 
-/** Throws with the reason if this machine does not allow hosts. */
+/** Throws with the reason if this machine cannot run the hosts. */
 async function checkMachine(): Promise<void> {
   if (process.getuid?.() !== 0) throw new Error('only root may create namespaces and mounts');
   const { stdout } = await run('sh', [

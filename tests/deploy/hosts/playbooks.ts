@@ -9,11 +9,11 @@ const directory = join(import.meta.dirname, '..', '..', '..', 'deploy', 'ansible
 export const logs = join(cache, 'logs');
 const timeoutMs = 1_800_000;
 
-/** What an operator writes into the inventory. */
+/** The contents of an operator's inventory. */
 export interface Inventory {
   readonly coordinators: readonly Host[];
   readonly brokers: readonly Host[];
-  /** Variables of all hosts, over those that the test needs. An undefined one is left out. */
+  /** Variables for all hosts, which override the test's defaults. An undefined variable is omitted. */
   readonly variables: Readonly<Record<string, string | undefined>>;
 }
 
@@ -23,7 +23,7 @@ export interface Played {
   readonly changed: number;
   readonly seconds: number;
   readonly output: string;
-  /** Why it failed, in the words of the playbook. */
+  /** The playbook's failure message. */
   readonly reason: string;
 }
 
@@ -43,7 +43,7 @@ export class Playbooks {
     writeFileSync(file, this.#text(inventory));
     const began = performance.now();
     const command = ['ansible-playbook', '-i', file, `${name}.yml`, ...argv];
-    // A machine that is busy with other tests answers late.
+    // A machine that is busy with other tests responds slowly.
     const env = { ANSIBLE_NOCOLOR: '1', ANSIBLE_HOST_KEY_CHECKING: 'False', ANSIBLE_TIMEOUT: '120' };
     const output = await this.#site.world.run(command, { cwd: directory, env, timeoutMs });
     const seconds = (performance.now() - began) / 1000;

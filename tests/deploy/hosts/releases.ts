@@ -1,14 +1,15 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { releases } from '../../compatibility/releases.ts';
 import { lastLine, run } from '../../harness/processes.ts';
 import { cache } from './image.ts';
 
 const project = join(import.meta.dirname, '..', '..', '..');
 const timeoutMs = 300_000;
 
-/** The first release, which was never packed: a checkout with its dependencies. */
-export const earlier = { version: '0.1.0', commit: '994ec99' } as const;
+/** The first release was never packaged, so its archive is a checkout with its dependencies. */
+export const earlier = releases['0.1.0'];
 
 /** $0 is the checkout of the project, $1 the commit, $2 the new folder of the release, $3 its archive. */
 const packEarlier = `
@@ -24,15 +25,15 @@ const packEarlier = `
   mv "$3.partial" "$3"
   rm -rf "$2"`;
 
-/** A folder with today's release and, if it was asked for and can be had, `earlier`. */
+/** A folder with the current release and, if requested and available, the release `earlier`. */
 export interface Releases {
   readonly folder: string;
   readonly version: string;
-  /** Why there is no earlier release, although it was asked for. */
+  /** The reason why the requested earlier release is not available. */
   readonly earlierRefused: string | undefined;
 }
 
-/** Builds what is not there yet. Throws if today's release cannot be built. */
+/** Builds the archives. Throws if the current release cannot be built. */
 export async function buildReleases(wantsEarlier: boolean): Promise<Releases> {
   const folder = join(cache, 'releases');
   mkdirSync(folder, { recursive: true });

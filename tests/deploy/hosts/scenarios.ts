@@ -7,7 +7,7 @@ import { Load } from './load.ts';
 /** Longer than the sessions of brokers and coordinators, so that all leaders move. */
 const cutMs = 20_000;
 
-/** Sets up a cluster of today's release and operates it. */
+/** Sets up a cluster of the current release and performs operations on it. */
 export async function deploy(cluster: Cluster, form: Form, results: Results): Promise<void> {
   await setUp(cluster, results);
   if (form === 'whole') await cluster.expectNoChange();
@@ -23,7 +23,7 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   await refuseBadInput(cluster, form, results);
 }
 
-/** Sets up a cluster of an earlier release and brings it to today's. */
+/** Sets up a cluster of an earlier release and upgrades it to the current release. */
 export async function upgrade(cluster: Cluster, version: string, results: Results): Promise<void> {
   await setUp(cluster, results);
   await cluster.expectNoChange();
@@ -36,7 +36,10 @@ export async function upgrade(cluster: Cluster, version: string, results: Result
   await secure(cluster, results);
 }
 
-/** Brings a cluster without TLS and logins to both, first with clients that use neither, then without them. */
+/**
+ * Enables TLS and authentication on a plaintext cluster, first while plaintext clients are running, and then closes the
+ * plaintext ports.
+ */
 async function secure(cluster: Cluster, results: Results): Promise<void> {
   await underLoad(cluster, results, () => cluster.play('secure'), 'plaintext');
   await cluster.expectNoChange();
@@ -91,14 +94,14 @@ async function killBroker(cluster: Cluster, host: Host, results: Results): Promi
   const read = 'systemctl show --value --property NRestarts "naru-broker@*"';
   const before = (await host.ssh(read)).stdout.trim();
   await host.ssh('systemctl kill --signal KILL "naru-broker@*"');
-  // Until then, the others still count the broker as in sync.
+  // Wait for the restart, because the other brokers consider this broker in sync until then.
   const wait = `for i in $(seq 60); do [ "$(${read})" = ${before} ] || break; sleep 1; done; ${read}`;
   const after = (await host.ssh(wait, 90_000)).stdout.trim();
   results.check('systemd starts a killed broker again', Number(after) === Number(before) + 1, `${before} → ${after}`);
   await cluster.expectAllInSync();
 }
 
-/** The data of the host is lost; its coordinator and its broker get theirs from the others. */
+/** The data of the host is lost. Its coordinator and its broker recover their data from the other nodes. */
 async function replace(cluster: Cluster, host: Host, results: Results): Promise<void> {
   results.say(`replaces ${host.name} by a new machine`);
   await host.replace();

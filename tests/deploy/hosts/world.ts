@@ -9,45 +9,45 @@ export const bridge = 'hosts';
 export const controlAddress = '10.73.0.1';
 
 /**
- * $0 is the folder of the world, the arguments are its control groups. The first process of the namespaces lives as
- * long as the standard input is open. With it the kernel ends all processes, mounts and interfaces in them, so that
- * nothing is left behind, however the test ends.
+ * $0 is the folder of the world, and the arguments are its control groups. The init process of the namespaces runs as
+ * long as standard input is open. When it exits, the kernel removes all processes, mounts and interfaces in the
+ * namespaces, so nothing is left behind even if the test is killed.
  */
 const keeper = `
   unshare --net --mount --pid --fork --mount-proc --kill-child sh -c 'echo started; read -r _' 2>&1
   for group in "$@"; do find "$group" -depth -type d -exec rmdir {} ';' 2>/dev/null; done
   rm -rf "$0"`;
 
-/** Runs the arguments until the standard input is closed, then ends them in an orderly way. */
+/** Runs the arguments as a command until standard input is closed, and then stops the command gracefully. */
 const untilClosed = '"$@" & process=$!; read -r _; kill "$process"; wait "$process"';
 
 /** A process in the world that runs until `stop`. */
 export interface Running {
   readonly process: ChildProcess;
-  /** Ends it with SIGTERM. Resolves with its exit status. */
+  /** Sends SIGTERM and resolves with the exit status. */
   stop(): Promise<number | null>;
 }
 
 /**
- * Namespaces of their own for processes, mounts and the network, in which the hosts run. No interface leads out of
- * them. Needs root.
+ * Separate PID, mount and network namespaces in which the hosts run. No network interface leads out of them. Requires
+ * root.
  */
 export class World {
-  /** Visible inside and outside; removed at the end. */
+  /** A folder that is visible inside and outside the namespaces. It is removed when the world is closed. */
   readonly folder: string;
   readonly #keeper: ChildProcess;
   readonly #controlGroups: readonly string[];
-  /** The first process, as seen from outside. */
+  /** The pid of the init process, as seen from outside the namespaces. */
   #pid = '';
 
   private constructor() {
     this.folder = mkdtempSync(join(tmpdir(), 'naru-hosts-'));
     this.#controlGroups = hierarchies().map((hierarchy) => join(hierarchy, basename(this.folder)));
-    // In a session of its own, so that neither Ctrl-C nor the end of this process prevents the clean-up.
+    // The keeper runs in its own session, so that it still cleans up after Ctrl-C or after this process exits.
     this.#keeper = spawn('sh', ['-c', keeper, this.folder, ...this.#controlGroups], { detached: true });
   }
 
-  /** Throws with the reason if this machine does not allow it. */
+  /** Throws with the reason if this machine does not permit the namespaces. */
   static async open(): Promise<World> {
     const world = new World();
     try {
@@ -63,20 +63,20 @@ export class World {
   /** Runs a program in the world. */
   run(argv: readonly string[], options: { cwd?: string; env?: Record<string, string>; timeoutMs?: number } = {}) {
     const { timeoutMs = 60_000, cwd = '/', env = {} } = options;
-    // `timeout` ends the program; a killed nsenter would leave it running.
+    // `timeout` kills the program itself. Killing nsenter would leave the program running.
     const limited = ['timeout', '--signal=KILL', String(Math.ceil(timeoutMs / 1000)), ...argv];
     const [program, ...rest] = this.#inside(cwd, limited);
     return run(program, rest, { env, timeoutMs: timeoutMs + 5_000 });
   }
 
-  /** Like `run`; throws if the program fails. Returns what it printed. */
+  /** Like `run`, but throws if the program fails. Returns its standard output. */
   async must(...argv: string[]): Promise<string> {
     const { status, stdout, stderr } = await this.run(argv);
     if (status !== 0) throw new Error(`${argv.join(' ')}: ${lastLine(stderr || stdout)}`);
     return stdout;
   }
 
-  /** Starts a program that runs until `stop`, or until the end of this process. */
+  /** Starts a program that runs until `stop` is called or this process exits. */
   start(argv: readonly string[], cwd = '/'): Running {
     const [program, ...rest] = this.#inside(cwd, ['sh', '-c', untilClosed, 'sh', ...argv]);
     const process = spawn(program, rest, { stdio: 'pipe' });
@@ -89,7 +89,10 @@ export class World {
     return { process, stop };
   }
 
-  /** Creates a control group in each hierarchy that systemd uses. Returns the files that take processes into them. */
+  /**
+   * Creates a control group in each hierarchy that systemd uses. Returns the files through which processes join these
+   * groups.
+   */
   controlGroup(name: string): string[] {
     return this.#controlGroups.map((group) => {
       mkdirSync(join(group, name), { recursive: true });
@@ -97,7 +100,7 @@ export class World {
     });
   }
 
-  /** Ends everything in the world and resolves when nothing of it is left. */
+  /** Terminates everything in the world and resolves when the clean-up is complete. */
   async close(): Promise<void> {
     if (this.#keeper.exitCode !== null) return;
     const ended = new Promise((resolve) => this.#keeper.once('close', resolve));
@@ -120,7 +123,7 @@ export class World {
     await this.must('ip', 'link', 'add', bridge, 'type', 'bridge');
     await this.must('ip', 'address', 'add', `${controlAddress}/24`, 'dev', bridge);
     await this.must('ip', 'link', 'set', bridge, 'up');
-    // The names of the hosts' networks.
+    // This directory holds the names of the hosts' network namespaces.
     await this.must('mkdir', '-p', '/run/netns');
     await this.must('mount', '-t', 'tmpfs', 'naru', '/run/netns');
   }

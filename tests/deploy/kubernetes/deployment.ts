@@ -1,7 +1,7 @@
 import { type Pod, podsOf } from './kubelet.ts';
 import { type Manifest, ofKind, type StatefulSet, selects } from './manifests.ts';
 
-/** What one kustomization deploys. */
+/** The resources that one kustomization deploys. */
 export interface Deployment {
   readonly manifests: readonly Manifest[];
   readonly brokers: StatefulSet;

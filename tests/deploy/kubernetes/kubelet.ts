@@ -18,7 +18,7 @@ export interface Pod {
   readonly container: Container;
   readonly command: readonly string[];
   readonly environment: Environment;
-  /** What runs to its end before the container, in this order. */
+  /** The init containers, which run to completion in this order. */
   readonly before: readonly Process[];
   /** Contents of the files below each mount path. */
   readonly files: Readonly<Record<string, Files>>;
@@ -99,7 +99,7 @@ function environmentValue(
   return found;
 }
 
-/** Replaces `$(NAME)`. A name without a value stays as it is, as in Kubernetes. */
+/** Expands `$(NAME)`. As in Kubernetes, a reference to an undefined variable is left unchanged. */
 function expand(text: string, values: Readonly<Record<string, string>>): string {
   return text.replace(/\$\(([A-Za-z_]\w*)\)/g, (reference, name: string) => values[name] ?? reference);
 }

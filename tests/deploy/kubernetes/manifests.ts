@@ -16,7 +16,7 @@ export const kustomizations = [
   everyComponent,
 ] as const;
 
-/** The steps of a running cluster on its way to TLS. Each is a component on top of an overlay without it. */
+/** The steps that enable TLS on a running cluster. Each step is a component on top of a plaintext overlay. */
 export const stepsToTls = ['to-tls/1-accept-both', 'to-tls/2-use-tls', 'secured'] as const;
 
 /** The manual's command for a coordinator with an empty disk. The arguments of the container remain. */
@@ -40,7 +40,7 @@ export interface ConfigMap extends Manifest {
   readonly data: Readonly<Record<string, string>>;
 }
 
-/** As `kubectl create secret` makes it, with the values as text. */
+/** A Secret as `kubectl create secret` creates it, with the values as text. */
 export interface Secret extends Manifest {
   readonly stringData: Readonly<Record<string, string>>;
 }
@@ -103,7 +103,7 @@ export interface Variable {
 
 const execute = promisify(execFile);
 
-/** Returns what `kubectl apply -k` would send. Needs no server. */
+/** Returns the manifests that `kubectl apply -k` would send. Requires no server. */
 export async function render(kustomization: string): Promise<readonly Manifest[]> {
   return toObjects(await renderText(kustomization));
 }
@@ -131,7 +131,7 @@ export async function renderOwn(overlay: string, components: readonly string[]):
   }
 }
 
-/** Converts YAML as kubectl reads it. The patch changes nothing: it is a command that prints JSON without a server. */
+/** Parses YAML with kubectl. The empty patch only serves to make kubectl print JSON without a server. */
 export async function toObjects(yaml: string): Promise<readonly Manifest[]> {
   const converting = execute('kubectl', ['patch', '--local', '--type=merge', '--patch={}', '--output=json', '-f', '-']);
   converting.child.stdin?.end(yaml);
@@ -144,7 +144,7 @@ export function ofKind<M extends Manifest>(manifests: readonly Manifest[], kind:
   return manifests.filter((manifest): manifest is M => manifest.kind === kind);
 }
 
-/** Whether a selector chooses a pod with these labels. */
+/** Whether a selector matches a pod with these labels. */
 export function selects(selector: Labels, labels: Labels): boolean {
   return Object.entries(selector).every(([key, value]) => labels[key] === value);
 }

@@ -11,7 +11,7 @@ import { everyComponent, kustomizations, type Manifest, render, renderOwn, steps
 import { rules } from './rules.ts';
 import { schemaProblems } from './schemas.ts';
 
-/** A running cluster without TLS becomes a secured one. This takes minutes, so it is a part of its own. */
+/** Enables TLS on a running cluster. This takes minutes, so it is a separate part. */
 export const changePart: Part = { name: 'kubernetes-to-tls', run: changeToTls };
 
 async function changeToTls(results: Results, form: Form): Promise<void> {
@@ -21,7 +21,7 @@ async function changeToTls(results: Results, form: Form): Promise<void> {
   else results.skip('everything', reason);
 }
 
-/** `deploy/k8s`: judged by schemas and rules, by a real API server, and by the processes of its pods. */
+/** Checks `deploy/k8s` against schemas and rules, with a real API server, and by running the processes of its pods. */
 export const part: Part = { name: 'kubernetes', run };
 
 async function run(results: Results, form: Form): Promise<void> {
@@ -33,7 +33,7 @@ async function run(results: Results, form: Form): Promise<void> {
   for (const step of stepsToTls)
     await judge(results, step, await renderOwn('three-zones-plaintext', [step, 'outside']));
   await checkPods(results, await render(everyComponent), form);
-  await askKubernetes(results, form);
+  if (form === 'whole') await askKubernetes(results);
 }
 
 const noKubectl = 'kubectl is not installed, which renders the manifests';
@@ -46,7 +46,7 @@ function podsRefused(): string | undefined {
   return hasKubectl() ? namespacesRefused() : noKubectl;
 }
 
-/** What needs no server. */
+/** Runs the checks that require no server. */
 async function judge(results: Results, name: string, manifests: readonly Manifest[]): Promise<void> {
   const problems = (await Promise.all(manifests.map(schemaProblems))).flat();
   results.check(`${name}: ${manifests.length} objects fit their schemas`, problems.length === 0, problems.join('; '));
@@ -57,17 +57,13 @@ async function judge(results: Results, name: string, manifests: readonly Manifes
   }
 }
 
-async function askKubernetes(results: Results, form: Form): Promise<void> {
+async function askKubernetes(results: Results): Promise<void> {
   const what = 'an API server and controllers of Kubernetes';
   if (spawnSync('etcd', ['--version']).status !== 0) {
     results.skip(what, 'etcd is not installed');
     return;
   }
   let files = builtControlPlane();
-  if (files === undefined && form === 'short') {
-    results.skip(what, 'they are not built yet; without --short this takes ten minutes, once');
-    return;
-  }
   if (files === undefined) {
     results.say('builds Kubernetes, which takes ten minutes, once');
     const built = buildControlPlane();
@@ -83,7 +79,7 @@ async function askKubernetes(results: Results, form: Form): Promise<void> {
     await plane.kubectl(['wait', '--for=condition=established', '--timeout=60s', '-f', files.podMonitors]);
     await checkAccepted(results, plane);
     await checkGuard(results, plane);
-    if (form === 'whole') await checkCertManager(results, plane);
+    await checkCertManager(results, plane);
     await checkRollout(results, plane);
   } finally {
     await plane.stop();

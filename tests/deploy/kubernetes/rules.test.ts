@@ -5,7 +5,7 @@ import { type Manifest, renderText, toObjects } from './manifests.ts';
 import { rules } from './rules.ts';
 import { schemaProblems } from './schemas.ts';
 
-/** Each mistake is found. `npm run test:deploy -- kubernetes` shows that the manifests have none. */
+/** Checks that the rules detect each mistake. `npm run test:deploy -- kubernetes` checks the shipped manifests. */
 describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('a mistake in the manifests', () => {
   let text = '';
 

@@ -9,7 +9,7 @@ import type { Pod } from './kubelet.ts';
 import { type Labels, type Manifest, ofKind, repository, selects } from './manifests.ts';
 import { secretRules } from './secret-rules.ts';
 
-/** What schemas cannot know: the manifests agree with each other and with the product. */
+/** Rules that schemas cannot express. They check that the manifests agree with each other and with the product. */
 export const rules: Readonly<Record<string, Rule>> = {
   'nodes accept their settings': (deployment) => [
     ...deployment.coordinatorPods.flatMap((pod) => problemsOf(() => coordinatorConfigOf(pod))),
@@ -140,7 +140,7 @@ function servicesLeadNowhere(manifests: readonly Manifest[], pods: readonly Pod[
   });
 }
 
-/** Services have the ports with TLS and without it, pods only those that they serve. */
+/** Services define both the TLS and the plaintext ports, but pods define only the ports that they serve. */
 function twinOf(port: string): string {
   return port.endsWith('-tls') ? port.slice(0, -'-tls'.length) : `${port}-tls`;
 }

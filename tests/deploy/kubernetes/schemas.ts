@@ -1,6 +1,6 @@
 import type { Manifest } from './manifests.ts';
 
-/** Where the schemas of other groups than Kubernetes' own are. */
+/** The packages with the schemas of API groups that are not part of Kubernetes. */
 const packages: Readonly<Record<string, string>> = {
   'monitoring.coreos.com': '@kubernetes-models/prometheus-operator',
 };
@@ -33,11 +33,11 @@ async function modelOf({ apiVersion, kind }: Manifest): Promise<Model> {
 
 interface Watched<T> {
   readonly value: T;
-  /** Paths of the fields that nobody has read. */
+  /** Returns the paths of the fields that were not read. */
   unread(): readonly string[];
 }
 
-/** The schemas accept unknown fields. But they read only the known ones, and this notices which. */
+/** The schemas accept unknown fields but read only known fields, so unknown fields are found by tracking reads. */
 function watchReads<T extends object>(value: T, path: string): Watched<T> {
   const inner = new Map<PropertyKey, Watched<object>>();
   const read = new Set<PropertyKey>();

@@ -18,7 +18,7 @@ export const secretRules: Readonly<Record<string, Rule>> = {
       return (defaultMode & 0o007) === 0 ? [] : [`${secretName} has the mode ${defaultMode.toString(8)}`];
     });
   },
-  // A pod that started without them would not be what its operator has asked for.
+  // A pod that started without its Secrets would not be secured as the operator intended.
   'no pod starts without its Secrets': ({ brokers, coordinators }) => {
     return [brokers, coordinators].flatMap(secretsOf).flatMap(({ secretName, optional }) => {
       return optional ? [`${secretName} is optional`] : [];

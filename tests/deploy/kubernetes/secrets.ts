@@ -7,7 +7,7 @@ import { repository, type Secret } from './manifests.ts';
 
 const nodes = [1, 2, 3] as const;
 
-/** The Secrets of a secured cluster in the namespace `naru`, made as docs/operations/kubernetes.md says. */
+/** The Secrets of a secured cluster in the namespace `naru`, created as described in docs/operations/kubernetes.md. */
 export class ClusterSecrets {
   readonly password = randomBytes(24).toString('hex');
   readonly #folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
@@ -16,7 +16,7 @@ export class ClusterSecrets {
     this.renew();
   }
 
-  /** Makes other certificates of the same authority. */
+  /** Issues new certificates from the same CA. */
   renew(): void {
     for (const kind of ['coordinator', 'broker']) {
       for (const node of nodes) rmSync(join(this.#folder, `naru-${kind}-${node}.pem`), { force: true });

@@ -1,9 +1,9 @@
 import type { Expression } from './expressions.ts';
 
 /**
- * What the dashboard of the book about Kafka that many learn from reads (onlybooks/kafka2, chapter 7): the metrics of
- * jmx_exporter's default names, how each is grouped, and the values of the label `name`, with that of `request` after a
- * slash. One entry for each of its 45 expressions.
+ * The queries of a widely used Kafka dashboard (onlybooks/kafka2, chapter 7), with one entry for each of its 45
+ * expressions. An entry has the metric's default name in jmx_exporter, its grouping, and the values of the label
+ * `name`. The value of the label `request` follows a slash.
  */
 const reads: readonly (readonly [metric: string, grouping: string, names: readonly string[]])[] = [
   ['kafka_server_KafkaServer_Value', '', ['BrokerState']],
@@ -43,7 +43,7 @@ function requests(names: readonly string[], apis: readonly string[]): string[] {
   return names.flatMap((name) => apis.map((api) => `${name}/${api}`));
 }
 
-/** Labels that the dashboard excludes: series with them would be counted twice. */
+/** Labels that the dashboard excludes, because series with these labels would be counted twice. */
 const absent = 'partition="",processor=""';
 
 export const bookExpressions: readonly Expression[] = reads.flatMap(([metric, grouping, names]) =>

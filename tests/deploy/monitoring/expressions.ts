@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { shippedFolder } from './prometheus.ts';
 
 export interface Expression {
-  /** Where it is used, for messages. */
+  /** The location of the expression, for error messages. */
   readonly place: string;
   readonly text: string;
 }
@@ -30,8 +30,8 @@ export function dashboardFiles(): string[] {
 }
 
 /**
- * Lets comparisons answer 0 or 1. Without that, `errors > 0` answers nothing both when all is well and when the metric
- * does not exist.
+ * Makes comparisons return 0 or 1. Otherwise, `errors > 0` would return an empty result both for a healthy cluster and
+ * for a missing metric.
  */
 export function withAnswer(expression: string): string {
   return expression.replaceAll(/ (==|!=|<=|>=|<|>) (?=\d)/g, ' $1 bool ');

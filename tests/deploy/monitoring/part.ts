@@ -1,15 +1,15 @@
 /**
- * Lets a real Prometheus with the shipped configuration watch a real cluster: its expressions answer, its alerts are
- * silent while all is well, and the right ones fire after failures.
+ * Monitors a real cluster with a real Prometheus and the shipped configuration. Every expression must return data, no
+ * alert may fire while the cluster is healthy, and the expected alerts must fire after failures.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type LocalCluster, startLocalCluster } from '../../harness/local-cluster.ts';
 import { freePort } from '../../harness/ports.ts';
-import { run } from '../../harness/processes.ts';
+import { isInstalled, Program, run } from '../../harness/processes.ts';
+import { waitUntil } from '../../harness/wait.ts';
 import type { Part, Results } from '../part.ts';
 import { bookExpressions } from './book-dashboard.ts';
 import { dashboardExpressions, dashboardFiles, type Expression, withAnswer } from './expressions.ts';
@@ -17,7 +17,7 @@ import { copyConfiguration, Prometheus, shippedFolder } from './prometheus.ts';
 import { Traffic } from './traffic.ts';
 
 const nodeExporter = 'prometheus-node-exporter';
-/** How long to wait for what has to come, such as the second scrape or an alert. */
+/** The time limit for an expected event, such as the second scrape or an alert. */
 const waitMs = 60_000;
 
 export const part: Part = {
@@ -29,7 +29,8 @@ export const part: Part = {
     await checkFiles(results);
     const folder = mkdtempSync(join(tmpdir(), 'naru-monitoring-'));
     const hostPort = (await isInstalled(nodeExporter)) ? await freePort() : undefined;
-    const exporter = hostPort === undefined ? undefined : startNodeExporter(hostPort);
+    await using _exporter =
+      hostPort === undefined ? undefined : new Program(nodeExporter, [`--web.listen-address=127.0.0.1:${hostPort}`]);
     try {
       await using cluster = await startLocalCluster();
       const { portOffset } = cluster.layout;
@@ -39,26 +40,17 @@ export const part: Part = {
       await checkPages(results, portOffset);
       await checkFailures(results, cluster, prometheus, form === 'whole');
     } finally {
-      exporter?.kill('SIGKILL');
       rmSync(folder, { recursive: true, force: true });
     }
   },
 };
-
-async function isInstalled(tool: string): Promise<boolean> {
-  return (await run(tool, ['--version'])).status === 0;
-}
-
-function startNodeExporter(port: number): ChildProcess {
-  return spawn(nodeExporter, [`--web.listen-address=127.0.0.1:${port}`], { stdio: 'ignore' });
-}
 
 async function checkFiles(results: Results): Promise<void> {
   await judge(results, ['check', 'config', join(shippedFolder, 'prometheus.yml')]);
   await judge(results, ['test', 'rules', join(import.meta.dirname, 'alerts.yml')]);
 }
 
-/** promtool must also have no advice. */
+/** A warning from promtool also counts as a failure. */
 async function judge(results: Results, argv: readonly string[], input = '', subject = ''): Promise<void> {
   const { status, stdout, stderr } = await run('promtool', argv, { input });
   const what = argv.map((word) => basename(word)).join(' ');
@@ -87,7 +79,7 @@ async function checkHealthyCluster(results: Results, cluster: LocalCluster, prom
   results.check('no alert fires on a healthy cluster', fired.length === 0, fired.join(', '));
 }
 
-/** Rates answer after the second scrape, so what does not answer yet is asked again for a while. */
+/** Rates return data only after the second scrape, so expressions with an empty result are retried for a while. */
 async function checkAnswers(
   results: Results,
   prometheus: Prometheus,
@@ -137,7 +129,6 @@ function kill({ supervisor }: LocalCluster, node: string): void {
   process.kill(pid, 'SIGKILL');
 }
 
-async function until(isDone: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + waitMs;
-  while (!(await isDone()) && performance.now() < deadline) await delay(500);
+function until(isDone: () => Promise<boolean>): Promise<boolean> {
+  return waitUntil(isDone, waitMs, 500);
 }

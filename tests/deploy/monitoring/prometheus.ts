@@ -1,8 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { freePort } from '../../harness/ports.ts';
+import { Program } from '../../harness/processes.ts';
 
 export const shippedFolder = join(import.meta.dirname, '../../../deploy/monitoring');
 
@@ -14,18 +13,14 @@ export interface Alert {
 /** Alerts that a busy test machine can cause. They keep their delay, which is longer than the test. */
 const alertsAboutLoad = ['NaruDiskSlow', 'NaruBrokerBusy', 'NaruRequestsWait', 'NaruConsumersLag'];
 
-const startTimeoutMs = 30_000;
-
-/** A Prometheus with the shipped configuration, which only scrapes and alerts sooner. */
+/** A Prometheus server with the shipped configuration, but with shorter scrape intervals and alert delays. */
 export class Prometheus implements AsyncDisposable {
   readonly #address: string;
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<unknown>;
+  readonly #program: Program;
 
-  private constructor(address: string, child: ChildProcess) {
+  private constructor(address: string, program: Program) {
     this.#address = address;
-    this.#child = child;
-    this.#ended = new Promise((resolve) => child.once('close', resolve));
+    this.#program = program;
   }
 
   /** `folder` has a copy of the shipped files, see `copyConfiguration`. */
@@ -37,18 +32,14 @@ export class Prometheus implements AsyncDisposable {
       `--web.listen-address=${address}`,
       '--log.level=error',
     ];
-    const child = spawn('prometheus', argv, { stdio: ['ignore', 'ignore', 'inherit'] });
-    const prometheus = new Prometheus(address, child);
-    const deadline = performance.now() + startTimeoutMs;
-    for (;;) {
-      const response = await fetch(`http://${address}/-/ready`).catch(() => undefined);
-      if (response?.ok) return prometheus;
-      if (child.exitCode !== null || performance.now() > deadline) {
-        await prometheus[Symbol.asyncDispose]();
-        throw new Error('Prometheus did not start');
-      }
-      await delay(100);
-    }
+    const program = new Program('prometheus', argv);
+    const isReady = (): Promise<boolean> =>
+      fetch(`http://${address}/-/ready`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    await program.waitUntilReady('Prometheus', isReady);
+    return new Prometheus(address, program);
   }
 
   /** Returns the labels of each series. Throws the message of Prometheus if it does not accept the expression. */
@@ -70,8 +61,7 @@ export class Prometheus implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.exitCode === null) this.#child.kill('SIGKILL');
-    await this.#ended;
+    await this.#program.kill();
   }
 
   async #get<T>(path: string, parameters: Readonly<Record<string, string>>): Promise<T> {
@@ -89,7 +79,7 @@ export interface TestTargets {
   readonly hostPort: number | undefined;
 }
 
-/** Copies the shipped files for a cluster on other ports and for a test that does not wait for minutes. */
+/** Copies the shipped files and adapts them to the cluster's ports and to short delays. */
 export function copyConfiguration(folder: string, { portOffset, hostPort }: TestTargets): void {
   cpSync(shippedFolder, folder, { recursive: true });
   edit(join(folder, 'targets/local.yml'), (text) =>
@@ -97,7 +87,8 @@ export function copyConfiguration(folder: string, { portOffset, hostPort }: Test
   );
   const host = `- { targets: ["127.0.0.1:${hostPort}"], labels: { cluster: local } }\n`;
   if (hostPort !== undefined) writeFileSync(join(folder, 'hosts/local.yml'), host);
-  // The book's dashboard wants other names. As a cluster of its own, this job is not counted with the first.
+  // The book's dashboard uses the JMX metric names. This job has its own cluster label, so that its series are not
+  // added to those of the first job.
   const jmx = `
   - job_name: jmx
     params: { names: [jmx] }

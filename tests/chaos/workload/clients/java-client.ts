@@ -11,8 +11,7 @@ import {
 } from './tested-client.ts';
 
 /**
- * Apache Kafka's own client in a separate process (`JavaTraffic.java`), at the same place in the network as this
- * process.
+ * Apache Kafka's own client in a separate process (`JavaTraffic.java`), at the same network endpoint as this process.
  */
 export class JavaClient implements TestedClient {
   readonly #java: ChildProcess;

@@ -73,7 +73,8 @@ export class KafkaJsClient implements TestedClient {
     await producer.connect();
     const queue: QueuedSend[] = [];
     let sending: Promise<void> | undefined;
-    // One partition per request: if the parts of a request need different numbers of attempts, KafkaJS loses responses.
+    // Each request contains one partition, because KafkaJS loses responses if the parts of a request need different
+    // numbers of attempts.
     const sendPartition = async (sends: readonly QueuedSend[]): Promise<void> => {
       const messages = sends.map(({ partition, value }) => ({ partition, value }));
       const request = { topic, acks: acks === 'all' ? -1 : 1, timeout: requestTimeoutMs, messages };

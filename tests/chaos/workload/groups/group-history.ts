@@ -2,7 +2,7 @@
  * The events of a group's members, in order for each member. Times are milliseconds on the machine's monotonic clock.
  */
 export type MemberEvent =
-  /** Newly assigned partitions. An eager member gets all its partitions again in each rebalance. */
+  /** Newly assigned partitions. An eager member is assigned all its partitions again in each rebalance. */
   | { readonly kind: 'assigned'; readonly partitions: readonly number[]; readonly atMs: number }
   /** `isLost`: the partitions may already have new owners. */
   | {

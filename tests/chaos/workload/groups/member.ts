@@ -1,6 +1,7 @@
 /**
- * One member of the group, as a separate process, so that it can be killed and paused. It polls, processes, records
- * what it has processed, and commits. Everything that was committed is in its file, however it ends (G6).
+ * One member of the group, as a separate process, so that it can be killed and paused. It polls, processes the records,
+ * logs them to its file, and commits. The file therefore contains every committed record, even if the process is killed
+ * (G6).
  */
 import { openSync, writeSync } from 'node:fs';
 import { Client, type Consumer, type TopicPartition } from '@naru/client';

@@ -45,7 +45,7 @@ export class GroupMembers {
     return name;
   }
 
-  /** Leaves gracefully, so that the other members get its partitions immediately. */
+  /** Leaves the group gracefully, so that its partitions are reassigned immediately. */
   async leave(name: string): Promise<void> {
     const agent = this.#take(name);
     await agent.request({ command: 'leave' });

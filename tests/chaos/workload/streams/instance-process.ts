@@ -4,11 +4,11 @@ import { decodeValue } from '../value.ts';
 import { amountOf, keysOf, streamsTopics, windowKey, windowMs } from './streams-history.ts';
 
 export type InstanceRequest =
-  /** Responds when the application was closed. Fails with the error that has ended it. */
+  /** Responds when the application has closed. Fails with the error that stopped the application. */
   | { readonly id: number; readonly command: 'run'; readonly topic: string; readonly options: StreamsOptions }
   | { readonly id: number; readonly command: 'close' };
 
-/** `started`: it has joined the others. `working`: it is changing its stores. */
+/** `started` means that the instance has joined the group. `working` means that it is updating its stores. */
 export interface InstanceMessage {
   readonly event: 'started' | 'working';
 }

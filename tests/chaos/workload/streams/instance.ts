@@ -8,18 +8,18 @@ export interface InstanceOptions {
   readonly agent: Omit<AgentOptions, 'script' | 'onMessage'>;
   readonly topic: string;
   readonly streams: StreamsOptions & { readonly stateDir: string };
-  /** It has ended by itself, or could not be closed. */
+  /** Called if the process exited on its own or could not be closed. */
   readonly onFailure: (reason: string) => void;
 }
 
 const closeTimeoutMs = 60_000;
 
-/** One instance of the application: a state directory, and one process after the other that uses it. */
+/** One instance of the application, consisting of a state directory and the successive processes that use it. */
 export class Instance {
   readonly name: string;
   readonly #options: InstanceOptions;
   #agent: Agent | undefined;
-  /** Whether the current process has joined the others. */
+  /** Whether the current process has joined the group. */
   hasStarted = false;
   /** When the current process last changed its stores, by `performance.now()`. */
   workedMs = 0;

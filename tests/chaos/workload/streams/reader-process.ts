@@ -80,7 +80,7 @@ class Reader {
     }
   }
 
-  /** `missing` says what has not happened yet. */
+  /** `missing` describes the condition that has not been met yet. */
   async #readUntil(missing: () => Promise<string | undefined>): Promise<void> {
     const deadline = performance.now() + timeoutMs;
     for (let reason = await missing(); reason !== undefined; reason = await missing()) {

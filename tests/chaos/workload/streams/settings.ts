@@ -29,7 +29,8 @@ export function streamsBrokerSettings({ options }: Variant): Record<string, stri
 
 const commonOptions: StreamsOverrides = {
   processingGuarantee: 'exactly_once_v2',
-  // Few commits and few batches keep a run cheap. A transaction still has records in the logs for most of its time.
+  // Infrequent commits and few batches keep a run cheap. An open transaction still has records in the logs most of the
+  // time.
   commitInterval: 500,
   producer: { transactionTimeoutMs, lingerMs: 100 },
   consumer: { sessionTimeoutMs: instanceSessionMs, heartbeatIntervalMs },
@@ -51,7 +52,7 @@ export function variantOf(seed: number, overrides: StreamsOverrides = {}): Varia
   return { hasInstanceIds: has(0) && options.groupProtocol === 'classic', options };
 }
 
-/** The options of the instance with this name, without what the brokers set. */
+/** Returns the options of the named instance, excluding settings that the brokers control. */
 export function instanceOptions({ hasInstanceIds, options }: Variant, name: string): StreamsOverrides {
   return {
     ...commonOptions,
@@ -61,7 +62,7 @@ export function instanceOptions({ hasInstanceIds, options }: Variant, name: stri
   };
 }
 
-/** For the line of a run. */
+/** Describes the settings for the summary line of a run. */
 export function describeVariant({ hasInstanceIds, options }: Variant): string {
   const settings = Object.entries(options).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
   return [...settings, ...(hasInstanceIds ? ['instanceId'] : [])].join(' ');

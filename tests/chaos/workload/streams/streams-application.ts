@@ -23,22 +23,27 @@ export interface StreamsApplicationOptions {
 
 const instanceNames = ['instance-1', 'instance-2', 'instance-3'];
 const progressTimeoutMs = 90_000;
-/** A fault follows a processed record within this time: more than a commit takes to come, so it hits every phase. */
+/**
+ * A fault is injected within this time after a record was processed. The time exceeds the commit interval, so faults
+ * hit every phase.
+ */
 const aimSpreadMs = 700;
 const betweenFaultsMaxMs = 3_000;
 
-/** Three instances of an application. One after the other is killed, frozen or restarted while it processes records. */
+/**
+ * Three instances of an application. The instances are killed, frozen or restarted in turn while they process records.
+ */
 export class StreamsApplication {
   readonly #options: StreamsApplicationOptions;
   readonly #instances: readonly Instance[];
-  /** Instances that are under a fault, and when it ends. */
+  /** The instances that are affected by a fault, each with a promise for the end of the fault. */
   readonly #victims = new Map<Instance, Promise<void>>();
   readonly #faults: StreamsHistory['faults'][number][] = [];
   #disturbing: Promise<void> | undefined;
   #reader: Agent | undefined;
   #isCalming = false;
   #isClosed = false;
-  /** Instances that ended by themselves, and what did not happen in time. */
+  /** Descriptions of unexpected exits and of steps that timed out. */
   readonly failures: string[] = [];
 
   constructor(options: StreamsApplicationOptions) {
@@ -126,13 +131,14 @@ export class StreamsApplication {
     note(`${kind} of ${victim.name}`);
     if (kind === 'freeze') {
       victim.signal('SIGSTOP');
-      // Mostly longer than its session, and often longer than its transaction: it continues as a zombie.
+      // The pause usually exceeds the session timeout and often the transaction timeout, so the instance resumes as a
+      // zombie.
       await delay(instanceSessionMs * (0.8 + dice()));
       victim.signal('SIGCONT');
     } else {
       await (kind === 'restart' ? victim.stop() : victim.kill());
       if (kind === 'wipe') victim.wipe();
-      // It returns before or after its session has ended.
+      // The instance restarts either before or after its session expires.
       await delay(instanceSessionMs * (dice() < 0.7 ? 0.1 : 1.2));
       if (!this.#isClosed) victim.start();
     }
@@ -158,7 +164,7 @@ export class StreamsApplication {
     }
   }
 
-  /** The run goes on after a step has failed, because the records show what is wrong. */
+  /** The run continues after a failed step, because the records show the cause. */
   async #attempt(step: Promise<unknown>): Promise<void> {
     await step.catch((error: Error) => this.failures.push(error.message));
   }

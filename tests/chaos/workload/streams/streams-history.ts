@@ -1,15 +1,18 @@
-/** What the application of the cells `streams/…` computes, and what a run records of it. */
+/** The computation of the application in the cells `streams/…`, and the history that a run records. */
 
 export const applicationId = 'chaos-streams';
 export const streamsTopics = { counts: 'counts', sums: 'sums', partitions: 1 } as const;
 export const windowMs = 5_000;
 
-/** Each input record counts for two keys. Neither follows the partitions of the input. */
+/** Each input record is counted under two keys. Neither key follows the partitioning of the input. */
 export function keysOf(sequence: number): readonly string[] {
   return [`a${sequence % 5}`, `b${sequence % 7}`];
 }
 
-/** What a record adds to the sum of its window. The amounts differ, so a loss cannot hide a duplicate. */
+/**
+ * Returns the amount that a record adds to the sum of its window. The amounts differ, so a lost record cannot hide a
+ * duplicate.
+ */
 export function amountOf(sequence: number): number {
   return sequence + 1;
 }
@@ -49,6 +52,6 @@ export interface StreamsHistory {
   readonly records: StreamsRecords | undefined;
   /** The cache merges updates of a key, so a count may grow by more than 1. */
   readonly isCaching: boolean;
-  /** Each has hit an instance that was processing records. `timestamp` is on the clock of the records. */
+  /** Each fault hit an instance that was processing records. `timestamp` uses the same clock as the records. */
   readonly faults: readonly { readonly kind: InstanceFault; readonly timestamp: number }[];
 }

@@ -1,6 +1,6 @@
 /**
- * One process of the workload with transactions: writers, the copier or the readers. It writes its events to a file,
- * each before the next step, so that SIGKILL loses none.
+ * One process of the transactional workload, which runs writers, the copier or the readers. It writes each event to a
+ * file before the next step, so that SIGKILL loses no event.
  */
 import { openSync, writeSync } from 'node:fs';
 import { Client } from '@naru/client';

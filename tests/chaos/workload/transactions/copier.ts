@@ -5,7 +5,10 @@ export interface CopierOptions {
   readonly to: string;
 }
 
-/** Brokers do not allow less than 6 s. Its successor is the same static member and need not wait for that. */
+/**
+ * Brokers do not allow less than 6 s. A successor of the copier is the same static member and does not wait for this
+ * timeout.
+ */
 const sessionTimeoutMs = 6_000;
 
 /** Copies each committed record to the same partition of another topic, exactly once. */

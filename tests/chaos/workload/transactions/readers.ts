@@ -10,7 +10,7 @@ export interface ReadersOptions {
   readonly partitions: number;
 }
 
-/** Read the topics of the writers and of the copier, with both isolation levels. */
+/** Consumers that read the topics of the writers and the copier with both isolation levels. */
 export class Readers {
   readonly #client: Client;
   readonly #options: ReadersOptions;
@@ -29,8 +29,8 @@ export class Readers {
   }
 
   /**
-   * Ends each partition with a record that belongs to no transaction. A reader gets it when all transactions before it
-   * have ended, and the copier copies it. Throws if one is missing after `timeoutMs`.
+   * Appends a non-transactional record to each partition. A reader receives that record once all earlier transactions
+   * have completed, and the copier copies it. Throws if such a record is still missing after `timeoutMs`.
    */
   async finish(timeoutMs: number): Promise<void> {
     const producer = this.#client.producer();

@@ -4,7 +4,7 @@ import type { Dice } from '../../cluster/power-loss.ts';
 
 export interface SuccessionOptions {
   readonly agent: Omit<AgentOptions, 'onMessage'>;
-  /** The request that the process with this number gets. It responds when the process has finished its work. */
+  /** Returns the request for the process with this number. The process responds when it has finished its work. */
   readonly request: (life: number) => object;
   readonly dice: Dice;
   readonly note: (text: string) => void;
@@ -13,7 +13,7 @@ export interface SuccessionOptions {
   readonly mayTimeOut: boolean;
 }
 
-/** How long a process works before it is replaced. It does not count how long it takes to start. */
+/** How long a process works before it is replaced, excluding its startup time. */
 const lifeMinMs = 1_000;
 const lifeSpreadMs = 4_000;
 /** How long a frozen process stays frozen while its successor works. */
@@ -24,15 +24,18 @@ const lastAttempts = 3;
 
 interface Life {
   readonly agent: Agent;
-  /** It has its epochs. If it were frozen before that, it would later fence its successor, and rightly so. */
+  /**
+   * The process has obtained its producer epochs. If it were frozen before that, it would later legitimately fence its
+   * successor.
+   */
   isWorking: boolean;
-  /** Why it has ended by itself: undefined if it was stopped. */
+  /** Resolves with the reason why the process exited on its own, or with undefined if it was stopped. */
   readonly ended: Promise<string | undefined>;
 }
 
 /**
- * Processes with the same transactional ids, one after the other. Every few seconds the current one is killed or frozen
- * and another one takes its place. A frozen one continues later and must find out that it was replaced.
+ * Successive processes with the same transactional ids. Every few seconds, the current process is killed or frozen and
+ * a new process replaces it. A frozen process resumes later and must detect that it was fenced.
  */
 export class Succession {
   readonly #options: SuccessionOptions;
@@ -42,7 +45,7 @@ export class Succession {
   #lives = 0;
   #isSpared = false;
   #done: Promise<void> | undefined;
-  /** Why processes have ended although none had replaced them. */
+  /** The reasons why processes exited although they had not been replaced. */
   readonly surprises: string[] = [];
 
   constructor(options: SuccessionOptions) {
@@ -53,7 +56,7 @@ export class Succession {
     this.#done = this.#run();
   }
 
-  /** From now on a process is replaced only if it ends by itself. */
+  /** After this call, a process is replaced only if it exits on its own. */
   spare(): void {
     this.#isSpared = true;
   }
@@ -65,7 +68,7 @@ export class Succession {
     await Promise.all(this.#frozen);
   }
 
-  /** Ends all processes at once. */
+  /** Kills all processes immediately. */
   async close(): Promise<void> {
     this.#stopping.abort();
     const living = [...this.#living];
@@ -95,7 +98,7 @@ export class Succession {
         this.#frozen.push(this.#thaw(life));
       }
     }
-    // The last one was killed or has failed: another one ends what it left open.
+    // If the last process was killed or has failed, another process completes its open transactions.
     for (let attempt = 0; attempt < lastAttempts; attempt++) if (await this.#finish(this.#begin())) return;
     this.surprises.push(`${name} could not finish its work`);
   }
@@ -133,7 +136,7 @@ export class Succession {
     this.#living.delete(agent);
   }
 
-  /** Resolves when the process has worked for this time, or when all are to stop. */
+  /** Resolves when the process has worked for this time, or when the succession is stopped. */
   async #untilReplaced(life: Life, timeoutMs: number): Promise<undefined> {
     const working = life.agent.request({ command: 'working' }).then(
       () => {
@@ -147,7 +150,7 @@ export class Succession {
     return undefined;
   }
 
-  /** Resolves after this time, or when all are to stop. */
+  /** Resolves after this time, or when the succession is stopped. */
   #untilStopped(timeoutMs: number): Promise<undefined> {
     const { signal } = this.#stopping;
     return new Promise((resolve) => {

@@ -1,16 +1,19 @@
 /**
- * What the writers of transactions did and what readers saw. Times are milliseconds on the machine's monotonic clock.
- * A transaction is named `w1.2/17`: transactional id, process, number.
+ * The history of the transactional writers and readers. Times are milliseconds on the machine's monotonic clock. A
+ * transaction name such as `w1.2/17` consists of the transactional id, the process number and the transaction number.
  */
 export type WriterEvent =
-  /** `partitions`: where each record of the transaction goes. Written before the first one is sent. */
+  /**
+   * `partitions` lists the partition of each record of the transaction. The event is written before the first record is
+   * sent.
+   */
   | {
       readonly kind: 'begin';
       readonly transaction: string;
       readonly partitions: readonly number[];
       readonly atMs: number;
     }
-  /** Written before the commit is requested: a transaction without it can never be committed. */
+  /** Written before the commit is requested, so a transaction without this event cannot have been committed. */
   | { readonly kind: 'commit'; readonly transaction: string; readonly atMs: number }
   | {
       readonly kind: 'end';
@@ -18,17 +21,17 @@ export type WriterEvent =
       readonly outcome: TransactionOutcome;
       /** The acknowledged offset of each record of a committed transaction. */
       readonly offsets: readonly number[];
-      /** Undefined when it ended as planned. */
+      /** Undefined if the transaction ended as planned. */
       readonly error: string | undefined;
       readonly atMs: number;
     };
 
-/** `unknown`: committed as a whole or not at all. */
+/** `unknown` means that the transaction was either committed completely or not at all. */
 export type TransactionOutcome = 'committed' | 'aborted' | 'unknown';
 
 /**
- * `committed` and `uncommitted` read the records of the writers with that isolation level, `copies` what the copier has
- * written.
+ * `committed` and `uncommitted` read the writers' records with that isolation level. `copies` reads the copier's
+ * output.
  */
 export const views = ['committed', 'uncommitted', 'copies'] as const;
 export type View = (typeof views)[number];
@@ -43,7 +46,10 @@ export interface TransactionalRead {
   readonly atMs: number;
 }
 
-/** Follows the last transaction in each partition, without one of its own. Readers are done when they have read it. */
+/**
+ * The value of the non-transactional record that follows the last transaction in each partition. A reader is done when
+ * it has read this record.
+ */
 export const lastValue = 'end';
 
 /** The record with this index in a transaction of `size` records. */
@@ -65,7 +71,7 @@ export function decodeRecord(value: string): TransactionalValue | undefined {
     : { transaction: match[1] as string, index: Number(match[2]), size: Number(match[3]) };
 }
 
-/** One event a line. The last line of a killed process may be incomplete. */
+/** Parses one event per line. The last line of a killed process may be incomplete. */
 export function parseLines<Event>(text: string): Event[] {
   return text
     .split('\n')

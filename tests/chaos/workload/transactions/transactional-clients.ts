@@ -36,7 +36,7 @@ export const transactionalBrokerSettings = {
 
 /** Longer than a run. */
 const longMs = 60_000;
-/** The producers of the first process are also fenced by timeouts, and give up waiting for a commit soon. */
+/** The producers of the first process are also fenced by transaction timeouts, and their commits time out early. */
 const writers: readonly Pick<WriterOptions, 'transactionalIds' | 'timeoutMs' | 'maxBlockMs'>[] = [
   { transactionalIds: ['a', 'b'], timeoutMs: 4_000, maxBlockMs: 3_000 },
   { transactionalIds: ['c', 'd'], timeoutMs: longMs, maxBlockMs: longMs },
@@ -46,8 +46,8 @@ const commitTimeoutMs = 30_000;
 const finishTimeoutMs = 30_000;
 
 /**
- * Two processes that write transactions, one that copies them exactly once, and one that reads everything. All but the
- * last one are killed or frozen, and replaced, all the time.
+ * Two processes that write transactions, one that copies them exactly once, and one that reads everything. The writers
+ * and the copier are continually killed or frozen, and replaced.
  */
 export class TransactionalClients {
   readonly #options: TransactionalClientsOptions;
@@ -106,7 +106,7 @@ export class TransactionalClients {
 
   /** Ends all transactions, waits until every record is read and copied, and reads everything again. */
   async finish(): Promise<void> {
-    // On a slow machine it would spend most of the time limit with starting.
+    // On a slow machine, restarts of the copier would use up most of the time limit.
     this.#copier.spare();
     await Promise.all(this.#writers.map((writer) => writer.stop()));
     await this.#readers.request({ command: 'finish', timeoutMs: finishTimeoutMs });
@@ -120,7 +120,7 @@ export class TransactionalClients {
     await Promise.all([...this.#writers, this.#copier, this.#readers].map((one) => one.close()));
   }
 
-  /** Why processes ended although no other one had replaced them. */
+  /** The reasons why processes exited although they had not been replaced. */
   get failures(): readonly string[] {
     return [...this.#writers, this.#copier].flatMap(({ surprises }) => surprises);
   }

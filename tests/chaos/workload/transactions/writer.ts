@@ -3,21 +3,21 @@ import { delay, monotonicMs } from '../../cluster/monotonic.ts';
 import { encodeRecord, type TransactionOutcome, type WriterEvent } from './transaction-history.ts';
 
 export interface WriterOptions {
-  /** One producer for each. */
+  /** The writer creates one producer for each id. */
   readonly transactionalIds: readonly string[];
-  /** How many processes have had these ids before. */
+  /** The number of earlier processes that used these ids. */
   readonly life: number;
   readonly topic: string;
   readonly partitions: number;
   readonly timeoutMs: number;
-  /** How long a commit waits for its answer. */
+  /** How long a commit waits for its response. */
   readonly maxBlockMs: number;
 }
 
 class PlannedAbort extends Error {}
 
 const recordsMax = 8;
-/** So that processes die while a transaction is open. */
+/** The delay makes it likely that a process dies while a transaction is open. */
 const workMs = 40;
 const pauseMs = 40;
 const abortShare = 0.2;
@@ -45,7 +45,10 @@ export class Writer {
     await Promise.all(this.#options.transactionalIds.map((id) => this.#produce(id)));
   }
 
-  /** Each producer ends after a transaction. Its first one ends what an earlier process left open. */
+  /**
+   * Each producer stops after its current transaction. Its first transaction completes any transaction that an earlier
+   * process left open.
+   */
   stop(): void {
     this.#isStopping = true;
   }
@@ -98,7 +101,7 @@ export class Writer {
             offsets[index] = Number((await open.send(record)).offset);
           }),
         );
-        // The commit reports it.
+        // The commit reports the error.
         sent.catch(() => undefined);
         if (Math.random() < abortShare) {
           if (Math.random() < 0.7) await sent;

@@ -9,7 +9,7 @@ import { login, topic, writeUntil } from './writing.ts';
 
 const overlay = 'three-zones-plaintext';
 
-/** The manual's way from a running cluster without TLS to a secured one. Clients write all the time. */
+/** Follows the manual's procedure for enabling TLS on a running cluster, while clients write continuously. */
 export async function checkChangeToTls(results: Results): Promise<void> {
   const secrets = new ClusterSecrets();
   const deploymentWith = async (...components: readonly string[]): Promise<Deployment> => {
@@ -56,7 +56,7 @@ async function checkSteps(
   results.check(`no write to ${server[0]} failed meanwhile (${sent} records)`, sent > 0 && sent === acked, errors);
 }
 
-/** Returns what those wrote that are not ready in time. */
+/** Returns the output of the pods that do not become ready in time. */
 async function restartAll(
   cluster: PodCluster,
   running: readonly RunningPod[],

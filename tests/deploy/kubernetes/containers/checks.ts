@@ -11,7 +11,7 @@ import { login, topic, writeSome, writeUntil } from './writing.ts';
 
 export const readyLimitMs = 240_000;
 
-/** Runs the pods of a deployment as processes: their commands, settings, probes and what happens before they stop. */
+/** Runs the pods of a deployment as processes, with their commands, settings, probes and preStop hooks. */
 export async function checkPods(results: Results, manifests: readonly Manifest[], form: Form): Promise<void> {
   const refusal = namespacesRefused();
   if (refusal !== undefined) {
@@ -39,7 +39,7 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
   }
 }
 
-/** Returns why this machine does not let the test create namespaces. */
+/** Returns the reason why the test cannot create namespaces on this machine, if there is one. */
 export function namespacesRefused(): string | undefined {
   if (process.getuid?.() !== 0) return 'only root may create network namespaces';
   const { status, stderr, error } = spawnSync('unshare', ['--net', '--mount', '--pid', '--fork', 'ip', 'link'], {
@@ -76,7 +76,7 @@ async function checkClients(results: Results, { client }: PodCluster): Promise<v
   results.check('a client outside writes through the advertised addresses', acked === 100, errors);
 }
 
-/** The manual's way for a coordinator whose disk was in a lost machine. */
+/** Follows the manual's procedure for a coordinator that has lost its disk. */
 async function checkLostDisk(results: Results, cluster: PodCluster): Promise<void> {
   const lost = cluster.coordinators[1] as RunningPod;
   await cluster.stop(lost);
@@ -92,8 +92,8 @@ async function checkLostDisk(results: Results, cluster: PodCluster): Promise<voi
 }
 
 /**
- * What the controller of a StatefulSet does after a change: the highest number first, the next when the pod is ready. A
- * node that is drained at the same time waits.
+ * Imitates the rolling update of a StatefulSet, which restarts the pod with the highest ordinal first and continues
+ * when that pod is ready. A concurrent node drain has to wait.
  */
 async function checkRollingUpdate(results: Results, cluster: PodCluster): Promise<void> {
   const ending = new AbortController();

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 
-/** Network namespaces that reach each other and nothing else. */
+/** Network namespaces that can reach only each other. */
 export class PodNetwork {
   readonly #name = `naru-pods-${process.pid}`;
   readonly #namespaces: string[] = [];
@@ -29,7 +29,7 @@ export class PodNetwork {
     return namespace;
   }
 
-  /** Gives a namespace an address that none had before, as a restarted pod gets one. */
+  /** Assigns a previously unused address to a namespace, as Kubernetes does for a restarted pod. */
   renew(namespace: string): string {
     this.#lastHost++;
     const address = `10.0.${this.#lastHost >> 8}.${this.#lastHost & 255}`;

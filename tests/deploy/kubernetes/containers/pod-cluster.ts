@@ -7,7 +7,9 @@ import type { Pod } from '../kubelet.ts';
 import { PodNetwork } from './network.ts';
 import { RunningPod, type StopTimes } from './running-pod.ts';
 
-/** All pods of a deployment as containers of this machine, with the names that Kubernetes' DNS would know. */
+/**
+ * Runs all pods of a deployment as containers on this machine, with the names that the Kubernetes DNS would resolve.
+ */
 export class PodCluster {
   readonly coordinators: readonly RunningPod[];
   readonly brokers: readonly RunningPod[];
@@ -16,7 +18,7 @@ export class PodCluster {
   readonly #deployment: Deployment;
   readonly #network = new PodNetwork();
   readonly #folder = mkdtempSync(join(tmpdir(), 'naru-pods-'));
-  /** The pods to which the Service for clients leads. */
+  /** The endpoints of the Service for clients. */
   readonly #serving = new Set<RunningPod>();
 
   constructor(deployment: Deployment) {
@@ -36,7 +38,7 @@ export class PodCluster {
     return [...this.coordinators, ...this.brokers];
   }
 
-  /** Starts the pods at the same time. `command` replaces their own. */
+  /** Starts the pods concurrently. `command` overrides their command. */
   start(pods: readonly RunningPod[], command?: readonly string[]): void {
     for (const pod of pods) pod.renewAddress();
     this.#publishNames();
@@ -44,8 +46,8 @@ export class PodCluster {
   }
 
   /**
-   * Waits until the startup and the readiness probe of each pod succeed. Returns those that are not ready in time. Ends
-   * early when a container has ended: Kubernetes would restart it, but none needs that.
+   * Waits until the startup and readiness probes of each pod succeed. Returns the pods that are not ready in time.
+   * Returns early if a container exits, because no container should need a restart.
    */
   async waitUntilReady(pods: readonly RunningPod[], limitMs: number): Promise<readonly RunningPod[]> {
     const end = Date.now() + limitMs;
@@ -60,7 +62,10 @@ export class PodCluster {
     return waiting;
   }
 
-  /** Stops a pod as Kubernetes does: its Service no longer leads to it, then the preStop command, then SIGTERM. */
+  /**
+   * Stops a pod as Kubernetes does. The pod is removed from its Service, the preStop command runs, and then SIGTERM is
+   * sent.
+   */
   async stop(pod: RunningPod): Promise<StopTimes> {
     this.#serving.delete(pod);
     this.#publishNames();
@@ -73,7 +78,7 @@ export class PodCluster {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** What Kubernetes' DNS and the load balancers outside know. */
+  /** Publishes the names that the Kubernetes DNS and the external load balancers would resolve. */
   #publishNames(): void {
     const { brokers, coordinators } = this.#deployment;
     const lines = ['127.0.0.1 localhost'];

@@ -21,7 +21,7 @@ export class RunningPod {
   #process: ChildProcess | undefined;
   #address = '';
 
-  /** `folder` is new and has the pod's volumes. */
+  /** `folder` is a new directory for the pod's volumes. */
   constructor(pod: Pod, network: PodNetwork, folder: string) {
     this.#pod = pod;
     this.#network = network;
@@ -29,7 +29,7 @@ export class RunningPod {
     this.#folder = folder;
     for (const part of ['root', 'data', 'settings', 'secrets']) mkdirSync(join(folder, part), { recursive: true });
     this.update(pod);
-    // Its container ends with it.
+    // The container must not outlive this process.
     process.once('exit', () => this.#process?.kill('SIGKILL'));
   }
 
@@ -37,7 +37,7 @@ export class RunningPod {
     return this.#pod;
   }
 
-  /** From its next start on, the pod is as other manifests say. It keeps its disk. */
+  /** Applies a new pod specification at the next start. The pod keeps its disk. */
   update(pod: Pod): void {
     this.#pod = pod;
     for (const [name, text] of Object.entries(pod.files['/etc/naru'] ?? {})) {
@@ -52,7 +52,7 @@ export class RunningPod {
     return this.#address;
   }
 
-  /** What all containers of this pod have written. */
+  /** The output of all containers of this pod. */
   get output(): string {
     return readFileSync(this.#log, 'utf8');
   }
@@ -61,7 +61,7 @@ export class RunningPod {
     return this.#process !== undefined && (this.#process.exitCode !== null || this.#process.signalCode !== null);
   }
 
-  /** The pod gets a new address each time. `start` runs its container, once all pods know the addresses. */
+  /** Assigns a new address to the pod. `start` runs its container once all pods know the addresses. */
   renewAddress(): void {
     this.#address = this.#network.renew(this.#namespace);
   }
@@ -76,7 +76,7 @@ export class RunningPod {
     writeSecret(join(this.#folder, 'secrets', name), files);
   }
 
-  /** Starts the containers of the pod, one after the other. `command` replaces that of the last one. */
+  /** Starts the containers of the pod in sequence. `command` overrides the command of the last container. */
   start(command = this.pod.command): void {
     this.#run([...this.pod.before, { command, environment: this.pod.environment }]);
   }
@@ -85,7 +85,7 @@ export class RunningPod {
     if (first === undefined) return;
     const inside = [containerScript, this.#folder, repository, ...first.command];
     const unshare = ['unshare', '--mount', '--pid', '--fork', '--kill-child', ...inside];
-    // A file, because other processes of the container can open it, too.
+    // The log is a file, so that other processes of the container can also open it.
     const log = openSync(this.#log, 'a');
     this.#process = spawn('nsenter', [`--net=/run/netns/${this.#namespace}`, ...unshare], {
       env: { PATH: process.env.PATH, ...first.environment },
@@ -97,13 +97,13 @@ export class RunningPod {
     });
   }
 
-  /** The pod has stopped, and gets an empty disk. */
+  /** Replaces the disk of a stopped pod with an empty disk. */
   loseDisk(): void {
     rmSync(join(this.#folder, 'data'), { recursive: true });
     mkdirSync(join(this.#folder, 'data'));
   }
 
-  /** Sends the request of a probe. Returns the status, or 0 without an answer. */
+  /** Sends the request of a probe. Returns the HTTP status, or 0 if there is no response. */
   async probe(probe: Probe): Promise<number> {
     const { path, port } = probe.httpGet;
     const number = this.pod.container.ports.find(({ name }) => name === port)?.containerPort;
@@ -113,7 +113,7 @@ export class RunningPod {
     return Number(stdout);
   }
 
-  /** Runs a command in the container, as soon as that runs. */
+  /** Runs a command in the container as soon as the container is running. */
   async exec(command: readonly string[]): Promise<Finished> {
     while (!this.#isRunning()) await sleep(100);
     const setpriv = ['setpriv', '--reuid=10001', '--regid=10001', '--clear-groups', '--no-new-privs'];
@@ -131,7 +131,7 @@ export class RunningPod {
     return { beforeStopMs: terminated - started, shutdownMs: Date.now() - terminated };
   }
 
-  /** Ends the container at once, in whatever state it is. */
+  /** Kills the container immediately, regardless of its state. */
   async kill(): Promise<void> {
     if (this.#process === undefined || this.hasEnded) return;
     const first = this.#firstProcess();
@@ -149,7 +149,7 @@ export class RunningPod {
     await ended;
   }
 
-  /** Whether the pod's command has taken the place of the script that prepares its file system. */
+  /** Whether the pod's command has replaced the script that prepares its file system. */
   #isRunning(): boolean {
     if (this.#process === undefined || this.hasEnded) throw this.#notRunning();
     const first = this.#firstProcess();
@@ -160,7 +160,7 @@ export class RunningPod {
     return new Error(`${this.pod.name} does not run: ${this.output.slice(-500)}`);
   }
 
-  /** The process that is number 1 in the container: the only child of `unshare`. */
+  /** Returns the process that has pid 1 in the container, which is the only child of `unshare`. */
   #firstProcess(): number | undefined {
     const parent = this.#process?.pid;
     const children = readFileSync(`/proc/${parent}/task/${parent}/children`, 'utf8').trim();

@@ -5,10 +5,10 @@ import type { ClusterSecrets } from '../secrets.ts';
 import type { PodCluster } from './pod-cluster.ts';
 import type { RunningPod } from './running-pod.ts';
 
-/** Nodes look at their files every 10 seconds. */
+/** Nodes check their files every 10 seconds. */
 const renewalLimitMs = 60_000;
 
-/** Neither passwords nor keys are where `kubectl describe` and `kubectl logs` would show them. */
+/** Checks that neither `kubectl describe` nor `kubectl logs` would show a password or a key. */
 export async function checkSecrecy(results: Results, { pods }: PodCluster, secrets: ClusterSecrets): Promise<void> {
   const texts = secrets.manifests.flatMap(({ stringData }) => Object.values(stringData).map(secretPart));
   const shown = await Promise.all(pods.map(async (pod) => ({ pod, text: await visibleText(pod) })));

@@ -7,8 +7,8 @@ const group = 10001;
 let versions = 0;
 
 /**
- * Writes the files of a Secret as a kubelet does: each is a link into a folder that is replaced as a whole. The mode is
- * that of the manifests.
+ * Writes the files of a Secret as a kubelet does. Each file is a link into a folder that is replaced atomically, and
+ * has the mode that the manifests specify.
  */
 export function writeSecret(folder: string, files: Files): void {
   versions++;

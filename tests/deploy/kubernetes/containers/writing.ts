@@ -12,7 +12,10 @@ export interface Written {
   readonly errors: string;
 }
 
-/** Runs the verifiable producer in a pod again and again, until the signal. `server` is its address, and more flags. */
+/**
+ * Runs the verifiable producer in a pod repeatedly until the signal is aborted. `server` contains the bootstrap address
+ * and additional flags.
+ */
 export async function writeUntil(end: AbortSignal, client: RunningPod, server: readonly string[]): Promise<Written> {
   let [sent, acked, errors] = [0, 0, ''];
   while (!end.aborted) {

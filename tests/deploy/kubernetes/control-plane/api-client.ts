@@ -31,7 +31,7 @@ export class ApiClient {
     return (await this.call<{ readonly items: readonly T[] }>('GET', path)).body.items ?? [];
   }
 
-  /** Resolves with errors of the server, too. */
+  /** Also resolves if the server returns an error status. */
   call<T>(method: string, path: string, body?: object): Promise<Answer<T>> {
     const type = method === 'PATCH' ? 'application/strategic-merge-patch+json' : 'application/json';
     const text = body === undefined ? '' : JSON.stringify(body);
@@ -40,12 +40,12 @@ export class ApiClient {
       port: this.#port,
       path,
       method,
-      // The server makes its certificate itself, for this run.
+      // The server generates a self-signed certificate for this run.
       rejectUnauthorized: false,
       headers: {
         authorization: `Bearer ${this.#token}`,
         'content-type': type,
-        // Node does not add it to a DELETE, and the server would ignore the body.
+        // Node does not add this header to a DELETE request, and without it the server ignores the body.
         'content-length': Buffer.byteLength(text),
       },
     };

@@ -16,7 +16,10 @@ const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache');
 const folder = join(cache, 'naru', `kubernetes-${version}`);
 
 export interface ControlPlaneFiles {
-  /** API server, controllers and scheduler in one program, which decides by its name. */
+  /**
+   * One program that runs as the API server, the controller manager or the scheduler, depending on the name by which it
+   * is started.
+   */
   readonly program: string;
   /** The definition of PodMonitors. */
   readonly podMonitors: string;
@@ -27,12 +30,15 @@ const files: ControlPlaneFiles = {
   podMonitors: join(folder, 'pod-monitors.yaml'),
 };
 
-/** What an earlier run has built, if there is anything. */
+/** Returns the files that an earlier run has built, if they exist. */
 export function builtControlPlane(): ControlPlaneFiles | undefined {
   return existsSync(files.program) ? files : undefined;
 }
 
-/** Builds Kubernetes from its Go modules: ten minutes on two cores. Returns why that is not possible, if so. */
+/**
+ * Builds Kubernetes from its Go modules, which takes ten minutes on two cores. Returns the reason if the build is not
+ * possible.
+ */
 export function buildControlPlane(): ControlPlaneFiles | string {
   if (spawnSync('go', ['version']).status !== 0) return 'go is not installed, which builds Kubernetes';
   mkdirSync(folder, { recursive: true });
@@ -54,7 +60,7 @@ export function buildControlPlane(): ControlPlaneFiles | string {
   }
 }
 
-/** The definitions of cert-manager's Certificates and Issuers, or why they cannot be had. */
+/** Returns the definitions of cert-manager's Certificates and Issuers, or the reason why they are not available. */
 export function certManagerDefinitions(): readonly string[] | string {
   if (spawnSync('go', ['version']).status !== 0) return 'go is not installed, which downloads them';
   try {
@@ -78,7 +84,7 @@ function go(...args: readonly string[]): string {
   return execFileSync('go', args, { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-/** Kubernetes names its own parts at v0.0.0. They are published as v0.MINOR.PATCH. */
+/** Kubernetes requires its own modules at v0.0.0, but they are published as v0.MINOR.PATCH. */
 function goModule(kubernetes: string): string {
   const parts = new Set([...kubernetes.matchAll(/^\s+(k8s\.io\/\S+) v0\.0\.0(?:\s|$)/gm)].map(([, part]) => part));
   const published = version.replace(/^1\./, 'v0.');

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../../harness/ports.ts';
+import { run } from '../../../harness/processes.ts';
 import { ApiClient } from './api-client.ts';
 
 const startLimitMs = 120_000;
@@ -64,21 +65,17 @@ export class ControlPlane {
     return plane;
   }
 
-  /** Pods are created and placed from now on. */
+  /** Starts the controllers and the scheduler, which create and schedule pods. */
   startControllers(): void {
     const common = ['--kubeconfig', this.#kubeconfig, '--leader-elect=false', '--secure-port=0'];
     this.#run('kube-controller-manager', this.#program, [...common, `--controllers=${controllers.join()}`]);
     this.#run('kube-scheduler', this.#program, common);
   }
 
-  kubectl(args: readonly string[], input = ''): Promise<KubectlAnswer> {
-    return new Promise((resolve) => {
-      const all = ['--kubeconfig', this.#kubeconfig, ...args];
-      const command = execFile('kubectl', all, { maxBuffer: 16 * 1024 * 1024 }, (error, stdout, stderr) => {
-        resolve({ status: error === null ? 0 : 1, output: `${stdout}${stderr}`.trim() });
-      });
-      command.stdin?.end(input);
-    });
+  async kubectl(args: readonly string[], input = ''): Promise<KubectlAnswer> {
+    const all = ['--kubeconfig', this.#kubeconfig, ...args];
+    const { status, stdout, stderr } = await run('kubectl', all, { input, timeoutMs: 600_000 });
+    return { status: status === 0 ? 0 : 1, output: `${stdout}${stderr}`.trim() };
   }
 
   async stop(): Promise<void> {

@@ -5,7 +5,7 @@ import type { ControlPlane, KubectlAnswer } from './control-plane.ts';
 
 const trial = ['apply', '--dry-run=server', '--validate=strict', '-f', '-'];
 
-/** Every kustomization is accepted by a real API server, first as a trial and then for good. */
+/** Checks that a real API server accepts every kustomization, first in a dry run and then when it is applied. */
 export async function checkAccepted(results: Results, plane: ControlPlane): Promise<void> {
   for (const kustomization of kustomizations) {
     const text = await renderText(kustomization);
@@ -29,7 +29,7 @@ async function addNamespace(plane: ControlPlane, name: string): Promise<void> {
   await plane.kubectl(['apply', '-f', '-'], JSON.stringify(namespace));
 }
 
-/** A cluster that runs without TLS keeps all its pods when it gets the manifests of a secured one by mistake. */
+/** Checks that a plaintext cluster keeps all its pods if the manifests of a secured cluster are applied by mistake. */
 export async function checkGuard(results: Results, plane: ControlPlane): Promise<void> {
   const name = 'running';
   await addNamespace(plane, name);
@@ -47,7 +47,7 @@ export async function checkGuard(results: Results, plane: ControlPlane): Promise
   results.check('a running cluster without TLS stays as it is', isRefused && isKept, `${after.output} ${output}`);
 }
 
-/** cert-manager's own definitions judge its manifests. It does not run here. */
+/** Validates the manifests for cert-manager against its resource definitions. cert-manager itself does not run here. */
 export async function checkCertManager(results: Results, plane: ControlPlane): Promise<void> {
   const what = 'the API server accepts the component cert-manager';
   const files = certManagerDefinitions();
@@ -67,7 +67,9 @@ function listOf(items: readonly Manifest[]): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
 }
 
-/** Warnings count: Kubernetes warns of pods that the policy of their namespace will refuse. */
+/**
+ * Warnings count as failures, because Kubernetes only warns about pods that the policy of their namespace will reject.
+ */
 function isClean({ status, output }: KubectlAnswer): boolean {
   return status === 0 && !output.includes('Warning');
 }

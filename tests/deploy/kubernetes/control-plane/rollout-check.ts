@@ -56,7 +56,7 @@ async function checkBudget(results: Results, api: ApiClient): Promise<void> {
     return (await api.call('POST', `${pods}/${metadata.name}/eviction`, eviction)).status;
   };
   let first = 0;
-  // The budget counts the pods some time after they are ready.
+  // The disruption budget counts the pods only some time after they become ready.
   await waitFor(async () => {
     first = await evict(1);
     return first === 201;
@@ -65,7 +65,10 @@ async function checkBudget(results: Results, api: ApiClient): Promise<void> {
   results.check('a drained node takes one broker at a time', first === 201 && second === 429, `${first}, ${second}`);
 }
 
-/** The manual's way to let one coordinator wait while its state is copied: the others keep running. */
+/**
+ * Follows the manual's procedure for pausing one coordinator while its state is copied. The other coordinators keep
+ * running.
+ */
 async function checkWaitingPod(results: Results, plane: ControlPlane): Promise<void> {
   const { api } = plane;
   const before = await uidsOf(api);

@@ -20,7 +20,7 @@ interface Claim extends ApiObject {
   };
 }
 
-/** What happens to a pod, in order. */
+/** An event in the life cycle of a pod. */
 export interface PodEvent {
   readonly pod: string;
   readonly kind: 'ready' | 'stopping' | 'gone';
@@ -31,8 +31,8 @@ const zoneLabel = 'topology.kubernetes.io/zone';
 const selectedNode = 'volume.kubernetes.io/selected-node';
 
 /**
- * Nodes without machines. They report every pod as running and ready, end pods that are deleted, and have a disk for
- * each claim. Everything else is decided by Kubernetes itself.
+ * Simulated Kubernetes nodes. They report every pod as running and ready, terminate deleted pods, and provision a disk
+ * for each claim. Kubernetes itself makes all other decisions.
  */
 export class SimulatedNodes {
   readonly events: PodEvent[] = [];
@@ -78,7 +78,7 @@ export class SimulatedNodes {
     };
     const node = { metadata: { name, labels }, status };
     await this.#api.call('POST', '/api/v1/nodes', node);
-    // The server marks new nodes as not ready. A controller that watches real machines would remove that.
+    // The server taints new nodes as not ready. With real machines, a controller would remove the taint.
     await this.#api.call('PATCH', `/api/v1/nodes/${name}`, { spec: { taints: null } });
   }
 
@@ -98,7 +98,7 @@ export class SimulatedNodes {
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
     if (deletionTimestamp !== undefined) {
       const isNew = this.#note(uid, name, 'stopping');
-      // The next round ends it, so that others can see a pod that is stopping.
+      // The pod is removed in the next round, so that observers can see it terminating.
       if (!isNew) await this.#api.call('DELETE', path, { gracePeriodSeconds: 0 });
       return;
     }
@@ -109,7 +109,7 @@ export class SimulatedNodes {
     this.#note(uid, name, 'ready');
   }
 
-  /** Returns whether that is news. */
+  /** Returns whether the event is new. */
   #note(uid: string, pod: string, kind: PodEvent['kind']): boolean {
     const key = `${uid} ${pod}`;
     if (this.#seen.get(key) === kind) return false;

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { Program, run } from './processes.ts';
+
+test('run passes input and variables, and returns the status and the output', async () => {
+  const output = await run('sh', ['-c', 'cat; echo "$WORD" >&2; exit 3'], { input: 'in', env: { WORD: 'err' } });
+  expect(output).toEqual({ status: 3, stdout: 'in', stderr: 'err\n' });
+});
+
+test('run reports a missing program and a timeout without a status', async () => {
+  expect(await run('./no-such-program', [])).toMatchObject({ status: null, stderr: expect.stringContaining('ENOENT') });
+  expect(await run('sleep', ['60'], { timeoutMs: 1 })).toMatchObject({ status: null, stderr: '\nkilled by SIGKILL' });
+});
+
+test('a program that exits or times out before it is ready is reported with the cause', async () => {
+  const failing = new Program('sh', ['-c', 'echo no disk >&2; exit 1']);
+  await expect(failing.waitUntilReady('a', () => false)).rejects.toThrow('it exited with status 1: no disk');
+  const slow = new Program('sleep', ['60']);
+  await expect(slow.waitUntilReady('b', () => false, 1)).rejects.toThrow(
+    'b did not start; it was not ready within 1 ms',
+  );
+  expect(slow.isRunning).toBe(false);
+});
