@@ -1,2 +1,0 @@
-export * from '../tests/harness/local-cluster.ts';
-export * from '../tests/harness/ports.ts';

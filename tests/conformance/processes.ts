@@ -1,2 +1,0 @@
-export * from '../harness/ports.ts';
-export * from '../harness/processes.ts';
