@@ -8,13 +8,13 @@ import { parseArgs } from 'node:util';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
 import { type Figure, formatTable } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
+import { benchAuthentication } from './workloads/authentication.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafka } from './workloads/kafka.ts';
 import { benchLatency } from './workloads/latency.ts';
-import { benchLogins } from './workloads/logins.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
@@ -52,7 +52,7 @@ const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure
   metrics: benchMetrics,
   scrub: benchScrub,
   access: benchAccess,
-  logins: benchLogins,
+  logins: benchAuthentication,
   tls: benchTls,
   quotas: benchQuotas,
   requests: benchRequests,

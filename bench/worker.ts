@@ -110,7 +110,7 @@ export function runWorkload<const W extends Workload>(bootstrapServers: string, 
       result = message;
     });
     child.once('close', (code) => {
-      if (result === undefined) reject(new Error(`the workload ${workload.kind} ended with status ${code}`));
+      if (result === undefined) reject(new Error(`the workload ${workload.kind} exited with status ${code}`));
       else resolve(result as ResultOf<W>);
     });
   });

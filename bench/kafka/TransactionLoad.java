@@ -44,7 +44,7 @@ public class TransactionLoad {
     servers = args[0];
     try {
       createTopics(List.of("many", "single", "read", "paced", "others", "bulk"));
-      // Many producers come first and take longer, until the brokers run compiled code.
+      // The run with many producers is first and longer, so that it warms up the brokers' JIT compiler.
       double many = commitRate("many", 100, 14_000);
       double single = commitRate("single", 1, 1_000);
       double visibleMs = untilVisible();
@@ -69,7 +69,7 @@ public class TransactionLoad {
     }
   }
 
-  /** Transactions of one record a second, each producer without a pause. */
+  /** Returns single-record transactions per second. Each producer commits continuously. */
   private static double commitRate(String topic, int count, int ignoredMs) throws Exception {
     int measuredMs = 5_000;
     var producers = inThreads(count, i -> {
@@ -92,7 +92,7 @@ public class TransactionLoad {
     return commits.stream().mapToInt(Integer::intValue).sum() * 1_000.0 / measuredMs;
   }
 
-  /** The p99 of the time from the answer to a commit until a consumer with read_committed has its record. */
+  /** The p99 of the time from the commit response until a read_committed consumer receives the record. */
   private static double untilVisible() throws Exception {
     var arrivals = new LinkedBlockingQueue<Double>();
     var isOver = new AtomicBoolean();
@@ -104,7 +104,7 @@ public class TransactionLoad {
         double committedMs = nowMs();
         Double arrivedMs = arrivals.poll(30, TimeUnit.SECONDS);
         if (arrivedMs == null) throw new IllegalStateException("a committed record has not arrived");
-        // The first ones connect. A record can arrive before the answer.
+        // The first transactions are the warm-up. A record can arrive before the commit response.
         if (i >= 30) delays.add(Math.max(0, arrivedMs - committedMs));
       }
     }

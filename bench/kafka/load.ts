@@ -76,7 +76,7 @@ export function runLoad<const L extends Load>(
       else result = message;
     });
     child.once('exit', (code) => {
-      if (result === undefined) reject(new Error(`the load ${load.kind} ended with status ${code}`));
+      if (result === undefined) reject(new Error(`the load ${load.kind} exited with status ${code}`));
       else resolve(result as never);
     });
   });

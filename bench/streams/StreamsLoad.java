@@ -1,5 +1,5 @@
-// Java's side of a workload; load.ts and topologies.ts are Naru's, step by step. Takes a Load as JSON and prints what
-// it has measured. The stores are RocksDB with its default settings.
+// Runs a workload with Kafka Streams, in the same steps as load.ts and topologies.ts. Reads a Load as JSON and prints
+// the measurements. The stores are RocksDB with its default settings.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -59,7 +59,7 @@ public class StreamsLoad implements StateRestoreListener {
         config.put("statestore.cache.max.bytes", load.get("cacheMaxBytes").asText());
         config.put("default.key.serde", Serdes.StringSerde.class);
         config.put("default.value.serde", Serdes.StringSerde.class);
-        // With the default of 16 kB, round trips to the broker would set the pace.
+        // With the default of 16 kB, round trips to the broker would limit the throughput.
         config.put("producer.batch.size", "262144");
         config.put("producer.linger.ms", "100");
         // Closing waits for the last fetch.

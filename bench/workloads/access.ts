@@ -40,7 +40,7 @@ function unsecured(): Figure {
   };
   decide();
   const value = (1_000 * leastMicros(decide)) / count;
-  return { name: 'a decision without access control', value, unit: 'ns of CPU', aim: { value: 10, bound: 'at most' } };
+  return { name: 'a decision without authorization', value, unit: 'ns of CPU', aim: { value: 10, bound: 'at most' } };
 }
 
 function aclsOf(patterns: { readonly literal: number; readonly prefixed: number }, usersPerPattern: number) {

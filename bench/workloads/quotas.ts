@@ -121,7 +121,7 @@ async function timeFigure({ bootstrapServers, layout }: LocalCluster): Promise<F
   isOver = true;
   await asking;
   return {
-    name: 'a client that asks without a pause gets of its request_percentage',
+    name: 'share of request_percentage used by a client that sends continuously',
     value: (100 * share) / percent,
     unit: '%',
     aim: { value: 105, bound: 'at most' },
@@ -162,7 +162,7 @@ function figures(results: readonly Record<Situation, Measured>[]): Figure[] {
   const waiting = median(({ alone }) => alone.broker.waiting / 10).toFixed(0);
   return [
     {
-      name: 'a client that offers ten times its producer_byte_rate gets of it',
+      name: 'share of producer_byte_rate used by a client that offers ten times as much',
       value: median(({ limited }) => (100 * limited.rate) / quota),
       unit: '%',
       aim: { value: 105, bound: 'at most' },

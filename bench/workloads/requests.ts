@@ -46,7 +46,7 @@ function recordCases(requests: ExpensiveRequests): Case[] {
   const search = { name: 'plain', partitions: range(16).map((timestamp) => ({ partitionIndex: 0, timestamp })) };
   const appends = { name: 'large', partitions: range(entriesMax - 1).map(() => ({ index: 1, records: small })) };
   return [
-    ['Produce, 20 × 120 MiB decompressed, refused', () => requests.produce('compacted', 20, bomb)],
+    ['Produce, 20 × 120 MiB decompressed, rejected', () => requests.produce('compacted', 20, bomb)],
     ['Produce, 8 × 16 MiB decompressed', () => requests.produce('compacted', 8, largest)],
     ['Produce, 8 × 210,000 records', () => requests.produce('compacted', 8, many)],
     [
@@ -78,7 +78,7 @@ function listCases(requests: ExpensiveRequests): Case[] {
   };
   const allTopics = { topics: [], allTopics: true };
   return [
-    ['CreateTopics, 50 × 20,000 partitions, refused', () => requests.validateTopics(50, 20_000)],
+    ['CreateTopics, 50 × 20,000 partitions, rejected', () => requests.validateTopics(50, 20_000)],
     ['CreateTopics, 20,000 partitions, validate only', () => requests.validateTopics(1, 20_000)],
     ['CreateTopics, 10,000 topics, validate only', () => requests.validateTopics(10_000, 2)],
     ['DescribeConfigs, one topic 25,000 times', () => configs(names.map(() => 'plain'))],
@@ -99,7 +99,7 @@ function listCases(requests: ExpensiveRequests): Case[] {
     ],
     ['Metadata of all topics, 300 pipelined', () => requests.kafka(apis.metadata, 9, { topics: null }, 300)],
     [
-      'Metadata of all topics, 300 at once, gRPC',
+      'Metadata of all topics, 300 concurrent, gRPC',
       async () => {
         const channel = await requests.grpc();
         await Promise.all(range(300).map(async () => void (await channel.call(brokerMethods.metadata, allTopics))));

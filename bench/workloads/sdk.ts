@@ -34,7 +34,7 @@ export async function benchSdk(limits: MachineLimits): Promise<Figure[]> {
       value: awaited.records / awaited.seconds,
       unit: 'records/s',
       note: cpuOf(awaited),
-      limit: { name: `${inFlight} gRPC round trips at once`, value: inFlight * roundTripsPerSecond },
+      limit: { name: `${inFlight} concurrent gRPC round trips`, value: inFlight * roundTripsPerSecond },
       aim: { value: 100_000, bound: 'at least' },
     },
     {

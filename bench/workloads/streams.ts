@@ -92,7 +92,7 @@ async function measure(workload: StreamsWorkload, sides: readonly Side[], scale:
     const [least, most] = workload.output(count);
     if (measured.count !== count || written < least || written > most) {
       const did = `processed ${measured.count} of ${count} and wrote ${written} records`;
-      throw new Error(`${workload.title}: ${name} ${did}; ${least} to ${most} are right`);
+      throw new Error(`${workload.title}: ${name} ${did}; expected ${least} to ${most}`);
     }
     results.push(measured);
   }

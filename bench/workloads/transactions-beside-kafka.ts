@@ -28,7 +28,7 @@ const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=2
 const rows: readonly (readonly [name: string, unit: string, value: (measured: Measured) => number])[] = [
   ['transactions of one record, one producer', '/s', ({ single }) => single],
   ['transactions of one record, 100 producers', '/s', ({ many }) => many],
-  ['from the answer to a commit to a consumer, p99', 'ms', ({ visibleMs }) => visibleMs],
+  ['from the commit response to a consumer, p99', 'ms', ({ visibleMs }) => visibleMs],
   ['produce beside 5 producers with plain writes, p99', 'ms', ({ besidePlainMs }) => besidePlainMs],
   ['produce beside 5 producers with transactions, p99', 'ms', ({ besideTransactionsMs }) => besideTransactionsMs],
   ['throughput with a commit every 100 ms', '%', ({ share }) => 100 * share],
@@ -64,6 +64,6 @@ async function measure(start: () => Promise<Cluster>, classes: string): Promise<
   await using cluster = await start();
   const argv = ['-Xmx512M', '-cp', `${classes}:${await release.classPath()}`, 'TransactionLoad'];
   const { status, stdout, stderr } = await run('java', [...argv, cluster.bootstrapServers], { timeoutMs });
-  if (status !== 0) throw new Error(`TransactionLoad.java ended with status ${status}: ${stderr}`);
+  if (status !== 0) throw new Error(`TransactionLoad.java exited with status ${status}: ${stderr}`);
   return JSON.parse(stdout);
 }

@@ -43,7 +43,7 @@ async function commitRate(
 async function untilVisible(servers: string): Promise<Figure> {
   const delays = await runWorkload(servers, { kind: 'commit-to-reader', topic: 'read', transactions: 1_000 });
   return {
-    name: 'from the answer to a commit to a consumer with read_committed, p99',
+    name: 'from the commit response to a consumer with read_committed, p99',
     value: at(delays, 0.99),
     unit: 'ms',
     aim: { value: 10, bound: 'at most' },

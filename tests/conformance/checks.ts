@@ -239,7 +239,7 @@ class Checks {
       );
     }
     const [result] = await this.#run([member('eager', true)]);
-    this.list.record('a returning static member gets its partitions back', result, (value) => {
+    this.list.record('a returning static member is reassigned its partitions', result, (value) => {
       const { alone, together, returned } = value as Membership;
       return all(alone) && all(...together) && JSON.stringify(together) === JSON.stringify(returned);
     });
@@ -282,7 +282,7 @@ class Checks {
     if (low === undefined || !('value' in low)) return;
     await using admin = this.#sdk.admin();
     const [found] = await admin.listOffsets([{ topic: this.#topic, partition: 0, spec: 'earliest' }]);
-    this.list.verdict('our SDK gets the same log start offset', found?.offset === 5n, String(found?.offset));
+    this.list.verdict('our SDK reads the same log start offset', found?.offset === 5n, String(found?.offset));
   }
 
   async #committedOffset(admin: Admin, group: string): Promise<readonly number[]> {

@@ -25,7 +25,7 @@ export function javaClient(release: KafkaRelease): ThirdPartyClient {
           try {
             return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as Result[];
           } catch {
-            throw new Error(`ApacheKafka.java ended with ${status}: ${stderr.trim().slice(-500)}`);
+            throw new Error(`ApacheKafka.java exited with status ${status}: ${stderr.trim().slice(-500)}`);
           }
         },
       };

@@ -135,7 +135,7 @@ test('TLS on a plaintext port is named in the log, and the connection is closed'
   expect(log.map(({ reason }) => reason)).toEqual([expect.stringContaining('a TLS handshake')]);
 });
 
-test('clients get the advertised host with the port that was chosen', async () => {
+test('clients receive the advertised host with the port that was chosen', async () => {
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
   const { brokers } = await client.admin().describeCluster();
   const port = Number(cluster.bootstrapServers.split(':')[1]);

@@ -55,7 +55,7 @@ function script(program: string, file: string, env: Readonly<Record<string, stri
       try {
         return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as Result[];
       } catch {
-        throw new Error(`${file} ended with ${status}: ${stderr.trim().slice(-500)}`);
+        throw new Error(`${file} exited with status ${status}: ${stderr.trim().slice(-500)}`);
       }
     },
   };

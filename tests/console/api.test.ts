@@ -120,7 +120,7 @@ test('a filter looks through the whole topic', async () => {
   ]);
 });
 
-test('a live view gets what is written after it began', async () => {
+test('a live view receives the records that are written after it started', async () => {
   const { tail } = await get<RecordPage>('topics/notes/records');
   const next = get<RecordPage>(`topics/notes/tail?after=${tail}`);
   const body = { key: null, value: { kind: 'text', text: 'now' }, headers: [['h', { kind: 'binary', text: 'ff00' }]] };
@@ -170,11 +170,11 @@ test.each([
   ['group?id=nobody', '404 there is no group nobody'],
   ['group', '400 the parameter id is missing'],
   ['..%2f..%2fetc', '404 '],
-])('%s answers %s', async (path, answer) => {
+])('%s returns %s', async (path, answer) => {
   await expect(get(path)).rejects.toThrow(answer);
 });
 
-test('every broker tells the restart of another one as one story', async () => {
+test('every broker reports the restart of another broker as one story', async () => {
   await cluster.stopBroker(2);
   await expect
     .poll(() => get<Overview>('overview'))

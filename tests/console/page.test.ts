@@ -131,7 +131,7 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
     await page.getByText('Written to partition 0 at offset 0').waitFor();
   });
 
-  test('without an answer the last state stays, with its time', async () => {
+  test('without a response, the last state remains visible with its time', async () => {
     await open('/topics');
     await page.locator('tbody tr').first().waitFor();
     await page.route('**/api/**', (route) => route.abort());

@@ -97,7 +97,7 @@ function startWriting(from: Client): () => Promise<void> {
   };
 }
 
-test('clients change from plaintext to TLS and to logins by rolling restarts, and no record is lost', async () => {
+test('clients change from plaintext to TLS and to SASL by rolling restarts, and no record is lost', async () => {
   await nodes.restart('coordinator', 1, coordinator);
   await Promise.all(brokerIds.map((id) => nodes.restart('broker', id, broker(id, ['PLAINTEXT']))));
   const plain = client('PLAINTEXT');
@@ -120,7 +120,7 @@ test('clients change from plaintext to TLS and to logins by rolling restarts, an
   expect(read).toEqual(new Set(sent));
 }, 300_000);
 
-test('a client that writes and reads gets the typed error when its rights are removed', async () => {
+test('a client that writes and reads receives the typed error when its permissions are removed', async () => {
   const admin = client('SASL_SSL', loginOf('admin')).admin();
   const pattern = { type: 'topic', name: topic } as const;
   const rights = (['read', 'write'] as const).map((operation) => ({

@@ -55,7 +55,7 @@ afterAll(async () => {
 const clientWith = (sasl: SaslOption | undefined): Client =>
   new Client({ bootstrapServers: `127.0.0.1:${port}`, sasl, logger: false });
 
-test('the first user adds others, whose logins outlive their time, and who are gone when they are removed', async () => {
+test('the first user adds other users, who reauthenticate and lose access when they are removed', async () => {
   await using log = clientWith(admin);
   const users = log.admin();
   const { username: user, password } = plain;
@@ -84,15 +84,15 @@ test.each<[string, SaslOption | undefined, string]>([
     { ...admin, mechanism: 'scram-sha-256' },
     'the enabled mechanisms are PLAIN, SCRAM-SHA-512',
   ],
-  ['no login', undefined, "set 'sasl'"],
-])('%s is refused at once, with what to do', async (_, sasl, message) => {
+  ['no credentials', undefined, "set 'sasl'"],
+])('%s is rejected immediately, and the error names the fix', async (_, sasl, message) => {
   await using log = clientWith(sasl);
   const failed = log.admin().listTopics();
   await expect(failed).rejects.toThrow(AuthenticationError);
   await expect(failed).rejects.toThrow(message);
 });
 
-test('no answer tells whether a user exists, and the audit log has the reasons', async () => {
+test('no response reveals whether a user exists, and the audit log has the reasons', async () => {
   const answers = new Set<string>();
   for (const mechanism of ['plain', 'scram-sha-512']) {
     for (const wrong of [{ password: 'wrong' }, { username: 'nobody' }, { username: 'a=,b' }]) {
@@ -134,7 +134,7 @@ describe("in Kafka's protocol", () => {
   const handshake = (version: number, mechanism: string) =>
     encodeRequest(apis.saslHandshake, version, 1, 'test', { mechanism });
 
-  test('messages of a login have no header after SaslHandshake 0', async () => {
+  test('SASL messages have no header after SaslHandshake 0', async () => {
     const socket = open();
     const token = formatPlain({ user: admin.username, password: admin.password });
     const length = Buffer.alloc(4);
@@ -147,7 +147,7 @@ describe("in Kafka's protocol", () => {
     socket.destroy();
   });
 
-  test('an unknown mechanism is answered with those that there are, and a wrong password with error 58', async () => {
+  test('the response to an unknown mechanism lists the enabled ones, and a wrong password returns error 58', async () => {
     const [refused] = await exchange(open(), handshake(1, 'GSSAPI'), 1);
     const { response } = decodeResponse(apis.saslHandshake, 1, refused as Uint8Array);
     expect(response).toEqual({
@@ -162,7 +162,7 @@ describe("in Kafka's protocol", () => {
     });
   });
 
-  test('anything else before the login, or too much, closes the connection without an answer', async () => {
+  test('another request or too much data before authentication closes the connection without a response', async () => {
     const metadata = encodeRequest(apis.metadata, 1, 1, 'test', { topics: [] });
     expect(await exchange(open(), metadata, 1)).toEqual([]);
     const large = Buffer.alloc(70_000);

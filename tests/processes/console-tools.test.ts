@@ -74,7 +74,7 @@ test('--group continues after the printed records', async () => {
   expect((first.stdout + second.stdout).trim().split('\n')).toEqual(Array.from({ length: 30 }, (_, i) => `${i}`));
 });
 
-test('deserializers; a record that cannot be deserialized ends the consumer, or is skipped with --skip-message-on-error', async () => {
+test('deserializers; a record that cannot be deserialized stops the consumer, or is skipped with --skip-message-on-error', async () => {
   await topic('typed');
   const producer = cluster.client.producer({ key: serdes.integer(), value: serdes.long() });
   await producer.send({ topic: 'typed', key: 7, value: 2n ** 60n });

@@ -167,7 +167,7 @@ describe('without broker failures', { concurrent: true, timeout: 180_000 }, () =
     expect(done.length).toBeLessThanOrEqual(1_000 + batchSize);
   });
 
-  test('word-count: the counts are right, although the program is killed', async () => {
+  test('word-count: the counts are correct, although the program is killed', async () => {
     const words = numbers(400).map((n) => ['red', 'green', 'blue'][n % 3] as string);
     const producer = cluster.client.producer();
     const write = (some: readonly string[]) => producer.sendMany(some.map((value) => ({ topic: 'lines', value })));

@@ -56,7 +56,7 @@ test.each([
   await expect.poll(mayRestart, patience).toMatchObject({ status: 200 });
 });
 
-test('maintenance mode under load: the broker leads nothing, no write fails, and its partitions come back', async () => {
+test('maintenance mode under load: the broker leads nothing, no write fails, and its partitions return', async () => {
   const own = (await partitionsOf(cluster.client, topic)).filter(({ replicas }) => replicas[0] === 2);
   await expect.poll(leaders, patience).toContain(2);
   const producer = cluster.client.producer({ acks: 'all' });
@@ -90,7 +90,7 @@ test('maintenance mode under load: the broker leads nothing, no write fails, and
   expect(stored, 'each record once').toBe(sent);
 });
 
-test('the log level changes at once', async () => {
+test('the log level changes immediately', async () => {
   const logFile = join(cluster.local.dataDirectory, 'broker-1', 'node.log');
   const setLevel = (level: string) => ask('broker-1', '/v1/log-level', 'PUT', { level });
   const before = (await readFile(logFile, 'utf8')).length;

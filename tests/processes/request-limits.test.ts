@@ -41,7 +41,7 @@ afterEach(async () => {
   await requests[Symbol.asyncDispose]();
 });
 
-test('row 75: 80 KB that would decompress to 20 × 120 MiB are refused, and the refusals name the settings', async () => {
+test('row 75: 80 KB that would decompress to 20 × 120 MiB are rejected, and the errors name the settings', async () => {
   const results = await requests.produce('compacted', 20, bomb);
   expect(results.map(({ errorCode }) => errorCode)).toEqual(range(20).map(() => errorCodes.MESSAGE_TOO_LARGE));
   const naming = (setting: string): number =>
@@ -77,7 +77,7 @@ test('row 75: the console shows such records as unreadable, and ListOffsets uses
   expect(found.partitions.at(-1)?.errorCode).toBe(errorCodes.INVALID_REQUEST);
 });
 
-test('row 75: validating 50 × 20,000 partitions or 11,000 topics is refused; the largest requests are not', async () => {
+test('row 75: validating 50 × 20,000 partitions or 11,000 topics is rejected; the largest requests are not', async () => {
   const codes = async (count: number, partitions: number) =>
     new Set((await requests.validateTopics(count, partitions)).map(({ errorCode }) => errorCode));
   expect(await codes(50, 20_000)).toEqual(new Set([errorCodes.POLICY_VIOLATION]));
@@ -86,7 +86,7 @@ test('row 75: validating 50 × 20,000 partitions or 11,000 topics is refused; th
   expect(await codes(10_000, 2)).toEqual(new Set([errorCodes.NONE]));
 });
 
-test('row 75: a topic that DescribeConfigs names 5,000 times is described three times, or the call is refused', async () => {
+test('row 75: a topic that DescribeConfigs names 5,000 times is described three times, or the call is rejected', async () => {
   const resources = range(5_000).map(() => ({ resourceType: 2, resourceName: 'probe', configurationKeys: null }));
   const { results } = await requests.kafka(apis.describeConfigs, 4, { resources });
   expect(results.map(({ errorCode, configs }) => [errorCode, configs.length > 0])).toEqual(
@@ -98,7 +98,7 @@ test('row 75: a topic that DescribeConfigs names 5,000 times is described three 
   );
 });
 
-test('row 75: a request with more than request.max.entries entries is refused on both protocols', async () => {
+test('row 75: a request with more than request.max.entries entries is rejected on both protocols', async () => {
   const topics = range(25_001).map((i) => `t${i}`);
   const call = (await requests.grpc()).call(brokerMethods.metadata, { topics, allTopics: false });
   await expect(call).rejects.toThrow('request.max.entries');

@@ -129,7 +129,7 @@ describe.skipIf(!hasPrlimit)(`a cluster whose nodes may open ${openFilesMax} fil
     rmSync(folder, { recursive: true, force: true });
   }, testMsMax);
 
-  test('idle connections to every port end no node and stop no write (row 74)', { timeout: testMsMax }, async () => {
+  test('idle connections to every port crash no node and stop no write (row 74)', { timeout: testMsMax }, async () => {
     const before = pids();
     const values = await write('first', 3, 'before');
     for (const { name, clientPort } of nodesOf(layout)) {

@@ -112,7 +112,7 @@ function ofListener([described]: Described): readonly (readonly unknown[])[] {
   return shown.sort(([a], [b]) => (String(a) < String(b) ? -1 : 1));
 }
 
-test('nothing that a secured cluster writes or answers contains its secrets, and the audit log says who did what', async () => {
+test('nothing that a secured cluster writes or returns contains its secrets, and the audit log says who did what', async () => {
   const admin = clientOf('admin', passwords.admin).admin();
   await admin.createTopics([{ name: 'orders' }]);
   await admin.incrementalAlterConfigs([

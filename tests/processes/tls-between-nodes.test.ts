@@ -162,7 +162,7 @@ test('afterwards brokers fetch and forward only by a certificate that belongs to
   expect(await attempt(plainPort(1), undefined, 3)).toMatch(/^no such method.* \| no such method/);
 });
 
-test('a broker that others would refuse does not start', async () => {
+test('a broker that other brokers would reject does not start', async () => {
   const settings = { ...broker.encrypted(2), 'log.dirs': `${nodes.folder}/other`, 'broker.id': 4 };
   const refused = await runTool('naru', ['broker', '--config', nodes.file('other', settings)]);
   expect(refused.status).toBe(1);

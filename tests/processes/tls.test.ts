@@ -114,7 +114,7 @@ test('records are written and read in a group over TLS, with the settings of Jav
   expect(read.sort()).toEqual(['a', 'b', 'c']);
 }, 30_000);
 
-test('a client has the rights of the user in its certificate', async () => {
+test('a client has the permissions of the user in its certificate', async () => {
   const as = ({ certificate: cert, key }: KeyPair): Client =>
     client('MUTUAL', { ssl: { ca: ours.certificate, cert, key } });
   const [made] = await as(user('alice'))
@@ -134,19 +134,19 @@ function audited(listener: string): string[] {
   return refused.filter((line) => line.listener === listener).map(({ reason }) => reason);
 }
 
-describe('what cannot connect gets an error at once that says what to change', () => {
+describe('a client that cannot connect fails immediately, and the error names the fix', () => {
   const trusting = { ca: ours.certificate };
   const withUser = ({ certificate: cert, key }: KeyPair): CommonConfigInput => ({ ssl: { ...trusting, cert, key } });
   const notAccepted = 'does not accept';
 
   test.each([
-    ['an unknown authority', 'SSL', { ssl: { ca: foreign.certificate } }, "'ssl.truststore.location'"],
-    ['a self-made authority without ca', 'SSL', { ssl: true }, "'ssl.truststore.location'"],
+    ['an unknown CA', 'SSL', { ssl: { ca: foreign.certificate } }, "'ssl.truststore.location'"],
+    ['a private CA without ca', 'SSL', { ssl: true }, "'ssl.truststore.location'"],
     ['another name', 'OTHER', { ssl: trusting }, 'connect with a name that the certificate has'],
     ['no certificate where one is required', 'MUTUAL', { ssl: trusting }, "'ssl.keystore.location'"],
     ['a foreign certificate', 'MUTUAL', withUser(user('alice', foreign)), notAccepted],
     ['a self-signed certificate', 'MUTUAL', withUser(TestAuthority.selfSigned('alice')), notAccepted],
-    ['an ended certificate', 'MUTUAL', withUser(user('alice', ours, ended)), notAccepted],
+    ['an expired certificate', 'MUTUAL', withUser(user('alice', ours, ended)), notAccepted],
     ['a certificate for later', 'MUTUAL', withUser(user('alice', ours, early)), notAccepted],
     ['TLS at a port without it', 'PLAINTEXT', { ssl: trusting }, 'security.protocol=PLAINTEXT'],
     ['no TLS at a port with TLS', 'SSL', {}, 'security.protocol=SSL'],
@@ -158,7 +158,7 @@ describe('what cannot connect gets an error at once that says what to change', (
     await expect(failed).rejects.toThrow(cure);
   });
 
-  test('the audit log has what the broker has refused', async () => {
+  test('the audit log has the connections that the broker rejected', async () => {
     const reasons = (): string => ['PLAINTEXT', 'SSL', 'MUTUAL'].flatMap(audited).join();
     const expected = ['without TLS', 'does not speak TLS', 'a certificate that is not accepted', 'has shown no'];
     for (const part of expected) await expect.poll(reasons, { timeout: 5_000 }).toContain(part);

@@ -75,7 +75,7 @@ const clientWith = (options: Partial<ClientOptions>): Client =>
 const withToken = (oauthBearerProvider: OauthBearerOption['oauthBearerProvider']): Client =>
   clientWith({ sasl: { mechanism: 'oauthbearer', oauthBearerProvider } });
 
-test('a client goes on while its tokens end and the issuer changes its key', async () => {
+test('a client continues while its tokens expire and the issuer changes its key', async () => {
   issuer.seconds = 3;
   let calls = 0;
   await using log = withToken(async () => {
@@ -107,7 +107,7 @@ describe("with Java's settings", () => {
     'sasl.jaas.config': `${loginModule} required ${trust()} ${options};`,
   });
 
-  test('the client gets its tokens at the issuer, once for all its connections', async () => {
+  test('the client fetches its tokens from the issuer, once for all its connections', async () => {
     const before = issuer.issuedCount;
     await using log = clientWith(settings(issuer.clientId, issuer.clientSecret));
     const admin = log.admin();
@@ -120,7 +120,7 @@ describe("with Java's settings", () => {
     expect(await older.admin().listTopics()).toContainEqual(expect.objectContaining({ name: 'java' }));
   });
 
-  test('a wrong secret fails at once and says what to check', async () => {
+  test('a wrong secret fails immediately and says what to check', async () => {
     await using log = clientWith(settings(issuer.clientId, 'wrong'));
     const failed = log.admin().listTopics();
     await expect(failed).rejects.toThrow(AuthenticationError);
@@ -135,7 +135,7 @@ describe("with Java's settings", () => {
   });
 });
 
-test('refused tokens all get the same answer; the audit log has the reason', async () => {
+test('all rejected tokens receive the same response; the audit log has the reason', async () => {
   const now = Math.floor(Date.now() / 1_000);
   const wrong = { iss: 'https://other.example' };
   const tokens = [await issuer.token('mallory', wrong), await issuer.token('mallory', { exp: now - 60 })];
@@ -194,7 +194,7 @@ describe("in Kafka's protocol", () => {
     return { ask, authenticate, logIn };
   }
 
-  test('a login lasts as long as its token, and the connection closes when it is used later', async () => {
+  test('a session lasts as long as its token, and the connection closes when it is used later', async () => {
     const { ask, logIn } = open();
     issuer.seconds = 2;
     const done = await logIn(await issuer.token('alice'));
@@ -207,7 +207,7 @@ describe("in Kafka's protocol", () => {
     expect(await ask(metadata)).toBeUndefined();
   });
 
-  test('a refused token is called invalid first; the error follows', async () => {
+  test('a rejected token is first reported as invalid; the error follows', async () => {
     const { authenticate, logIn } = open();
     const told = await logIn(await issuer.token('alice', { aud: 'billing' }));
     expect([told.errorCode, Buffer.from(told.authBytes).toString()]).toEqual([0, '{"status":"invalid_token"}']);

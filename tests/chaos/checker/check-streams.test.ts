@@ -51,7 +51,7 @@ describe('the checker of streams', () => {
     expect(rules(output)).toEqual(['A1']);
   });
 
-  test.each([false, true])('A2: repeated updates although the final tables are right (cache: %s)', (isCaching) => {
+  test.each([false, true])('A2: repeated updates although the final tables are correct (cache: %s)', (isCaching) => {
     expect(rules({ counts: [...counts.slice(0, 1), ...counts] }, { isCaching })).toEqual(['A2']);
     expect(rules({ sums: [...sums.slice(0, 40), ...sums] }, { isCaching })).toEqual(['A2']);
   });

@@ -60,7 +60,7 @@ describe('valid histories', () => {
     expect(transactionFiguresOf(good)).toEqual({ committed: 1, aborted: 1, unknown: 1 });
   });
 
-  test('a transaction whose end is unknown can be there as a whole', () => {
+  test('a transaction with an unknown outcome may be completely visible', () => {
     const there = [
       [0, 4, c0],
       [1, 4, c1],

@@ -38,7 +38,7 @@ export class Agent {
       else pending?.reject(new Error(message.message));
     });
     const onEnd = () => {
-      for (const { reject } of this.#pending.values()) reject(new Error(`${fileURLToPath(script)} has ended`));
+      for (const { reject } of this.#pending.values()) reject(new Error(`${fileURLToPath(script)} has exited`));
       this.#pending.clear();
     };
     this.#child.once('error', onEnd);

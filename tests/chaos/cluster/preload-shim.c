@@ -1,5 +1,5 @@
 /*
- * Preloaded into a node's process. It makes syncs slow or failing and the wall clock wrong, and journals which data was
+ * Preloaded into a node's process. It delays or fails syncs, skews the wall clock, and journals which data was
  * synced, so that a power loss can be simulated on the files after a kill.
  *
  * NARU_CHAOS_CONTROL  a file of three 32-bit numbers: 1 = every sync fails with EIO; additional milliseconds of a sync;
@@ -56,7 +56,7 @@ static void note(const char *line, int length) {
 
 static int sync_through(int fd, int (*real)(int)) {
   struct stat before;
-  /* Before the sync, which does not cover data that is appended while it runs. */
+  /* The size is read before the sync, which does not cover data that is appended while it runs. */
   int known = fstat(fd, &before) == 0;
   if (control != NULL && control->delay_ms > 0) {
     struct timespec wait = {control->delay_ms / 1000, (control->delay_ms % 1000) * 1000000L};

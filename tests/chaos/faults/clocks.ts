@@ -12,7 +12,7 @@ const strobeMs = 200;
 function jump(name: string, doc: string, choose: (targets: Targets) => readonly Endpoint[]): Fault {
   return {
     name: `clock-jump-${name}`,
-    doc: `the clock of ${doc} jumps 50 minutes ahead, then 50 minutes behind`,
+    doc: `the clock of ${doc} jumps 50 minutes ahead, then 50 minutes back`,
     isSurvivable: true,
     needs: ['shim'],
     run: async (context) => {

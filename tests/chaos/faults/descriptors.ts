@@ -25,10 +25,14 @@ export const descriptorFaults: readonly Fault[] = [
     context.note(`${opened} connections were opened`);
     if (opened < openFilesMax) throw new Error(`only ${opened} connections were opened`);
   }),
-  atTheLimit('many-partitions', `a topic gets ${excess} partitions, and a follower restarts`, async (context) => {
-    await context.cluster.createTopic('wide', excess, {}, 60_000);
-    const follower = context.cluster.node(context.followers[0] as string);
-    await follower.kill();
-    await follower.start();
-  }),
+  atTheLimit(
+    'many-partitions',
+    `a topic is created with ${excess} partitions, and a follower restarts`,
+    async (context) => {
+      await context.cluster.createTopic('wide', excess, {}, 60_000);
+      const follower = context.cluster.node(context.followers[0] as string);
+      await follower.kill();
+      await follower.start();
+    },
+  ),
 ];

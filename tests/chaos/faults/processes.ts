@@ -72,7 +72,7 @@ export const processFaults: readonly Fault[] = [
   kill('coordinator-follower', 'a follower of the coordinators', true, coordinatorFollower),
   kill(
     'leader-and-coordinator-leader',
-    "a partition's leader and the coordinators' leader at once",
+    "a partition's leader and the coordinators' leader simultaneously",
     true,
     (targets) => [targets.leader, targets.coordinatorLeader],
   ),
@@ -86,9 +86,9 @@ export const processFaults: readonly Fault[] = [
     targets.coordinatorLeader,
     ...targets.coordinatorFollowers.slice(0, 1),
   ]),
-  kill('all-brokers', 'all brokers at once', false, () => brokerNames),
-  kill('all-coordinators', 'all coordinators at once', false, () => coordinatorNames),
-  kill('everything', 'all six processes at once', false, () => nodeNames),
+  kill('all-brokers', 'all brokers simultaneously', false, () => brokerNames),
+  kill('all-coordinators', 'all coordinators simultaneously', false, () => coordinatorNames),
+  kill('everything', 'all six processes simultaneously', false, () => nodeNames),
   {
     name: 'kill-any',
     doc: 'kill -9 and restart of one random node after the other',

@@ -474,7 +474,7 @@ export class CellRun {
     if (this.#transactions === undefined) return;
     const { history, failures } = this.#transactions;
     this.#violations.push(...checkTransactions(history));
-    for (const failure of failures) this.#violate('liveness', `a client ended by itself: ${failure}`);
+    for (const failure of failures) this.#violate('liveness', `a client exited unexpectedly: ${failure}`);
     if (this.#options.cell.fault.isOrderly) {
       for (const { transaction, error } of abortedByErrors(history)) {
         this.#violate('liveness', `${transaction} was aborted during graceful restarts: ${error}`);

@@ -157,7 +157,7 @@ class Traffic {
     const deadline = monotonicMs() + timeoutMs;
     let count = 0;
     while ([...left.values()].some((end) => end > 0)) {
-      if (monotonicMs() > deadline) throw new Error('the final read did not end');
+      if (monotonicMs() > deadline) throw new Error('the final read did not complete');
       for (const record of await consumer.poll(1_000)) {
         const offset = Number(record.offset);
         this.#record('final', -1, record.partition, offset, record.value);

@@ -221,7 +221,7 @@ public class ApacheKafka {
             "value", record.value(), "headers", headers);
     }
 
-    /** One member, then a second one, which (when it is static) is started again under its name, and leaves. */
+    /** A second member joins the first, restarts with its instance id if it is static, and then leaves. */
     private Object members(String topic, String group, String protocol, boolean isStatic) {
         int partitions = 4;
         KafkaConsumer<String, String> first = member(topic, group, protocol, isStatic ? "one" : null);

@@ -1,5 +1,5 @@
 // A Kafka Streams application with exactly-once processing. It copies each numbered record with the sum of all numbers
-// of its key so far: "k3", "23" becomes "k3", "23 26". The records take a way through a repartition topic, and the sums
+// of its key so far: "k3", "23" becomes "k3", "23 26". The records pass through a repartition topic, and the sums
 // are in a store with a changelog. Once, the record 300 throws an exception, which aborts a transaction.
 // Arguments: servers, application id, input topic, output topic, name of the process, directory for its state. Runs
 // until its standard input is closed.
@@ -65,16 +65,16 @@ public class ExactlyOnceSums {
             // Every change of a sum is written.
             "statestore.cache.max.bytes", "0",
             "num.stream.threads", "1"));
-        // Without these, a client waits for 30 seconds for the answer of a broker that is cut off.
+        // Without these settings, a client waits for 30 seconds for a response from an unreachable broker.
         config.putAll(Map.of(
             "request.timeout.ms", "3000",
             "socket.connection.setup.timeout.ms", "1000",
             "reconnect.backoff.max.ms", "200",
             // KAFKA-20673: the admin client waits for the return of a leader that it remembers. The assignment of tasks
-            // goes on without its answer.
+            // continues without its response.
             "admin.default.api.timeout.ms", "3000",
             "producer.transaction.timeout.ms", "8000",
-            // A JoinGroup waits for this long, whatever request.timeout.ms says.
+            // A JoinGroup waits for this long, regardless of request.timeout.ms.
             "consumer.max.poll.interval.ms", "12000",
             "consumer.auto.offset.reset", "earliest",
             // The leader of the group must stay a member while it waits twice for its admin client.

@@ -56,7 +56,7 @@ public class TransactionalCopy {
                 ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(200));
                 if (!records.isEmpty()) copy(records);
             } catch (UnknownMemberIdException | StaleMemberEpochException error) {
-                // A former member gets no committed offsets (KIP-848), so this one cannot rewind.
+                // A former member cannot fetch committed offsets (KIP-848), so this one cannot rewind.
                 System.out.println("a new consumer after " + error);
                 consumer.close(Duration.ZERO);
                 consumer = newConsumer();
@@ -90,7 +90,7 @@ public class TransactionalCopy {
         rewind();
     }
 
-    /** Aborts; a producer that cannot do that any more is replaced. */
+    /** Aborts the transaction. If the abort fails, the producer is replaced. */
     private void abandon() {
         try {
             producer.abortTransaction();
@@ -144,7 +144,7 @@ public class TransactionalCopy {
             "auto.offset.reset", "earliest",
             "enable.auto.commit", "false",
             "isolation.level", "read_committed",
-            // A JoinGroup waits for this long, whatever request.timeout.ms says.
+            // A JoinGroup waits for this long, regardless of request.timeout.ms.
             "max.poll.interval.ms", "12000",
             "max.poll.records", "20"));
         boolean isNew = !org.apache.kafka.common.utils.AppInfoParser.getVersion().startsWith("3.");
@@ -153,7 +153,7 @@ public class TransactionalCopy {
         return config;
     }
 
-    /** Without these, a client waits for 30 seconds for the answer of a broker that is cut off. */
+    /** Without these settings, a client waits for 30 seconds for a response from an unreachable broker. */
     private Properties commonConfig() {
         Properties config = new Properties();
         config.putAll(Map.of(

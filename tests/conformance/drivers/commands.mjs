@@ -3,7 +3,7 @@
 
 /**
  * `open` returns an object with a function for each command. A result {unsupported: why} means that the client does not
- * have the feature. The command `connect` opens another client, whose `access` has the protocol and the login.
+ * have the feature. The command `connect` opens another client, whose `access` has the protocol and the credentials.
  */
 export async function runCommands(open) {
   let input = '';

@@ -5,7 +5,7 @@ import sys
 
 
 def run_commands(open_client):
-    """`open_client(servers, access)` returns a function for each command. `access` has the protocol and the login."""
+    """`open_client(servers, access)` returns a function for each command. `access` has the protocol and the credentials."""
     given = json.load(sys.stdin)
     client = open_client(given["servers"], {})
     results = []

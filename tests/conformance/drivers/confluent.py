@@ -166,7 +166,7 @@ def open_client(servers, access):
         "seek": seek,
         "consumeInGroup": consume_in_group,
         "members": members,
-        # By the metadata of all topics, which has its own kind of request.
+        # Requests the metadata of all topics, which uses a different form of the request.
         "brokers": lambda: len(admin.list_topics(timeout=10).brokers),
         "listGroups": lambda: [one.group_id for one in admin.list_consumer_groups().result(10).valid],
         "groupState": lambda group: first(admin.describe_consumer_groups([group])).state.name,

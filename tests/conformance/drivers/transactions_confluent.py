@@ -11,7 +11,7 @@ servers, group, source, target, transactional_id = sys.argv[1:6]
 RECORDS_EACH = 20
 ABORT_EVERY = 10
 TIMEOUT = 6
-# Without these, a client waits for a minute for the answer of a broker that is cut off.
+# Without these settings, a client waits for a minute for a response from an unreachable broker.
 COMMON = {
     "bootstrap.servers": servers,
     "socket.timeout.ms": 3000,
@@ -61,7 +61,7 @@ def committed(producer, consumer, records, is_aborted):
 
 
 def abandon(producer, error):
-    """Aborts. Returns the producer, or another one if it cannot do that any more."""
+    """Aborts the transaction. Returns the producer, or a new producer if the abort fails."""
     print(f"repeats after {error}", flush=True)
     try:
         if not error.args[0].fatal():

@@ -13,12 +13,12 @@ const { Kafka, logLevel } = require('kafkajs');
 const [servers, groupId, input, output, transactionalId] = process.argv.slice(2);
 const recordsEach = 20;
 const abortEvery = 10;
-/** Otherwise a producer goes on asking a leader that does not answer. */
+/** Otherwise a producer keeps retrying a leader that does not respond. */
 const metadataMaxAge = 2_000;
 let transactions = 0;
 const brokers = servers.split(',');
 
-/** KafkaJS asks the first broker for the others. If that one does not answer, the next client has another one there. */
+/** KafkaJS bootstraps from the first broker only. If that broker does not respond, the next client tries another. */
 function newClient() {
   brokers.push(brokers.shift());
   return new Kafka({
@@ -43,7 +43,7 @@ class Copy {
   #consumer = this.#kafka.consumer({
     groupId,
     sessionTimeout: 3_000,
-    // A JoinGroup waits for this long, whatever requestTimeout says.
+    // A JoinGroup waits for this long, regardless of requestTimeout.
     rebalanceTimeout: 5_000,
     heartbeatInterval: 500,
     maxWaitTimeInMs: 200,
@@ -51,7 +51,7 @@ class Copy {
   });
   #isOver = false;
   #stop;
-  /** Resolves with the reason why another one must start. */
+  /** Resolves with the reason why a new client must start. */
   stopped = new Promise((resolve) => {
     this.#stop = (reason) => {
       this.#isOver = true;
@@ -91,7 +91,7 @@ class Copy {
         resolveOffset(records.at(-1).offset);
         i += records.length;
       }
-      // KafkaJS would go on asking a coordinator that does not answer.
+      // KafkaJS would keep retrying a coordinator that does not respond.
       await heartbeat().catch((error) => this.#stop(error));
     }
   }

@@ -1,5 +1,5 @@
-// Runs a program in a worker thread, and starts it again when its event loop stands still. Arguments: the program and
-// its own. KafkaJS needs this: if the list of brokers changes while a consumer stops, it starts fetchers that loop
+// Runs a program in a worker thread, and restarts it when its event loop is blocked. Arguments: the program and
+// its arguments. KafkaJS needs this: if the list of brokers changes while a consumer stops, it starts fetchers that loop
 // forever without I/O.
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 

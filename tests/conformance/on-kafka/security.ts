@@ -19,7 +19,7 @@ export function securityScenarios(broker: ApacheKafka): Record<string, Scenario>
       ssl: { ca, cert, key },
     }),
     PLAIN: admitted({ ...port, sasl: plain }),
-    'SCRAM, for longer than a login lasts': admitted(
+    'SCRAM, with reauthentication': admitted(
       { ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-512' } },
       reauthenticationMs,
     ),
@@ -27,8 +27,8 @@ export function securityScenarios(broker: ApacheKafka): Record<string, Scenario>
     'an expired token': refused(bearer(-600), /^AuthenticationError.*The token was of 'alice'/),
     'a wrong password': refused({ ...port, sasl: { ...plain, password: 'x' } }, /^AuthenticationError.*check the name/),
     'a mechanism that is off': refused({ ...port, sasl: { ...user, mechanism: 'SCRAM-SHA-256' } }, /not offer SCRAM/),
-    'a missing login': refused(port, /set 'sasl'/),
-    'a login where there is none': refused(
+    'missing credentials': refused(port, /set 'sasl'/),
+    'credentials on a listener without SASL': refused(
       { bootstrapServers: broker.servers('PLAINTEXT'), sasl: plain },
       /has no logins/,
     ),

@@ -73,7 +73,7 @@ async function askOurs(cluster: SecuredCluster, tool: Tool, argv: string): Promi
  * tools must reject the same commands, but their error messages may differ.
  */
 function comparable({ status, stdout }: Output, name: string): string {
-  if (status !== 0) return `refused with status ${status}`;
+  if (status !== 0) return `rejected with status ${status}`;
   const text = stdout.replaceAll(name, 'NAME').replaceAll(/TopicId: \S+/g, 'TopicId: …');
   const lines = text.split('\n').map((line) => line.trim());
   return JSON.stringify({ status, lines: lines.filter(Boolean).sort() });

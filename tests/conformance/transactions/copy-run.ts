@@ -41,7 +41,9 @@ interface Copying {
  */
 export async function copyThroughFaults(run: CopyRun, list: CheckList): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'naru-transactions-'));
-  await copyIn(directory, run, list).catch((error: Error) => list.verdict('runs to its end', false, `${error.stack}`));
+  await copyIn(directory, run, list).catch((error: Error) =>
+    list.verdict('completes without an error', false, `${error.stack}`),
+  );
   const hasFailed = list.checks.some(({ outcome }) => outcome.kind === 'failed');
   if (hasFailed) keepLogs(directory, undefined, '**/{node.log*,*.txt}');
   if (hasFailed) console.error(`The logs of this run are in ${directory}`);
@@ -93,7 +95,7 @@ async function survives(fault: Fault, { targets, written, progress, list }: Copy
     return isGood;
   };
   const victim = await fault.begin(targets);
-  const hasSurvived = await copiesOn(`copies on while ${fault.name}`);
+  const hasSurvived = await copiesOn(`continues to copy while ${fault.name}`);
   await fault.end(targets, victim);
   if (!hasSurvived || !(await copiesOn('… and after it'))) return false;
   const isWhole = await targets.cluster.isWhole(wholeMsMax);
@@ -112,7 +114,7 @@ async function finish({ targets: { copiers }, written, progress, list }: Copying
   );
   const statuses = await Promise.all(copiers.map((copier) => copier.end()));
   const isClean = statuses.every((status) => status === 0) && !copiers.some((copier) => copier.hasCrashed);
-  list.verdict('ends without an error', isClean, `status ${statuses.join(', ')}: ${outputOf(copiers)}`);
+  list.verdict('exits without an error', isClean, `status ${statuses.join(', ')}: ${outputOf(copiers)}`);
 }
 
 async function compareTopics({ sdk }: FaultyCluster, { examine }: CopyRun, list: CheckList): Promise<void> {

@@ -23,14 +23,14 @@ const badInputs: readonly BadInput[] = [
   },
   { what: 'no version', inventory: variables({ naru_version: undefined }), message: /Set naru_version/ },
   { what: 'no name for the cluster', inventory: variables({ cluster_name: undefined }), message: /Set cluster_name/ },
-  { what: 'doubled ids', inventory: variables({ node_id: '1' }), message: /ids? 1, 1.*node_id/s },
+  { what: 'duplicate ids', inventory: variables({ node_id: '1' }), message: /ids? 1, 1.*node_id/s },
   {
     what: "another cluster's data",
     inventory: variables({ cluster_name: 'other' }),
     message: /'test'.*'other'.*cluster_name/s,
   },
   {
-    what: 'to go back to plaintext',
+    what: 'a change back to plaintext',
     inventory: variables({ security: 'plaintext' }),
     message: /uses TLS and logins.*Remove security=plaintext/s,
   },
@@ -64,7 +64,7 @@ export async function refuseBadInput(cluster: Cluster, form: Form, results: Resu
   }
   for (const { what, inventory, message } of form === 'short' ? badInputs.slice(0, 1) : badInputs) {
     const { isGood, reason } = await cluster.refuse('site', inventory(cluster));
-    results.check(`site.yml refuses ${what} and says what to change`, !isGood && message.test(reason), reason);
+    results.check(`site.yml rejects ${what} and names the fix`, !isGood && message.test(reason), reason);
   }
   for (const host of cluster.hosts) {
     const { stdout } = await host.ssh('find /etc /usr/local /run/naru -newer /run/marked');

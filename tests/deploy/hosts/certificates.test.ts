@@ -35,7 +35,7 @@ function certificate(directory: string, name: string): X509Certificate {
   return new X509Certificate(readFileSync(join(directory, name)));
 }
 
-test('a certificate has its name, its hosts and its authority, and only its owner can read the key', () => {
+test('a certificate has its name, its hosts and its CA, and only its owner can read the key', () => {
   const authority = certificate(original, 'ca.pem');
   const broker = certificate(original, 'broker-1.pem');
   expect(broker.subject).toBe('CN=broker-1');
@@ -64,7 +64,7 @@ test('a second run changes nothing', async () => {
   expect(contents(original)).toEqual(before);
 });
 
-test('a certificate that lacks a host is made again, keeps its other hosts, and others stay', async () => {
+test('a certificate that lacks a host is reissued with all its hosts, and other certificates are unchanged', async () => {
   const directory = copy();
   const before = contents(directory);
   expect((await make(directory, 'broker-1=new.example.com', 'operator')).stdout).toBe(
@@ -76,7 +76,7 @@ test('a certificate that lacks a host is made again, keeps its other hosts, and 
   expect({ ...contents(directory), 'broker-1.pem': '' }).toEqual({ ...before, 'broker-1.pem': '' });
 });
 
-test('a certificate that ends soon is made again, and a renewed authority accepts those of the old one', async () => {
+test('a certificate that expires soon is reissued, and a renewed CA accepts the certificates of the old CA', async () => {
   const directory = copy();
   const old = certificate(directory, 'operator.pem');
   const { stdout } = await run(script, ['--days', '3700', directory, 'broker-1']);
@@ -85,7 +85,7 @@ test('a certificate that ends soon is made again, and a renewed authority accept
   expect(old.verify(certificate(directory, 'ca.pem').publicKey)).toBe(true);
 });
 
-test('without the key of the authority, certificates are only checked', async () => {
+test('without the key of the CA, certificates are only checked', async () => {
   const directory = copy();
   rmSync(join(directory, 'ca.key'));
   expect(await make(directory, ...names)).toMatchObject({ status: 0, stdout: '' });
@@ -110,7 +110,7 @@ test.each<[string, (directory: string) => void, string[], RegExp]>([
     /broker-1\.pem does not have a certificate and its private key/,
   ],
   ['no authority', (directory) => rmSync(join(directory, 'ca.pem')), ['new=b'], /certificates but no ca\.pem/],
-])('%s is refused, and no file changes', async (_, spoil, argv, message) => {
+])('%s is rejected, and no file changes', async (_, spoil, argv, message) => {
   const directory = copy();
   spoil(directory);
   const before = contents(directory);
@@ -119,7 +119,7 @@ test.each<[string, (directory: string) => void, string[], RegExp]>([
   expect(contents(directory)).toEqual(before);
 });
 
-test('a certificate of another authority is refused and stays', async () => {
+test('a certificate from another CA is rejected and left unchanged', async () => {
   const [directory, other] = [copy(), join(folder, 'other')];
   await make(other, 'broker-1=logs-1.example.com');
   cpSync(join(other, 'broker-1.pem'), join(directory, 'broker-1.pem'));

@@ -38,7 +38,7 @@ export async function debianImage(say: (line: string) => void): Promise<string> 
   if (existsSync(folder)) return folder;
   mkdirSync(cache, { recursive: true });
   rmSync(`${folder}.copied`, { recursive: true, force: true });
-  say('makes the root directory of a Debian host');
+  say('building the root directory of a Debian host');
   const argv = ['--mount', '--pid', '--fork', '--mount-proc', '--kill-child', 'sh', '-c', build, folder];
   const { status, stdout, stderr } = await run('unshare', [...argv, packages.join(',')], { timeoutMs });
   if (status !== 0) throw new Error(`mmdebstrap: ${lastLine(stderr || stdout)}`);

@@ -113,7 +113,7 @@ export class Load {
         deadline = performance.now() + idleMs;
       }
       if (performance.now() > deadline)
-        throw new Error(`${what} did not come: ${this.#complaints.at(-1) ?? 'the clients report no error'}`);
+        throw new Error(`timed out waiting for ${what}: ${this.#complaints.at(-1) ?? 'the clients report no error'}`);
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }

@@ -37,7 +37,7 @@ async function inFreshHosts(
     results.skip('systemd hosts', (error as Error).message);
     return;
   }
-  results.say('builds the release');
+  results.say('building the release');
   const releases = await buildReleases(version === earlier.version);
   if (releases.earlierRefused !== undefined) {
     results.skip('rolling upgrade', releases.earlierRefused);

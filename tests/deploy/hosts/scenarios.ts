@@ -51,18 +51,14 @@ async function secure(cluster: Cluster, results: Results): Promise<void> {
 }
 
 async function setUp(cluster: Cluster, results: Results): Promise<void> {
-  results.say('starts three hosts');
+  results.say('starting three hosts');
   await Promise.all(cluster.hosts.map((host) => host.start()));
   await cluster.play('site');
   for (const host of cluster.hosts) {
     const { stdout, stderr } = await host.ssh(
       'systemctl --failed --quiet; systemd-analyze verify /etc/systemd/system/naru-*.service',
     );
-    results.check(
-      `systemd has nothing against the units on ${host.name}`,
-      `${stdout}${stderr}` === '',
-      stdout + stderr,
-    );
+    results.check(`systemd accepts the units on ${host.name}`, `${stdout}${stderr}` === '', stdout + stderr);
   }
 }
 
@@ -78,11 +74,11 @@ async function underLoad(
   await cluster.expectAllInSync(access);
   const faults = await load.stop();
   results.say(`${load.acknowledged} writes were acknowledged`);
-  results.check('no write failed, was lost, repeated or came in another order', faults.length === 0, faults.join('; '));
+  results.check('no write failed or was lost, duplicated or reordered', faults.length === 0, faults.join('; '));
 }
 
 async function cutOff(cluster: Cluster, host: Host, results: Results): Promise<void> {
-  results.say(`cuts ${host.name} off the network`);
+  results.say(`disconnecting ${host.name} from the network`);
   await host.cutOff();
   await new Promise((resolve) => setTimeout(resolve, cutMs));
   await host.reconnect();
@@ -90,20 +86,20 @@ async function cutOff(cluster: Cluster, host: Host, results: Results): Promise<v
 }
 
 async function killBroker(cluster: Cluster, host: Host, results: Results): Promise<void> {
-  results.say(`kills the broker on ${host.name}`);
+  results.say(`killing the broker on ${host.name}`);
   const read = 'systemctl show --value --property NRestarts "naru-broker@*"';
   const before = (await host.ssh(read)).stdout.trim();
   await host.ssh('systemctl kill --signal KILL "naru-broker@*"');
   // Wait for the restart, because the other brokers consider this broker in sync until then.
   const wait = `for i in $(seq 60); do [ "$(${read})" = ${before} ] || break; sleep 1; done; ${read}`;
   const after = (await host.ssh(wait, 90_000)).stdout.trim();
-  results.check('systemd starts a killed broker again', Number(after) === Number(before) + 1, `${before} → ${after}`);
+  results.check('systemd restarts a killed broker', Number(after) === Number(before) + 1, `${before} → ${after}`);
   await cluster.expectAllInSync();
 }
 
 /** The data of the host is lost. Its coordinator and its broker recover their data from the other nodes. */
 async function replace(cluster: Cluster, host: Host, results: Results): Promise<void> {
-  results.say(`replaces ${host.name} by a new machine`);
+  results.say(`replacing ${host.name} with a new machine`);
   await host.replace();
   await cluster.play('site');
   await cluster.expectAllInSync();

@@ -23,11 +23,11 @@ if [ ! -e "/run/netns/$name" ]; then
   ip -n "$name" link set lo up
   ip -n "$name" address add "$address/24" dev host0
   ip -n "$name" link set host0 up
-  # Leads nowhere. Ansible takes the address of the interface with the default route for the host's own.
+  # This route is unused. Ansible derives the host's address from the interface with the default route.
   ip -n "$name" route add default via "$gateway"
 fi
 
-# Without groups of their own the hosts would share those of their services.
+# Without separate control groups, the services of different hosts would share their groups.
 for processes in "$@"; do echo 0 > "$processes"; done
 echo $$ > "$folder/pid"
 exec systemd-nspawn --boot --directory="$folder/root" --machine="$name" --register=no --keep-unit \

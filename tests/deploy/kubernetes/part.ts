@@ -65,7 +65,7 @@ async function askKubernetes(results: Results): Promise<void> {
   }
   let files = builtControlPlane();
   if (files === undefined) {
-    results.say('builds Kubernetes, which takes ten minutes, once');
+    results.say('building Kubernetes, which takes ten minutes on the first run');
     const built = buildControlPlane();
     if (typeof built === 'string') {
       results.skip(what, built);

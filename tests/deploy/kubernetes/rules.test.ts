@@ -39,7 +39,7 @@ describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('a m
     ['port: 9096', 'port: 9099', 'ports of settings, containers and Services are the same', 'Service naru'],
     [/image: naru:.*/, 'image: naru:latest', 'the image has the version of this release', 'naru:latest'],
     ['maxUnavailable: 1', 'maxUnavailable: 2', 'a disruption budget protects each StatefulSet', 'naru-broker'],
-    ['PeriodSeconds: 300', 'PeriodSeconds: 250', 'a pod may stop as long as its shutdown can take', '250 seconds'],
+    ['PeriodSeconds: 300', 'PeriodSeconds: 250', 'the grace period of a pod covers its shutdown', '250 seconds'],
     ['defaultMode: 288', 'defaultMode: 292', 'other users cannot read passwords and keys', 'has the mode 444'],
     ['secretName: naru-admin', 'secretName: naru-new', 'every Secret that a pod needs is in the manual', 'naru-new'],
     ['secretName: naru-admin', 'optional: true', 'no pod starts without its Secrets', 'is optional'],

@@ -40,7 +40,7 @@ export const rules: Readonly<Record<string, Rule>> = {
       return own.length === 1 && own[0]?.spec.maxUnavailable === 1 ? [] : [metadata.name];
     });
   },
-  'a pod may stop as long as its shutdown can take': gracePeriodSuffices,
+  'the grace period of a pod covers its shutdown': gracePeriodSuffices,
   'requested memory is the limit': ({ brokers, coordinators }) =>
     [brokers, coordinators].flatMap(({ metadata, spec }) => {
       const { requests, limits } = spec.template.spec.containers[0].resources;

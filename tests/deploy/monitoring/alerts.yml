@@ -22,7 +22,7 @@ tests:
       - { series: 'kafka_consumergroup_lag_sum{cluster="a",consumergroup="g",topic="t"}', values: "5x120" }
       - { series: 'kafka_consumergroup_current_offset_sum{cluster="a",consumergroup="g",topic="t"}', values: "0+9x120" }
       - { series: 'kafka_consumergroup_members{cluster="a",consumergroup="g"}', values: "2x120" }
-      # Two other clusters, which only their namespaces tell apart.
+      # Two other clusters, which differ only in their namespaces.
       - { series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="staging",pod="a"}', values: "1x120" }
       - { series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="live",pod="a"}', values: "1x120" }
     promql_expr_test:

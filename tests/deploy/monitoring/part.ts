@@ -94,7 +94,7 @@ async function checkAnswers(
   });
   const isGood = expressions.length > 0 && silent.length === 0;
   const detail = silent.map(({ place, text }) => `${place}: ${text}`).join('\n');
-  results.check(`all ${expressions.length} expressions of ${subject} answer`, isGood, `no answer to\n${detail}`);
+  results.check(`all ${expressions.length} expressions of ${subject} return data`, isGood, `no data for\n${detail}`);
 }
 
 async function checkFailures(
@@ -112,7 +112,7 @@ async function checkFailures(
       return missing.length === 0;
     });
     results.check(
-      `kill -9 of ${nodes.join(' and ')} lets ${expected.join(' and ')} fire`,
+      `kill -9 of ${nodes.join(' and ')} fires ${expected.join(' and ')}`,
       missing.length === 0,
       `missing: ${missing.join(', ')}`,
     );

@@ -76,7 +76,7 @@ export class JavaClient implements TestedClient {
   }
 
   #fail(): void {
-    for (const done of this.#open.values()) done('unknown', -1, 'the Java process has ended');
+    for (const done of this.#open.values()) done('unknown', -1, 'the Java process has exited');
     this.#open.clear();
   }
 }

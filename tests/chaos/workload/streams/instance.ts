@@ -47,7 +47,7 @@ export class Instance {
     this.#agent = agent;
     agent.request({ command: 'run', topic, options }).catch((error: Error) => {
       if (this.#agent !== agent) return;
-      onFailure(`${this.name} ended by itself: ${error.message}`);
+      onFailure(`${this.name} exited unexpectedly: ${error.message}`);
       void this.kill();
     });
   }

@@ -157,7 +157,7 @@ export class StreamsApplication {
     const deadline = performance.now() + progressTimeoutMs;
     for (;;) {
       if (this.#isClosed || (this.#victims.size === 0 && !this.#instances.some((one) => one.isUp)))
-        throw new Error('all instances have ended');
+        throw new Error('all instances have exited');
       if (condition()) return;
       if (performance.now() > deadline) throw new Error(`${failure} within ${progressTimeoutMs} ms`);
       await delay(25);

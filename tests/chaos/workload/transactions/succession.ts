@@ -85,7 +85,7 @@ export class Succession {
       if (end !== undefined) {
         await this.#bury(life.agent);
         const reason = end.reason ?? 'it stopped';
-        note(`${name} ended by itself: ${reason}`);
+        note(`${name} exited unexpectedly: ${reason}`);
         if (!mayTimeOut || !reason.startsWith('ProducerFencedError')) this.surprises.push(`${name}: ${reason}`);
       } else if (this.#stopping.signal.aborted) {
         if (await this.#finish(life)) return;
@@ -108,7 +108,7 @@ export class Succession {
     await agent.request({ command: 'stop' }).catch(() => undefined);
     const reason = await Promise.race([ended, delay(endTimeoutMs).then(() => 'it did not stop in time')]);
     await this.#bury(agent);
-    if (reason !== undefined) this.#options.note(`${this.#options.name} ended while it was to stop: ${reason}`);
+    if (reason !== undefined) this.#options.note(`${this.#options.name} failed during its shutdown: ${reason}`);
     return reason === undefined;
   }
 
@@ -125,8 +125,8 @@ export class Succession {
   async #thaw({ agent, ended }: Life): Promise<void> {
     await delay(frozenMs);
     agent.signal('SIGCONT');
-    const reason = await Promise.race([ended, delay(endTimeoutMs).then(() => 'it never noticed')]);
-    this.#options.note(`${this.#options.name} continued and ended: ${reason}`);
+    const reason = await Promise.race([ended, delay(endTimeoutMs).then(() => 'it did not detect that it was fenced')]);
+    this.#options.note(`${this.#options.name} resumed and exited: ${reason}`);
     await this.#bury(agent);
   }
 

@@ -64,7 +64,7 @@ func open(args []string) (*kgo.GroupTransactSession, error) {
 		kgo.RequireStableFetchOffsets(),
 		kgo.SessionTimeout(3*time.Second),
 		kgo.HeartbeatInterval(500*time.Millisecond),
-		// Without these, a client waits for 10 seconds for the answer of a broker that is cut off.
+		// Without these settings, a client waits for 10 seconds for a response from an unreachable broker.
 		kgo.DialTimeout(time.Second),
 		// The default looks for a new leader every 5 seconds.
 		kgo.MetadataMinAge(250*time.Millisecond),

@@ -49,7 +49,11 @@ async function checkSteps(
       restartAll(cluster, cluster.coordinators, step?.coordinatorPods ?? []),
       restartAll(cluster, cluster.brokers, step?.brokerPods ?? []),
     ]);
-    results.check(`a step to TLS ends, with clients of ${server[0]}`, late.flat().length === 0, late.flat().join('; '));
+    results.check(
+      `a step to TLS completes, with clients of ${server[0]}`,
+      late.flat().length === 0,
+      late.flat().join('; '),
+    );
   }
   ending.abort();
   const { sent, acked, errors } = await writing;
@@ -82,5 +86,5 @@ async function checkRefusal(results: Results, { client }: PodCluster): Promise<v
   ]);
   const isRight = plaintext.status !== 0 && anonymous.status !== 0 && admin.stdout.includes(topic);
   const seen = [plaintext, anonymous, admin].map(({ status, stdout, stderr }) => `${status} ${stdout}${stderr}`);
-  results.check('then clients without TLS are refused', isRight, seen.join('; '));
+  results.check('afterwards, clients without TLS are rejected', isRight, seen.join('; '));
 }

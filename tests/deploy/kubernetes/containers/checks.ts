@@ -23,7 +23,7 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
   try {
     cluster.start([...cluster.pods, cluster.client]);
     const late = await cluster.waitUntilReady(cluster.pods, readyLimitMs);
-    results.check('all pods start at once and become ready', late.length === 0, late.map(lastWords).join('; '));
+    results.check('all pods start concurrently and become ready', late.length === 0, late.map(lastWords).join('; '));
     if (late.length > 0) return;
     await checkProbes(results, cluster);
     await checkClients(results, cluster);
@@ -71,7 +71,7 @@ async function checkProbes(results: Results, { pods }: PodCluster): Promise<void
 async function checkClients(results: Results, { client }: PodCluster): Promise<void> {
   const create = ['--create', '--topic', topic, '--partitions', '6'];
   const created = await client.exec(['kafka-topics.sh', '--bootstrap-server', 'naru:9096', ...login, ...create]);
-  results.check('a client in the namespace logs in and creates a topic', created.status === 0, created.stderr);
+  results.check('a client in the namespace authenticates and creates a topic', created.status === 0, created.stderr);
   const { acked, errors } = await writeSome(client, ['broker-1.logs.example.com:9098', ...login], 100);
   results.check('a client outside writes through the advertised addresses', acked === 100, errors);
 }

@@ -1,8 +1,8 @@
 #!/bin/sh
-# container.sh FOLDER REPOSITORY COMMAND …: runs the command as the first process of a container. The caller has made the
+# container.sh FOLDER REPOSITORY COMMAND …: runs the command as the first process of a container. The caller creates the
 # namespaces. FOLDER has the contents of volumes and files: data, settings, secrets, hosts.
 #
-# As the manifests demand, the root file system is read-only, and the user is not root and can gain no rights.
+# As the manifests demand, the root file system is read-only, and the user is not root and cannot gain privileges.
 set -e
 folder=$1 repository=$2
 shift 2
@@ -43,6 +43,6 @@ chgrp "$user" "$folder/data"
 chmod 2775 "$folder/data"
 chown "$user" /proc/self/fd/1 /proc/self/fd/2
 export PATH=/opt/naru/bin:/opt/naru/node_modules/.bin:/usr/sbin:/usr/bin:/bin
-# A change of the user clears the signal that ends this process with its parent.
+# A change of the user clears the signal that kills this process when its parent exits.
 exec chroot "$root" setpriv --reuid="$user" --regid="$user" --groups="$user" \
   --no-new-privs --bounding-set=-all --inh-caps=-all --pdeathsig=KILL "$@"

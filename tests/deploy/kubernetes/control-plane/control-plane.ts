@@ -125,7 +125,7 @@ export class ControlPlane {
     const end = Date.now() + startLimitMs;
     while (Date.now() < end) {
       const ended = this.#processes.find(({ exitCode }) => exitCode !== null);
-      if (ended !== undefined) throw new Error(`${ended.spawnargs[0]} ended: ${this.#lastLines(ended)}`);
+      if (ended !== undefined) throw new Error(`${ended.spawnargs[0]} exited: ${this.#lastLines(ended)}`);
       const answer = await this.api.call('GET', '/readyz').catch(() => undefined);
       if (answer?.status === 200) return;
       await sleep(500);

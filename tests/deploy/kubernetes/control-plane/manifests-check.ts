@@ -15,7 +15,7 @@ export async function checkAccepted(results: Results, plane: ControlPlane): Prom
     const applied = await plane.kubectl(['apply', '--validate=strict', '-f', '-'], text);
     results.check(`${kustomization} is applied`, isClean(applied), applied.output);
     const misspelt = await plane.kubectl(trial, text.replaceAll('serviceName:', 'servicename:'));
-    results.check(`the API server refuses a misspelt field`, misspelt.status !== 0, misspelt.output);
+    results.check(`the API server rejects a misspelled field`, misspelt.status !== 0, misspelt.output);
   }
 }
 

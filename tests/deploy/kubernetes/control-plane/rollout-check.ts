@@ -62,7 +62,7 @@ async function checkBudget(results: Results, api: ApiClient): Promise<void> {
     return first === 201;
   });
   const second = await evict(2);
-  results.check('a drained node takes one broker at a time', first === 201 && second === 429, `${first}, ${second}`);
+  results.check('draining a node evicts one broker at a time', first === 201 && second === 429, `${first}, ${second}`);
 }
 
 /**

@@ -16,7 +16,7 @@ const times = 200;
  * Measures the time that authentication adds to the first request of a new client: the password hash and two more round
  * trips.
  */
-export async function benchLogins(): Promise<Figure[]> {
+export async function benchAuthentication(): Promise<Figure[]> {
   const runtime = createNodeRuntime();
   const directory = await mkdtemp(join(tmpdir(), 'naru-bench-'));
   const data = join(directory, 'coordinator');
@@ -43,7 +43,7 @@ export async function benchLogins(): Promise<Figure[]> {
     for (const mechanism of mechanisms) {
       const sasl = { mechanism, ...user };
       const withLogin = await medianMs(() => new Client({ bootstrapServers: `127.0.0.1:${portOf('USERS')}`, sasl }));
-      const name = `a login with ${mechanism}, client and broker in one process`;
+      const name = `authentication with ${mechanism}, client and broker in one process`;
       figures.push({ name, value: withLogin - open, unit: 'ms', aim: { value: 10, bound: 'at most' } });
     }
     return figures;
