@@ -32,7 +32,7 @@ const badInputs: readonly BadInput[] = [
   {
     what: 'a change back to plaintext',
     inventory: variables({ security: 'plaintext' }),
-    message: /uses TLS and logins.*Remove security=plaintext/s,
+    message: /uses TLS and authentication.*Remove security=plaintext/s,
   },
   {
     what: 'a machine without the certificates',

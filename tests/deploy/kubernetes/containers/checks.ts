@@ -104,7 +104,7 @@ async function checkRollingUpdate(results: Results, cluster: PodCluster): Promis
   await checkRestart(results, cluster, third);
   const { beforeStopMs, shutdownMs } = await secondStops;
   results.say(`broker 2 stopped ${beforeStopMs} ms after it was asked to, within ${shutdownMs} ms`);
-  const hasWaited = second.output.includes('before-stop: waits before it stops');
+  const hasWaited = second.output.includes('before-stop: waiting until it is safe to stop');
   results.check('a broker stops only when the others are in sync', hasWaited, second.output.slice(-300));
   await checkRestart(results, cluster, second);
   await cluster.stop(first);
