@@ -51,7 +51,7 @@ describe.each(['clean', 'kill'] as const)('after a %s stop', (how) => {
         if (log === undefined) continue;
         const reached = await expectOnlyTruth(world, log, held);
         const isLog = path.endsWith('.log');
-        // Only a corrupt batch may cost records; a corrupt index or epoch file costs nothing.
+        // Only a corrupt batch may lose records. A corrupt index or epoch file must not.
         if (!isLog) expect([path, bit, reached, log.state.kind]).toEqual([path, bit, end, 'open']);
         if (reached < end) expect([path, bit, log.state.kind]).toEqual([path, bit, 'damaged']);
       }

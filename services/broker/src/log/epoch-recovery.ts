@@ -7,14 +7,14 @@ import { readBatches } from './segment/segment-reader.ts';
 export interface EpochRecoveryBounds {
   /** The checkpoint was written for all batches below this offset. */
   readonly syncedEnd: number;
-  /** Below this offset the checkpoint is known to be intact and current, so a batch that differs from it is corrupt. */
+  /** Below this offset the checkpoint is known to be intact and current, so a batch that contradicts it is corrupt. */
   readonly verifiedEnd: number;
 }
 
 /**
  * Compares the leader epochs of the batches that recovery reads with the epoch checkpoint, and corrects the checkpoint.
- * The CRC of a batch does not cover its epoch. A corrupt one at the end of a log would make the log look newer than all
- * other replicas (rows 62, 68).
+ * The CRC of a batch does not cover its epoch. A corrupt epoch at the end of a log would make the log look newer than
+ * all other replicas (rows 62, 68).
  */
 export class EpochRecovery {
   readonly #epochs: LeaderEpochs;
@@ -55,9 +55,9 @@ export class EpochRecovery {
   }
 
   /**
-   * Called with the end of the valid batches. A follower writes a new epoch to the checkpoint with its next sync, so
-   * unsynced batches may differ from it. But a single batch at the end is either corrupt or was never reported as
-   * synced. Returns true if there is one; `visit` rejects it from then on.
+   * Called with the end offset of the valid batches. A follower writes a new epoch to the checkpoint with its next
+   * sync, so unsynced batches may differ from the checkpoint. However, a single differing batch at the end is either
+   * corrupt or was never reported as synced. Returns true if there is such a batch, which `visit` then rejects.
    */
   rejectLastBatch(endOffset: number): boolean {
     this.#isSuspectRejected = this.#suspect?.lastOffset === endOffset - 1;
@@ -65,9 +65,10 @@ export class EpochRecovery {
   }
 
   /**
-   * Whether the epochs of the checkpoint start and end at the right batches, also in the part that was not scanned.
-   * With a wrong start offset, a follower would truncate at the wrong place. Epochs never decrease along a log, so the
-   * first and the last batch of an epoch prove it. After a deletion, the first entry can start inside a batch.
+   * Whether the epochs in the checkpoint start and end at the correct batches, including in the part that was not
+   * scanned. A wrong start offset would make a follower truncate at the wrong offset. Epochs never decrease along a
+   * log, so it is enough to check the first and the last batch of each epoch. After a deletion, the first entry can
+   * start inside a batch.
    */
   async checkpointAgrees(segments: readonly Segment[], logStartOffset: number, logEndOffset: number): Promise<boolean> {
     if (this.#disagrees) return false;
@@ -91,8 +92,9 @@ export class EpochRecovery {
   }
 
   /**
-   * L2: in the scanned part the batch headers decide, before it the checkpoint. An epoch that was assigned at the log
-   * end is kept although no batch has it, because its leader may have reported it (row 62).
+   * L2: the batch headers are authoritative in the scanned part, and the checkpoint is authoritative before that part.
+   * An epoch that was assigned at the log end is kept although no batch has it, because its leader may have reported it
+   * (row 62).
    */
   reconcile(logStartOffset: number, logEndOffset: number): void {
     const known = this.#epochs.entries;

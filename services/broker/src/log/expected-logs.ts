@@ -5,7 +5,7 @@ import type { LogManifest, ManifestEntry } from './files/log-manifest.ts';
 import { classifyName, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { PartitionLog } from './partition-log.ts';
 
-/** A log that a data directory had and has lost. */
+/** A log whose partition directory has disappeared from its data directory. */
 export interface MissingLog extends PartitionName {
   /** Undefined when only the name is known. */
   readonly topicId: string | undefined;
@@ -25,7 +25,7 @@ export class ExpectedLogs {
     this.#logger = logger;
   }
 
-  /** By the name of the partition directory. */
+  /** Keyed by the name of the partition directory. */
   get missing(): ReadonlyMap<string, MissingLog> {
     return this.#missing;
   }
@@ -35,8 +35,8 @@ export class ExpectedLogs {
   }
 
   /**
-   * Called once, after the logs were opened. `otherNames` are partitions that had records according to other evidence,
-   * which counts if the manifest itself was lost or is older.
+   * Called once, after the logs have been opened. `otherNames` are partitions that had records according to other
+   * files. They matter if the manifest itself was lost or is out of date.
    */
   async compare(logs: Iterable<PartitionLog>, otherNames: Iterable<string>): Promise<void> {
     const opened = new Map([...logs].map((log) => [nameOf(log), log]));
@@ -60,7 +60,7 @@ export class ExpectedLogs {
     return this.update([log]);
   }
 
-  /** Copies the marks of the logs to the manifest. Durable when it resolves, unless the disk is full. */
+  /** Copies the values of the logs' marker files to the manifest. Durable when it resolves, unless the disk is full. */
   update(logs: Iterable<PartitionLog>): Promise<void> {
     for (const log of logs) {
       const name = nameOf(log);
@@ -69,7 +69,7 @@ export class ExpectedLogs {
     return ignoreFullDisk(this.#manifest.save());
   }
 
-  /** Called before a directory is removed on purpose, and for a missing one that is not needed any more. */
+  /** Called before a directory is removed deliberately, and for a missing log that is no longer needed. */
   remove(name: string): Promise<void> {
     this.#missing.delete(name);
     this.#manifest.delete(name);

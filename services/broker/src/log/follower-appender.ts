@@ -30,10 +30,10 @@ export class FollowerAppender {
   }
 
   /**
-   * Appends the leader's batches unchanged, after a full check of each (row 21): all or none. Their epochs are added to
-   * `leaderEpochs`. `epochMax` is the leader's own epoch. `fetchOffset` is given when the batches answer a fetch from
-   * that offset: then the leader has no records between it and the first batch, nor between two batches, because
-   * compaction removed them. Throws `StorageError`.
+   * Validates the leader's batches (row 21) and appends either all of them unchanged, or none. Their epochs are added
+   * to `leaderEpochs`. `epochMax` is the leader's own epoch. `fetchOffset` is set if the batches are the response to a
+   * fetch from that offset. In that case, a gap before or between the batches means that compaction has removed records
+   * on the leader. Throws `StorageError`.
    */
   append(
     records: Uint8Array,
@@ -47,8 +47,8 @@ export class FollowerAppender {
       mayHaveGaps,
     });
     if (found.kind !== 'valid') return found;
-    // A leader has no batches of later epochs than its own. The CRC does not cover the epoch, and the follower would
-    // keep a wrong one forever (row 21).
+    // A leader has no batches with an epoch later than its own. The CRC does not cover the epoch, and the follower
+    // would keep a corrupt epoch permanently (row 21).
     const beyond = found.newEpochs.find(
       (header) => header.partitionLeaderEpoch > (epochMax ?? Number.POSITIVE_INFINITY),
     );
@@ -69,9 +69,9 @@ export class FollowerAppender {
   }
 
   /**
-   * Called on a follower with the leader's `removedBelow`, before the batches of the same response are appended. A log
-   * that ends below that offset may have records whose ABORT marker or tombstone it will never receive, unless all of
-   * it was fetched after those removals. Such a log is damaged (row 69). Throws `StorageError`.
+   * Called with the leader's `removedBelow`, before the batches of the same response are appended. A log that ends
+   * below that offset may have records whose ABORT marker or tombstone it will never receive, unless the whole log was
+   * fetched after those removals. Such a log is marked as damaged (row 69). Throws `StorageError`.
    */
   followRemovals(removedBelow: number): void {
     const { logStartOffset, logEndOffset } = this.#parts.bounds;
@@ -86,7 +86,7 @@ export class FollowerAppender {
     if (removedBelow > this.#parts.compactionMark.removedBelow) this.#raiseCompactionMark('removedBelow', removedBelow);
   }
 
-  /** Called before the batches that the offset is about are written. */
+  /** Must be called before the batches that `offset` refers to are written. */
   #raiseCompactionMark(field: Parameters<CompactionMark['raise']>[0], offset: number): void {
     this.#options.onCheckpointDue?.();
     try {

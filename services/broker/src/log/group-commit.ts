@@ -1,21 +1,20 @@
 /**
- * Group commit: one sync covers everything that was appended before it started. Calls during a running sync share the
- * next one. Calls in the same turn of the event loop also share one, because a round starts only after the calling code
- * has run.
+ * Group commit: one sync covers everything that was appended before the sync started. Calls that arrive during a sync
+ * share the next sync. Calls in the same turn of the event loop also share a sync, because a round starts only after
+ * the calling code has run.
  *
- *   1. A appends and calls `flush`; round 1 starts.
- *   2. B and C append and call `flush` while round 1 runs. It may or may not cover their bytes, so they wait for round
- *      2.
- *   3. Round 1 ends and A's call resolves. Round 2 starts and resolves the calls of B and C.
+ * 1. A appends and calls `flush`. Round 1 starts.
+ * 2. B and C append and call `flush` during round 1. That round may not cover their bytes, so they wait for round 2.
+ * 3. Round 1 completes and A's call resolves. Round 2 starts, and then resolves the calls of B and C.
  */
 export class GroupCommit {
   readonly #sync: () => Promise<void>;
-  /** Settles after the last round or exclusive work; never rejects. */
+  /** Settles after the last queued round or exclusive operation. Never rejects. */
   #last: Promise<void> = Promise.resolve();
-  /** The next round, until it starts. */
+  /** The round that new `flush` calls can still join. Cleared when that round starts. */
   #waiting: Promise<void> | undefined;
 
-  /** `sync` makes everything durable that was appended before its call. */
+  /** `sync` must make all earlier appends durable. */
   constructor(sync: () => Promise<void>) {
     this.#sync = sync;
   }
@@ -31,7 +30,7 @@ export class GroupCommit {
     return round;
   }
 
-  /** Runs `work` while no sync runs: a truncation must not remove files that are being synced. */
+  /** Runs `work` between two syncs, because a truncation must not remove files that are being synced. */
   exclusive<T>(work: () => Promise<T>): Promise<T> {
     // A later `flush` needs a new round, after the work.
     this.#waiting = undefined;

@@ -20,12 +20,12 @@ const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
  * The leader epochs of a log with their start offsets (KIP-101). Replicas compare them to find where their logs
  * diverge. Epochs and start offsets strictly increase (L2).
  *
- * Stored in Kafka's `leader-epoch-checkpoint`. An epoch that a leader assigns is durable before its first append (row
- * 62). An epoch that a follower learns from batches is durable no later than these batches: the log writes it in the
- * same flush. After a truncation the file may be out of date, because it can be rebuilt from the batch headers.
+ * The epochs are stored in Kafka's `leader-epoch-checkpoint`. An epoch that a leader assigns is durable before its
+ * first append (row 62). An epoch that a follower learns from batches is written in the same flush as those batches.
+ * After a truncation the file may be out of date, which is safe because it can be rebuilt from the batch headers.
  */
 export class LeaderEpochs {
-  /** When the log was opened, the file was the one that was written last, without any change. */
+  /** Whether the file was verified to be the latest version, and unmodified, when the log was opened. */
   readonly wasVerified: boolean;
   readonly #checksum: ChecksumMark;
   readonly #disk: Disk;
@@ -60,7 +60,7 @@ export class LeaderEpochs {
     return this.#entries;
   }
 
-  /** -1 when there is none. */
+  /** The latest epoch, or -1 if there is none. */
   get latest(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
@@ -79,9 +79,9 @@ export class LeaderEpochs {
   }
 
   /**
-   * Returns the largest known epoch that is not above `epoch`, with its end offset (KIP-279, row 3). Returns -1 and -1
-   * for an epoch above the latest one: this log does not know it. For an epoch before the first entry, returns the
-   * epoch itself and the start offset of the first entry, as Kafka does.
+   * Returns the largest known epoch that is not above `epoch`, with its end offset (KIP-279, row 3). For an epoch above
+   * the latest known epoch, both values are -1. For an epoch before the first entry, returns the epoch itself and the
+   * start offset of the first entry, as Kafka does.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEndOffset {
     if (epoch < 0 || this.#entries.length === 0 || epoch > this.latest) return unknownEpoch;
@@ -92,7 +92,10 @@ export class LeaderEpochs {
     return { epoch: own?.epoch ?? epoch, endOffset: next.startOffset };
   }
 
-  /** Throws `StorageError` when a log that ends at `logEndOffset` has records of later epochs than its new leader's. */
+  /**
+   * Throws `StorageError` if the log, which ends at `logEndOffset`, has records from an epoch later than the new
+   * leader's `epoch`.
+   */
   assertReached(epoch: number, logEndOffset: number): void {
     if (this.latest <= epoch || this.epochOf(logEndOffset - 1) <= epoch) return;
     const cause =
@@ -105,7 +108,7 @@ export class LeaderEpochs {
 
   /** Adds the epoch of a new leader; durable when it resolves. Assigning the latest epoch again changes nothing. */
   async assign(epoch: number, startOffset: number): Promise<void> {
-    // A later epoch without records comes from a corrupted file: no batch could contradict it.
+    // A later epoch without records can only come from a corrupt file. Recovery had no batch to check it against.
     while (this.latest > epoch && (this.#entries.at(-1) as EpochStart).startOffset >= startOffset) {
       this.#entries.pop();
       this.#changes++;
@@ -130,7 +133,7 @@ export class LeaderEpochs {
     this.#set(kept);
   }
 
-  /** The epoch that contains the new log start offset now starts there. */
+  /** Moves the start of the epoch that contains the new log start offset to that offset. */
   truncateFromStart(startOffset: number): void {
     const firstKept = this.#entries.findLastIndex((entry) => entry.startOffset <= startOffset);
     if (firstKept < 0 || this.#entries[0]?.startOffset === startOffset) return;
@@ -163,12 +166,12 @@ export class LeaderEpochs {
     }
   }
 
-  /** Writes the checksum if an earlier release wrote the file or the mark was lost. Throws `DiskError`. */
+  /** Writes the checksum if an earlier release wrote the file or the marker file was lost. Throws `DiskError`. */
   async restoreChecksum(): Promise<void> {
     if (this.#entries.length > 0 && !this.isDirty) await this.#checksum.set(contentOf(this.#entries));
   }
 
-  /** The replacement of the file syncs the directory, and with it the name of the mark. */
+  /** Replacing the file syncs the directory, which also makes the name of the marker file durable. */
   async #write(content: Uint8Array): Promise<void> {
     await this.#checksum.set(content);
     await this.#disk.replaceFile(`${this.#directory}/${leaderEpochFile}`, content);

@@ -1,11 +1,11 @@
 /**
- * The offsets that delimit a log. Neither logStartOffset nor flushedOffset is above logEndOffset (L3). Three classes
- * share one object:
+ * The offsets that delimit a log. Neither `logStartOffset` nor `flushedOffset` is above `logEndOffset` (L3). All parts
+ * of a log share one object, which only these classes change:
  *
- * - `PartitionLog` creates it. It raises `logEndOffset` after an append, `flushedOffset` after a sync and
- *   `logStartOffset` when it deletes records.
- * - `LogTruncation` sets all four fields, but only while `PartitionLog` runs it: then there is no append and no sync.
- * - `LogReader` only reads it.
+ * - `PartitionLog` advances `logEndOffset` after an append.
+ * - `LogDurability` sets `flushedOffset` after recovery and after a sync.
+ * - `LogCleanup` advances `logStartOffset` when it deletes records.
+ * - `LogTruncation` sets all four fields, while no append or sync is in progress.
  */
 export interface LogBounds {
   logStartOffset: number;
@@ -13,8 +13,8 @@ export interface LogBounds {
   /** Everything below this offset is durable. */
   flushedOffset: number;
   /**
-   * Number of truncations. A read that started before the last one may have returned records that are no longer in the
-   * log.
+   * The number of truncations so far. A read that started before the latest truncation may have returned records that
+   * are no longer in the log.
    */
   truncations: number;
 }

@@ -4,7 +4,10 @@ import type { LogParts } from './log-parts.ts';
 import { type Segment, timeIndexSuffix } from './segment/segment.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
 
-/** What a cleaning has removed after its delete horizon. A replica that has not seen it yet will never see it. */
+/**
+ * The transaction markers and tombstones that a cleaning removed after their delete horizon. A replica that has not
+ * fetched them yet will never receive them.
+ */
 export interface Removals {
   /** Offsets of the transaction markers. */
   readonly markers: ReadonlySet<number>;
@@ -12,15 +15,15 @@ export interface Removals {
   readonly below: number;
 }
 
-/** What the cleanup writes to the files of the data directory; see `LogCheckpoints`. */
+/** The checkpoints of the data directory that a cleanup updates. See `LogCheckpoints`. */
 export interface CleanupCheckpoints {
   logStartMoved(offset: number): Promise<void>;
   marksChanged(): Promise<void>;
 }
 
 /**
- * Applies the two cleanup policies to the files of a log: deletes its oldest records, and replaces segments by a
- * compacted one. Runs while there is no sync and no truncation.
+ * Applies the two cleanup policies to the files of a log: deletes the oldest records, and replaces segments with a
+ * compacted segment. Runs only while no sync or truncation is in progress.
  */
 export class LogCleanup {
   readonly #parts: LogParts;
@@ -79,7 +82,10 @@ export class LogCleanup {
     return true;
   }
 
-  /** Followers must learn of removals also after a crash (row 69). Returns false when the disk is full. */
+  /**
+   * Persists the removals, because followers must learn of them even after a crash (row 69). Returns false if the disk
+   * is full.
+   */
   async #recordRemovals(below: number): Promise<boolean> {
     const { compactionMark } = this.#parts;
     compactionMark.setNow();
@@ -96,8 +102,8 @@ export class LogCleanup {
   }
 
   /**
-   * Durable when it resolves. The marker decides. The checkpoint has Kafka's format, for operators and for releases
-   * that do not know the marker.
+   * Durable when it resolves. The marker file is authoritative. The checkpoint has Kafka's format and is written for
+   * operators and for releases that do not read the marker file.
    */
   async saveLogStart(offset: number): Promise<void> {
     await this.#parts.logStartMark.move(offset);
@@ -105,8 +111,9 @@ export class LogCleanup {
   }
 
   /**
-   * Must work on a full disk, because it frees space. Then it only deletes whole segments, and an index of the first
-   * one becomes the marker: without a marker, the next start would take the segments for lost.
+   * Deletion frees space, so it must work on a full disk. In that case only whole segments are deleted, and an index
+   * file of the first segment is renamed to become the marker file. Without a marker file, recovery would treat the
+   * segments as lost.
    */
   async #tryToSaveLogStart(target: number): Promise<void> {
     try {

@@ -2,9 +2,10 @@ import { type ConfigValues, defineConfig, type Settings } from '@naru/config';
 import { keptTopicSettings, replicaListError } from './unused-topic-settings.ts';
 
 /**
- * Topic settings that have an effect, with Kafka's names and Kafka 4's defaults. `check.records` and `flush.before.ack`
- * exist only in Naru. With `flush.before.ack`, an acks=all response means that the records are on disk on every in-sync
- * replica; without it, as in Kafka, that they are in the page cache of every in-sync replica.
+ * The topic settings that have an effect, with Kafka's names and the defaults of Kafka 4. `check.records` and
+ * `flush.before.ack` exist only in Naru. With `flush.before.ack`, an acks=all response means that the records are on
+ * disk on every in-sync replica. Without it, as in Kafka, the response means that they are in the page cache of every
+ * in-sync replica.
  */
 const logSettings = {
   'segment.bytes': {
@@ -139,7 +140,7 @@ const logSettings = {
   },
 } as const satisfies Settings;
 
-/** All settings that a topic accepts, with and without effect. */
+/** All settings that a topic accepts, including those that have no effect. */
 export const logConfigDefinition = defineConfig({ ...logSettings, ...keptTopicSettings });
 
 export type LogConfig = ConfigValues<typeof logSettings>;
@@ -150,7 +151,7 @@ export function isCompacted(config: Pick<LogConfig, 'cleanup.policy'>): boolean 
 }
 
 /**
- * The age at which a segment is closed. Only closed segments can be cleaned, so a compacted log also closes them after
+ * The age at which a segment is rolled. Only closed segments can be cleaned, so a compacted log also rolls after
  * `max.compaction.lag.ms`.
  */
 export function segmentAgeMaxMs(config: LogConfig): number {

@@ -107,7 +107,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       const found = await readIdentity(disk, path);
       if (found !== undefined) assertOwn(path, found, brokerId, clusterId);
       const marker = await takeCleanShutdown(disk, path);
-      // The marker of an earlier shutdown says nothing about the last one (row 59).
+      // A marker file from an earlier shutdown does not show that the last shutdown was clean (row 59).
       const clean = marker?.start === undefined || marker.start === manifest.found?.start ? marker : undefined;
       const identity = found ?? { brokerId, clusterId, directoryId: randomUuid(options.random) };
       if (found === undefined) await LogDirectory.#claim(options, identity, owner);
@@ -123,8 +123,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   }
 
   /**
-   * Partitions without any trace of an identity may belong to another broker, so they are quarantined (row 68). The
-   * directory is refused if the manifest names another owner, or if Naru has not written the partitions.
+   * Partitions in a directory without an identity may belong to another broker, so they are quarantined (row 68). The
+   * directory is rejected if the manifest names another owner, or if the partitions were not written by Naru.
    */
   static async #claim(
     options: LogDirectoryOptions,
@@ -152,7 +152,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     return this.#areRecoveryPointsLost;
   }
 
-  /** False when the recovery points have no valid checksum; an earlier release wrote none. */
+  /** False if the recovery points have no valid checksum. Earlier releases wrote no checksum. */
   get areRecoveryPointsChecked(): boolean {
     return this.#areRecoveryPointsChecked;
   }
@@ -216,8 +216,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
 
   async recoveryPointLowered(log: PartitionLog, offset: number): Promise<void> {
     const name = partitionDirectoryName(log.topic, log.partition);
-    // Records after the truncation point were never cleaned. If they counted as clean, a tombstone among them could be
-    // removed before the records that it deletes.
+    // Records that are appended after the truncation point have not been cleaned. If they counted as clean, a tombstone
+    // among them could be removed before the records that it deletes.
     if ((this.#cleanedTo.get(name) ?? 0) > offset) await this.#setCleanedTo(name, offset);
     if ((this.#recoveryPoints.get(name) ?? 0) <= offset) return;
     this.#recoveryPoints.set(name, offset);
@@ -272,7 +272,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
   }
 
-  /** Removes the checkpoint entries of a partition. A new partition of the same name would look damaged with them. */
+  /** Removes the checkpoint entries of a partition. They would make a new partition with the same name look damaged. */
   async forget(topic: string, partition: number): Promise<void> {
     const name = partitionDirectoryName(topic, partition);
     await forgetEntry(this.#recoveryPoints, name, () => this.#writeRecoveryPoints());
@@ -300,9 +300,9 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
 
   /**
    * A corrupt or unreadable checkpoint does not stop the broker, but none of its values is used. Without recovery
-   * points all batches are checked; log start offsets come from the partition directories, high watermarks from the
-   * other replicas; and compacted logs are cleaned from their start. Nothing is deleted because of a corrupt checkpoint
-   * (rows 58, 64).
+   * points, all batches are checked. Log start offsets are then taken from the partition directories and high
+   * watermarks from the other replicas, and compacted logs are cleaned from their start. A corrupt checkpoint never
+   * causes a deletion (rows 58, 64).
    */
   async #readCheckpoints(): Promise<void> {
     const recoveryPoints = await this.#readOne(this.#recoveryPointFile);
@@ -315,7 +315,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.#areLogStartsChecked = logStarts.checksum === 'right';
     this.#highWatermarks = usable(await this.#readOne(this.#highWatermarkFile));
     const cleanedTo = await this.#readOne(this.#cleanerFile);
-    // Used only with a correct checksum: with a value that is too large, tombstones are removed before the records that
+    // These offsets require a valid checksum. A value that is too large would remove tombstones before the records that
     // they delete.
     this.#cleanedTo = cleanedTo.checksum === 'right' ? cleanedTo.offsets : new Map();
   }
@@ -323,8 +323,8 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   async #readOne(file: OffsetCheckpoint): Promise<Checkpointed> {
     try {
       const checkpointed = await file.read();
-      // The next write would keep the names of this file. A name that no partition can have shows that the file is
-      // corrupt, so the other entries may be wrong, too.
+      // The next write would preserve the names in this file. An invalid partition name shows that the file is corrupt,
+      // so the other entries may be wrong too.
       const strange = [...checkpointed.offsets.keys()].find((name) => classifyName(name).kind !== 'partition');
       if (strange !== undefined) {
         throw new StorageError('unreadable', `${JSON.stringify(strange)} in the checkpoint is not a partition`);

@@ -13,8 +13,8 @@ export class LogDurability {
   }
 
   /**
-   * One round of group commit: first the older segments, then the file names, then the leader epochs. Only then do the
-   * records count as durable.
+   * One round of group commit. Syncs the segments from oldest to newest, then the directory, then the leader epochs.
+   * The records count as durable only after all of these steps.
    */
   async sync(): Promise<void> {
     const { bounds, health, compactionMark, segments, leaderEpochs, aborted, producers } = this.#parts;
@@ -32,7 +32,8 @@ export class LogDurability {
       await aborted.persist();
       await ignoreFullDisk(producers.persist());
     } catch (error) {
-      // Batches do not count as durable without their epochs. When the disk has room again, the next sync writes them.
+      // Batches do not count as durable without their epochs. The next sync writes the epochs once the disk has space
+      // again.
       throw health.appendFailed(error);
     }
     assert(target <= bounds.logEndOffset && target >= bounds.flushedOffset, 'flushed ≤ log end (L3)');
@@ -40,8 +41,8 @@ export class LogDurability {
   }
 
   /**
-   * After a crash, recovery read the batches from the page cache. That does not prove that they are on disk (rows 56,
-   * 60).
+   * Makes the recovered batches durable. After a crash, recovery may have read them from the page cache, which does not
+   * prove that they are on disk (rows 56, 60).
    */
   async afterRecovery({ recoveryPoint, wasCleanShutdown }: RecoveryOptions): Promise<void> {
     const { bounds, segments, logStartMark, compactionMark, health, aborted } = this.#parts;
@@ -50,7 +51,7 @@ export class LogDurability {
       if (segment.nextOffset > recoveryPoint && !wasCleanShutdown) await segment.rewriteFrom(recoveryPoint);
     }
     if (health.state.kind === 'open') {
-      // The marker was lost or is an older one, or a release without markers deleted the records.
+      // The marker file was lost or is out of date, or the records were deleted by a release that has no marker files.
       const { logStartOffset } = bounds;
       if (logStartOffset > (logStartMark.offset ?? 0)) await ignoreFullDisk(logStartMark.move(logStartOffset));
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
@@ -63,7 +64,7 @@ export class LogDurability {
     await ignoreShortage(this.sync());
   }
 
-  /** Saves the next start from reading the last segment. */
+  /** Writes the indexes and snapshots, so that the next startup does not have to scan the last segment. */
   async beforeCleanStop(): Promise<void> {
     const { bounds, segments, producers, aborted } = this.#parts;
     await segments.active.writeIndexes();

@@ -1,18 +1,21 @@
 export type StorageErrorCode =
-  /** The disk failed. The log and its data directory accept no writes until the next start (row 56, ATC '20). */
+  /** The disk failed. The log and its data directory accept no writes until the broker restarts (row 56, ATC '20). */
   | 'failed'
   /** The disk is full. Nothing was written and the log is unchanged. */
   | 'full'
   /** The log was closed or its topic was deleted. */
   | 'closed'
-  /** The log is damaged before its end. It must be repaired before it can be appended to or led from (row 57). */
+  /**
+   * The log is damaged before its end. It must be repaired before it accepts appends or its replica becomes leader (row
+   * 57).
+   */
   | 'damaged'
   /** The data directory belongs to another broker or cluster. */
   | 'foreign-directory'
-  /** A checkpoint or identity file has impossible content. */
+  /** A checkpoint or identity file has invalid content. */
   | 'unreadable';
 
-/** A failure of the storage. `cause` is the error of the disk. */
+/** A storage failure. `cause` is the underlying disk error. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code: StorageErrorCode;

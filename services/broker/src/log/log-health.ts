@@ -15,7 +15,7 @@ export interface LogHealthOptions {
 
 /**
  * The state of a log: open → damaged → open (after a repair), open or damaged → failed, any state → closed. A failure
- * is final until the next start, because the kernel may have dropped the pages that it could not write (row 56, ATC
+ * lasts until the broker restarts, because the kernel may have dropped the pages that it could not write (row 56, ATC
  * '20).
  */
 export class LogHealth {
@@ -63,7 +63,10 @@ export class LogHealth {
     this.#state = { kind: 'open' };
   }
 
-  /** A full disk is not final, because a failed append leaves nothing behind. All other failures are. */
+  /**
+   * A full disk is a transient error, because a failed append leaves the log unchanged. All other failures are
+   * permanent.
+   */
   appendFailed(cause: unknown): Error {
     if (isDiskError(cause, 'too-many-files')) return new StorageError('full', cause.message, { cause });
     if (!isDiskError(cause, 'full')) return this.failed(cause);
@@ -71,8 +74,8 @@ export class LogHealth {
   }
 
   /**
-   * Returns the error to throw. An error that does not come from the disk is returned unchanged: it is a bug or has a
-   * type of its own. A file that has disappeared is damage of this log, not a failure of the disk (row 68).
+   * Returns the error to throw. An error that does not come from the disk is returned unchanged, because it is either a
+   * bug or already typed. A missing file counts as damage to this log, not as a disk failure (row 68).
    */
   failed(cause: unknown): Error {
     if (!isDiskError(cause)) return cause as Error;

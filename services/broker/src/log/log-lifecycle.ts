@@ -37,7 +37,8 @@ export class LogLifecycle {
       return await this.#createIn(dataDirectory, wanted);
     } catch (error) {
       if (!isNew || !isShortage(error)) throw error;
-      // The next attempt must start from nothing: it may be for another topic of this name (row 74).
+      // The next attempt must start without a directory, because it may be for another topic with the same name (row
+      // 74).
       await this.#disk.remove(path);
       throw repeatableStepFailed(`create ${name}`, error);
     }
@@ -46,8 +47,8 @@ export class LogLifecycle {
   async #createIn(dataDirectory: LogDirectory, wanted: NewLog): Promise<PartitionLog> {
     const name = partitionDirectoryName(wanted.topic, wanted.partition);
     const missing = dataDirectory.expected.missing.get(name);
-    // A log that replaces a lost one is empty. If it became the leader, the other replicas would truncate theirs. So
-    // it keeps its manifest entry, and recovery finds that the segments are missing (row 68).
+    // A log that replaces a lost log is empty. If it became the leader, the other replicas would truncate their logs.
+    // Its manifest entry is therefore kept, so that recovery detects the missing segments (row 68).
     const isMissing = missing !== undefined && (missing.topicId ?? wanted.topicId) === wanted.topicId;
     if (!isMissing) {
       await dataDirectory.forget(wanted.topic, wanted.partition);
@@ -63,7 +64,10 @@ export class LogLifecycle {
     return this.#directories.reduce((best, directory) => (directory.logs.size < best.logs.size ? directory : best));
   }
 
-  /** The cluster's topic id for this name differs in only a few characters: the local copy was corrupted. */
+  /**
+   * Fixes a corrupt local topic id, which differs in only a few characters from the cluster's id for the same topic
+   * name.
+   */
   async correctTopicId(log: PartitionLog, wanted: NewLog): Promise<PartitionLog> {
     const dataDirectory = this.#registry.dataDirectoryOf(log) as LogDirectory;
     const { directory, topicId: said } = log;
@@ -92,7 +96,8 @@ export class LogLifecycle {
     // The entries belong to the missing log if this is the directory of an earlier topic with the same name.
     if (dataDirectory.expected.missing.has(name)) return dataDirectory.rename(name, as);
     await dataDirectory.expected.remove(name);
-    // A checkpoint must not name a directory that is gone, unless `finishDeletion` can tell why it is gone.
+    // A checkpoint must not name a directory that no longer exists, unless `finishDeletion` can recognize it as
+    // deleted.
     if (as === 'stray') await dataDirectory.forget(log.topic, log.partition);
     // The directory of a damaged log may have been removed while the broker was running.
     if ((await this.#disk.stat(log.directory)) === undefined) await this.#disk.makeDirectory(log.directory);

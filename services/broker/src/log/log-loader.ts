@@ -31,7 +31,7 @@ export async function loadLogs(
     const listed = directory.expected.entryOf(name)?.topicId;
     const topicId = await findTopicId(disk, `${directory.path}/${name}`, listed, options.logger);
     if (topicId === undefined && (await isUnfinishedCreation(disk, `${directory.path}/${name}`))) {
-      // Its creation was interrupted before it got a topic id, so it has no records.
+      // The creation was interrupted before the topic id was written, so the directory has no records.
       await disk.remove(`${directory.path}/${name}`);
       continue;
     }

@@ -14,7 +14,7 @@ import type { IntactPart, LogDamage } from './log-types.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { ignoreShortage, isShortage } from './shortage.ts';
 
-/** Time after a new segment was started until the recovery points are written, so that many logs share one write. */
+/** The delay between rolling a segment and writing the recovery points. It lets many logs share one write. */
 const earlyCheckpointDelayMs = 1_000;
 const producerIdExpirationDefaultMs = 86_400_000;
 
@@ -27,26 +27,31 @@ export interface LogManagerOptions {
   readonly directories: readonly string[];
   readonly brokerId: number;
   readonly clusterId: string;
-  /** For logs that are opened before the configuration of their topic is known. */
+  /** The configuration of logs that are opened before the configuration of their topic is known. */
   readonly defaultConfig: LogConfig;
-  /** Memory for the newest batches of all logs together, bytes. */
+  /** The memory in which all logs together cache their newest batches, in bytes. */
   readonly tailBytesMax: number;
   /**
-   * Interval at which logs are flushed and recovery points written, milliseconds
+   * The interval at which logs are flushed and recovery points are written, in milliseconds
    * (`log.flush.offset.checkpoint.interval.ms`).
    */
   readonly checkpointIntervalMs: number;
   /** `log.retention.check.interval.ms`. */
   readonly retentionIntervalMs: number;
-  /** `producer.id.expiration.ms`: how long the state of an inactive idempotent producer is kept; default: one day. */
+  /**
+   * `producer.id.expiration.ms`: how long the state of an inactive idempotent producer is kept. The default is one day.
+   */
   readonly producerIdExpirationMs?: number;
   /** Settings of the log cleaner. Without them, compacted logs are never cleaned. */
   readonly cleaner?: CleanerSettings;
-  /** The high watermark of a log: retention deletes nothing above it. Undefined when it is unknown. */
+  /** Returns the high watermark of a log, or undefined if it is unknown. Retention deletes nothing above it. */
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
-  /** Whether all replicas of a log are in the ISR. Default: there are no others. */
+  /** Whether all replicas of a log are in the ISR. By default, a log is assumed to be the only replica. */
   readonly isFullyReplicated?: (log: PartitionLog) => boolean;
-  /** A log failed, or with `undefined` a data directory. The broker must stop using the directory (row 56). */
+  /**
+   * Called when a log has failed, or a data directory if `log` is undefined. The broker must stop using the directory
+   * (row 56).
+   */
   readonly onFailure: (log: PartitionLog | undefined, error: StorageError) => void;
   readonly onDamage?: (log: PartitionLog, damage: LogDamage) => void;
 }
@@ -59,16 +64,20 @@ export interface NewLog {
 }
 
 /**
- * All logs of a broker, in all its data directories. Every partition directory belongs to a topic id. A directory whose
- * topic id is missing, unreadable or not the cluster's is quarantined: renamed to `…-stray`, never deleted (rows 18,
- * 58).
+ * Manages the logs in all data directories of a broker: startup and shutdown, the periodic checkpoint, retention and
+ * compaction tasks, and the order of creations and deletions. Every partition directory belongs to one topic id. A
+ * directory whose topic id is missing, unreadable or different from the cluster's is quarantined: it is renamed to
+ * `…-stray` and never deleted (rows 18, 58).
  */
 export class LogManager {
   readonly #options: LogManagerOptions;
   readonly #directories: readonly LogDirectory[];
   readonly #registry: LogRegistry;
   readonly #lifecycle: LogLifecycle;
-  /** The last creation or deletion of each partition. The next one waits for it. */
+  /**
+   * The latest unfinished creation or deletion of each partition, keyed by directory name. The next change waits for
+   * it. The promises never reject.
+   */
   readonly #changes = new Map<string, Promise<unknown>>();
   readonly #cleaner: LogCleaner | undefined;
   #timers: Timer[] = [];
@@ -170,7 +179,10 @@ export class LogManager {
     return damaged;
   }
 
-  /** Logs whose directory was lost. `getOrCreate` replaces such a log by an empty one that is damaged (row 68). */
+  /**
+   * Logs whose directory was lost. `getOrCreate` replaces such a log with an empty log that is marked as damaged (row
+   * 68).
+   */
   get missing(): readonly MissingLog[] {
     return this.#directories.flatMap((directory) => [...directory.expected.missing.values()]);
   }
@@ -191,7 +203,7 @@ export class LogManager {
     return Math.min(Math.max(checkpointed, log.logStartOffset), log.logEndOffset);
   }
 
-  /** For metrics; undefined without a cleaner. */
+  /** The cleaner's metrics, or undefined if there is no cleaner. */
   get cleanerCounts(): Readonly<CleanerCounts> | undefined {
     return this.#cleaner?.counts;
   }
@@ -220,8 +232,8 @@ export class LogManager {
   }
 
   /**
-   * Only for a committed deletion of this topic id or of this replica (row 58). The directory is renamed before it is
-   * removed.
+   * Call this only after the deletion of the topic id or of this replica has been committed (row 58). The directory is
+   * renamed before it is removed.
    */
   delete(topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
@@ -229,13 +241,13 @@ export class LogManager {
       if (log === undefined || this.get(topicId, partition) !== log) return;
       const directory = this.#registry.dataDirectoryOf(log) as LogDirectory;
       await this.#options.runtime.disk.remove(await this.#lifecycle.detach(log, 'deleted'));
-      // On a full disk, the removal has made the room for the checkpoints.
+      // If the disk was full, the removal has freed space for the checkpoints.
       if (directory.expected.missing.has(partitionDirectoryName(log.topic, partition))) return;
       await ignoreShortage(directory.forget(log.topic, partition));
     });
   }
 
-  /** Closes a log that is not used any more, and renames its directory instead of deleting it. */
+  /** Closes a log that is no longer used, and renames its directory instead of deleting it. */
   quarantine(topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
@@ -292,7 +304,7 @@ export class LogManager {
     }
   }
 
-  /** Closes without flushing, after a failure of the disk. */
+  /** Closes the logs without flushing them, after a disk failure. */
   async abandon(): Promise<void> {
     await this.#stop();
     for (const directory of this.#directories) {
@@ -301,7 +313,10 @@ export class LogManager {
     }
   }
 
-  /** With a recovery point in the last segment, recovery notices if that segment is missing. */
+  /**
+   * Schedules an early checkpoint. Once the recovery point lies in the last segment, recovery can detect the loss of
+   * that segment.
+   */
   #checkpointSoon(): void {
     if (this.#isClosed) return;
     this.#earlyTimer ??= this.#options.runtime.timers.after(earlyCheckpointDelayMs, () => {
@@ -320,8 +335,8 @@ export class LogManager {
     const done = (this.#changes.get(name) ?? Promise.resolve()).then(() => {
       if (this.#isClosed) throw new StorageError('closed', 'the logs are closed');
       return work().catch((error: unknown) => {
-        // The next start completes an interrupted creation or removal. Until then the directory cannot be trusted with
-        // more changes (row 56).
+        // The next startup completes an interrupted creation or removal. Until then, further changes to the directory
+        // are unsafe (row 56).
         if (!isDiskError(error)) throw error;
         throw new StorageError('failed', `could not create or delete ${name}: ${error.message}`, { cause: error });
       });

@@ -19,6 +19,6 @@ export interface LogParts {
   readonly aborted: AbortedTransactions;
   readonly compactionMark: CompactionMark;
   readonly logStartMark: LogStartMark;
-  /** Called when a disk operation failed for good; returns the error to throw. */
+  /** Called when a disk operation has failed permanently. Returns the error to throw. */
   readonly fail: (cause: unknown) => Error;
 }

@@ -20,15 +20,17 @@ export interface LogReaderParts {
   readonly health: LogHealth;
   readonly leaderEpochs: LeaderEpochs;
   readonly logger?: Logger;
-  /** Called when a read failed for good; returns the error to throw. */
+  /** Called when a read has failed permanently. Returns the error to throw. */
   readonly fail: (cause: unknown) => Error;
 }
 
-/** Reads a log at any time. A read that coincides with a truncation or deletion is retried. */
+/** Reads a log, concurrently with all other operations. A read that overlaps a truncation or deletion is retried. */
 export class LogReader {
   readonly #parts: LogReaderParts;
 
-  /** The segments of a compacted log that were on disk when it was opened, until their offsets were checked. */
+  /**
+   * The segments of a compacted log that existed when the log was opened and whose offsets have not been checked yet.
+   */
   readonly #unchecked = new WeakMap<Segment, { running?: Promise<string | undefined> | undefined }>();
 
   constructor(parts: LogReaderParts) {
@@ -36,7 +38,7 @@ export class LogReader {
     for (const segment of parts.segments.snapshot()) if (segment.mayHaveGaps) this.#unchecked.set(segment, {});
   }
 
-  /** Reads from memory, synchronously. Returns undefined when that is not possible; then use `read`. */
+  /** Reads synchronously from memory. Returns undefined if the caller must use `read` instead. */
   readNow(offset: number, maxBytes: number, upTo: number): FetchedBatches | undefined {
     const { kind } = this.#parts.health.state;
     if (kind === 'failed' || kind === 'closed') return undefined;
@@ -46,9 +48,10 @@ export class LogReader {
   }
 
   /**
-   * Returns complete batches, starting with the one that contains `offset`, or with the next one if compaction removed
-   * it. Returns as many as fit into `maxBytes`, at least one (KIP-74), all below `upTo` (the high watermark for
-   * consumers, the log end offset for followers). Throws `StorageError`.
+   * Returns complete batches, starting with the batch that contains `offset`, or with the next batch if compaction has
+   * removed that offset. Returns as many batches as fit into `maxBytes`, but at least one (KIP-74). All batches end
+   * below `upTo`, which is the high watermark for consumers and the log end offset for followers. Throws
+   * `StorageError`.
    */
   async read(offset: number, maxBytes: number, upTo: number): Promise<ReadResult> {
     const { bounds } = this.#parts;
@@ -66,15 +69,15 @@ export class LogReader {
         const damaged = this.#unchecked.has(segment) ? await this.#checkOffsets(segment) : undefined;
         return damaged ?? readBatches(segment, offset, maxBytes, Math.min(upTo, logEndOffset), epochOf);
       });
-      // The log was truncated, or the segment deleted, during the read: the result may fit neither the old log nor the
-      // new one.
+      // The log was truncated or the segment was deleted during the read, so the result may match neither the old nor
+      // the new log.
       if (result === undefined || truncations !== bounds.truncations || segment.sizeBytes < sizeBytes) continue;
       if (result.kind === 'damaged') this.#parts.health.noteDamage(result.damage);
       return result;
     }
   }
 
-  /** Before the first read of a segment with possible gaps. Concurrent reads share one check. */
+  /** Runs before the first read of a segment that may have gaps. Concurrent reads share one check. */
   async #checkOffsets(segment: Segment): Promise<DamagedBatch | undefined> {
     const check = this.#unchecked.get(segment) ?? {};
     check.running ??= findCorruptOffset(segment).finally(() => {
@@ -96,7 +99,7 @@ export class LogReader {
         return findTimestamp(segment, timestampMs, this.#parts.bounds.logStartOffset);
       });
       if (found === undefined) {
-        // The segment was not deleted but replaced by a cleaned one, which may contain the record.
+        // The segment was replaced by a cleaned segment, which may contain the record.
         if (segment.isGone && segment.nextOffset > this.#parts.bounds.logStartOffset)
           return this.offsetForTimestamp(timestampMs);
         continue;
@@ -119,8 +122,8 @@ export class LogReader {
   }
 
   /**
-   * The end offset of the records that retention deletes, never above the high watermark. The batches have confirmed
-   * their age.
+   * Returns the end offset of the records that retention deletes, which is never above the high watermark. The age of
+   * each segment is verified against its batches.
    */
   async expiredEnd(nowMs: number, highWatermark: number, config: LogConfig): Promise<number> {
     const end = await this.#expiredEnd(nowMs, highWatermark, config);
@@ -176,7 +179,7 @@ export class LogReader {
   }
 }
 
-/** When the file was last written; the current time if that is unknown. */
+/** Returns the modification time of the file, or the current time if it is unknown. */
 async function writtenMs(segment: Segment, nowMs: number): Promise<number> {
   return (await segment.place.disk.stat(segment.path(logSuffix)))?.modifiedMs ?? nowMs;
 }

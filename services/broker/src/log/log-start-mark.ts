@@ -1,17 +1,18 @@
 import type { Disk } from '@naru/runtime';
 import { segmentName } from './segment/segment.ts';
 
-/** Naru's own: an empty marker file whose name contains the log start offset. */
+/** An empty marker file, specific to Naru, whose name contains the log start offset. */
 export const logStartSuffix = '.logstart';
 
 const nothing = new Uint8Array(0);
 
 /**
- * The log start offset, stored in a file name like the base offsets of segments. The content of a file can become
- * corrupt silently, and a wrong log start offset deletes records here and, from a leader, on every replica (row 64).
+ * The log start offset, stored in a file name like the base offsets of segments. File contents can be corrupted
+ * silently, and a wrong log start offset deletes records on this replica and, if it is the leader, on every replica
+ * (row 64).
  *
- * The largest marker counts. A move writes the new marker before it removes the old one, so after a crash either the
- * old or the new log start offset is in effect.
+ * If there are several marker files, the largest offset applies. A move writes the new file before it removes the old
+ * file, so either the old or the new log start offset is in effect after a crash.
  */
 export class LogStartMark {
   readonly #disk: Disk;
@@ -41,13 +42,14 @@ export class LogStartMark {
     const former = this.#offsets.filter((each) => each !== offset);
     this.#offsets = [offset, ...former];
     for (const each of former) await this.#disk.remove(this.#path(each));
-    // A smaller marker that reappears after a crash has no effect. A larger one would, so its removal must be durable.
+    // A smaller marker that reappears after a crash has no effect. A larger marker would take effect, so its removal
+    // must be durable.
     if (former.some((each) => each > offset)) await this.#disk.syncDirectory(this.#directory);
     this.#offsets = [offset];
   }
 
   /**
-   * Moves the log start offset forward on a disk that has no room even for an empty file: renames a file that is about
+   * Advances the log start offset when the disk has no space even for an empty file, by renaming a file that is about
    * to be deleted. Durable when it resolves. Throws `DiskError`.
    */
   async moveByRenaming(offset: number, spareFile: string): Promise<void> {

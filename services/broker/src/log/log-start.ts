@@ -1,10 +1,10 @@
-/** The places in a data directory that show where a log starts. */
+/** The sources in a data directory from which the log start offset can be determined. */
 export interface LogStartSources {
-  /** From the name of the marker file (`LogStartMark`); undefined without one. */
+  /** From the name of the marker file (`LogStartMark`), or undefined if there is no such file. */
   readonly marked: number | undefined;
   /** From `log-start-offset-checkpoint`; 0 without an entry. */
   readonly checkpointed: number;
-  /** That file has a correct checksum. */
+  /** Whether `log-start-offset-checkpoint` has a valid checksum. */
   readonly hasChecksum?: boolean | undefined;
   /** Start offset of the first leader epoch in the epoch checkpoint, which is truncated together with the log start. */
   readonly firstEpochStart: number | undefined;
@@ -13,12 +13,16 @@ export interface LogStartSources {
 }
 
 /**
- * Determines the log start offset without trusting a single number in a file's content (row 64). The marker decides.
- * Without a marker, an earlier release may have written the directory. Its checkpoint has no checksum, so its value is
- * used only if the epoch checkpoint has the same one and it lies in the first segment, as after every completed
- * deletion. Otherwise the log starts with its first segment: at most some deleted records of that segment reappear,
- * until the leader sends its log start offset. A confirmed value with a checksum also outweighs a smaller marker, which
- * must then be an older one, and is used alone if the marker and the epoch checkpoint are both lost.
+ * Determines the log start offset without relying on any single number stored inside a file (row 64). The marker file
+ * is authoritative.
+ *
+ * If there is no marker file, an earlier release may have written the directory. Its checkpoint has no checksum, so the
+ * value is used only if the epoch checkpoint confirms it and it lies in the first segment, as it does after every
+ * completed deletion. Otherwise the log starts at its first segment. At worst, some deleted records of that segment
+ * reappear until the leader sends its log start offset.
+ *
+ * A confirmed value with a checksum also overrides a smaller marker, which must be out of date. A value with a checksum
+ * is used alone if both the marker file and the epoch checkpoint are lost.
  */
 export function logStartOf(sources: LogStartSources): number {
   const { marked, checkpointed, firstEpochStart, baseOffsets } = sources;

@@ -3,36 +3,39 @@ import { Fifo } from '@naru/runtime';
 import type { FetchedBatches } from './log-types.ts';
 
 /**
- * Batches smaller than this are copied if their network buffer is more than twice as large: they would keep all of it
- * in memory.
+ * Batches smaller than this are copied if their network buffer is more than twice their size. Otherwise they would keep
+ * the whole buffer in memory.
  */
 const copiedBytesMax = 8 * 1024;
 /**
- * Runs of batches that are smaller than this on average are joined. Otherwise each costs a chunk on the wire, an object
- * in the reader and a write on the follower.
+ * Runs of batches whose average size is below this are concatenated. Otherwise each run costs a chunk on the wire, an
+ * object in the reader and a write on the follower.
  */
 const joinedBytesMax = 4 * 1024;
 const noBytes = new Uint8Array(0);
 /**
- * Small copies share buffers of this size, because a separate buffer costs more than its bytes. They are added and
- * dropped at about the same time.
+ * Small copies share buffers of this size, because the overhead of a separate buffer exceeds their size. The copies in
+ * one buffer are added and evicted at about the same time.
  */
 const slabBytes = 32 * 1024;
-/** Memory that an entry costs besides its bytes. */
+/** The memory overhead of an entry. */
 const entryOverheadBytes = 120;
 
 interface TailEntry {
   readonly tail: LogTail;
   readonly baseOffset: number;
   readonly nextOffset: number;
-  /** Empty after the entry was dropped: it may stay in the queue for a while and must not keep its memory. */
+  /**
+   * Empty once the entry has been evicted, because the entry may remain in the queue for a while and must not retain
+   * its memory.
+   */
   bytes: Uint8Array;
   isDropped: boolean;
 }
 
 /**
- * The memory that all logs of a broker share for their newest batches. The oldest batches of all logs are dropped
- * first, so a busy partition keeps many batches and an idle one gives its memory back.
+ * The memory in which all logs of a broker cache their newest batches. The oldest batches across all logs are evicted
+ * first, so a busy partition keeps many batches and an idle partition releases its memory.
  */
 export class TailBudget {
   readonly #bytesMax: number;
@@ -81,9 +84,8 @@ export class TailBudget {
 }
 
 /**
- * The newest batches of one log, in memory: a run without gaps that ends at the log end offset. Followers, and
- * consumers at the end of the log, are served from it without a disk read, and without a copy unless the batches are
- * small.
+ * An in-memory cache of the newest batches of one log: a contiguous range that ends at the log end offset. It serves
+ * followers, and consumers at the end of the log, without a disk read. Only small batches are copied.
  */
 export class LogTail {
   readonly #budget: TailBudget;
@@ -104,8 +106,8 @@ export class LogTail {
 
   /** Keeps complete batches that were just appended. The bytes must not change afterwards. */
   push(baseOffset: number, nextOffset: number, bytes: Uint8Array): void {
-    // A truncation drops whole entries, also an entry of which a part stays in the log. That part is only on disk, and
-    // a read from memory must not skip it.
+    // A truncation drops whole entries, even if part of an entry remains in the log. That part is only on disk, and a
+    // read from memory must not skip it.
     if (this.#nextOffset !== undefined && this.#nextOffset !== baseOffset) this.clear();
     const isSmallPart = bytes.length < copiedBytesMax && bytes.buffer.byteLength > 2 * bytes.length;
     const kept = isSmallPart ? this.#budget.copyOf(bytes) : bytes;
@@ -205,9 +207,9 @@ interface BatchRun {
 }
 
 /**
- * Returns the complete batches of `bytes` that contain offsets from `offset` on, end below `upTo` and fit into
- * `maxBytes`; with `isFirst`, the first one even if it does not fit (KIP-74). Returns undefined when there is none. The
- * bytes must be valid batches.
+ * Returns the complete batches in `bytes` that contain offsets from `offset` onwards, end below `upTo` and fit into
+ * `maxBytes`. With `isFirst`, the first batch is returned even if it does not fit (KIP-74). Returns undefined if no
+ * batch qualifies. `bytes` must hold valid batches.
  */
 export function batchesBetween(
   bytes: Uint8Array,

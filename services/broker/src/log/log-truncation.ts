@@ -13,8 +13,8 @@ export interface LogTruncationParts extends LogParts {
 }
 
 /**
- * Removes the end of a log, or all of it. The steps are ordered so that a crash between any two of them is safe. Runs
- * while there is no append and no sync.
+ * Removes the end of a log, or the whole log. The steps are ordered so that a crash between any two of them is safe.
+ * Runs only while no append or sync is in progress.
  */
 export class LogTruncation {
   readonly #parts: LogTruncationParts;
@@ -23,7 +23,7 @@ export class LogTruncation {
     this.#parts = parts;
   }
 
-  /** Removes the records from `offset` on. The leader epochs above `offset` are removed already. */
+  /** Removes the records from `offset` onwards. The caller has already removed the leader epochs above `offset`. */
   async truncateData(offset: number): Promise<void> {
     const { bounds, segments, health, producers, checkpoints } = this.#parts;
     const target = Math.min(offset, bounds.logEndOffset, health.damage?.offset ?? offset);
@@ -58,8 +58,8 @@ export class LogTruncation {
   async truncateFully(offset: number): Promise<void> {
     const { bounds, segments, leaderEpochs, producers, checkpoints } = this.#parts;
     await checkpoints.recoveryPointLowered(Math.min(offset, bounds.logStartOffset));
-    // Before the files are removed: segments below the new log start offset that reappear after a crash then count as
-    // deleted, and a log without files does not start above it.
+    // The new log start offset is saved before the files are removed. Segments below it that reappear after a crash
+    // then count as deleted, and a log without files does not start above it.
     if (offset !== bounds.logStartOffset) await checkpoints.logStartMoved(offset);
     this.#parts.tail.clear();
     bounds.truncations++;

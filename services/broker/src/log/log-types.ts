@@ -1,8 +1,8 @@
 import type { InvalidBatchReason } from '@naru/record';
 
 /**
- * The exclusive end of a range: the first offset that does not belong to it. High watermark, last stable offset and log
- * end offset are ends.
+ * The exclusive end of an offset range. The high watermark, the last stable offset and the log end offset are all
+ * exclusive.
  */
 export type EndOffset = number;
 
@@ -13,8 +13,8 @@ export interface AbortedTransaction {
   /** Offset of its ABORT marker. */
   readonly markerOffset: number;
   /**
-   * The first offset of the earliest transaction that was open after the marker, or else the offset after the marker. A
-   * transaction that is aborted later has no records below it.
+   * The first offset of the earliest transaction that was still open after the marker, or the offset after the marker
+   * if none was open. A transaction that is aborted later has no records below this offset.
    */
   readonly lastStableOffset: EndOffset;
 }
@@ -26,13 +26,13 @@ export interface FetchedBatches {
   readonly records: readonly Uint8Array[];
   readonly sizeBytes: number;
   /**
-   * Base offset of the first batch. It can be below the requested offset, or above it where compaction removed batches.
-   * Without batches, the requested offset.
+   * The base offset of the first batch. It can be below the requested offset, or above it if compaction has removed
+   * batches. If there are no batches, this is the requested offset.
    */
   readonly firstOffset: number;
   /** The offset after the last batch. */
   readonly nextOffset: EndOffset;
-  /** In a read of committed records: the aborted transactions that have records among these batches. */
+  /** Set only in a `read_committed` read: the aborted transactions that have records in these batches. */
   readonly aborted?: readonly AbortedTransaction[];
 }
 
@@ -42,7 +42,7 @@ export interface OffsetOutOfRange {
   readonly logEndOffset: number;
 }
 
-/** A stored batch is corrupt. It is not served (L4); a leader gives up leadership and repairs its log (row 21). */
+/** A stored batch is corrupt and is not served (L4). A leader resigns and repairs its log (row 21). */
 export interface DamagedBatch {
   readonly kind: 'damaged';
   readonly damage: LogDamage;
@@ -55,11 +55,11 @@ export interface LogDamage {
   readonly offset: number;
   readonly file: string;
   readonly position: number;
-  /** One line for the operator. */
+  /** A one-line explanation for the operator. */
   readonly reason: string;
   /**
-   * Recovery found the damage at or beyond the recovery point. It may then consist only of writes that no sync had
-   * covered: a power loss can lose an earlier write and keep a later one. If not set, synced records are lost.
+   * Set if recovery found the damage at or beyond the recovery point. The damage may then affect only unsynced writes,
+   * because a power loss can lose an earlier write and keep a later one. If this is not set, synced records are lost.
    */
   readonly beyondRecoveryPoint?: true;
 }
@@ -82,9 +82,12 @@ export interface LeaderAppend {
 
 export type FollowerAppend =
   | { readonly kind: 'appended'; readonly firstOffset: number; readonly lastOffset: number }
-  /** The batches do not continue the log, or one another. Nothing was appended. */
+  /** The batches are not contiguous with the log or with each other. Nothing was appended. */
   | { readonly kind: 'unexpected-offset'; readonly expected: number; readonly found: number }
-  /** A batch has a lower epoch than the log (L2) or a higher one than the leader. Nothing was appended. */
+  /**
+   * The epoch of a batch is lower than the latest epoch of the log (L2) or higher than the leader's epoch. Nothing was
+   * appended.
+   */
   | { readonly kind: 'unexpected-epoch'; readonly latest: number; readonly found: number }
   /** A batch is corrupt (row 21). Nothing was appended. */
   | { readonly kind: 'invalid-batch'; readonly reason: InvalidBatchReason; readonly message: string };
@@ -96,7 +99,7 @@ export interface TimestampOffset {
   readonly leaderEpoch: number;
 }
 
-/** Kafka's (leaderEpoch, endOffset) pair; -1 and -1 when the log does not know the epoch. */
+/** Kafka's (leaderEpoch, endOffset) pair. Both are -1 if the epoch is unknown. */
 export interface EpochEndOffset {
   readonly epoch: number;
   readonly endOffset: number;

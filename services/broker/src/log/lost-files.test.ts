@@ -33,7 +33,7 @@ async function stop(world: LogWorld, how: Stop): Promise<void> {
   world.node.crash();
 }
 
-/** What a consumer with `read_committed` gets from the whole log. */
+/** Returns the records that a `read_committed` consumer receives from the whole log. */
 async function committedOf(world: LogWorld, log: PartitionLog): Promise<SeenRecord[]> {
   const seen: SeenRecord[] = [];
   for (let from = log.logStartOffset; from < log.logEndOffset; ) {

@@ -6,13 +6,14 @@ import type { LogDamage } from './log-types.ts';
 import { logSuffix, type Segment, segmentName } from './segment/segment.ts';
 
 /**
- * Called before recovery. Detects that the first segments of a log, or all of them, are missing (row 68). No comparison
- * with another replica shows this: the log still ends at the right offset, and as a leader it would move the log start
- * offset of its followers.
+ * Called before recovery. Detects that the first segments of a log, or all its segments, are missing (row 68). A
+ * comparison with another replica cannot detect this, because the log still ends at the correct offset. As a leader,
+ * the replica would advance the log start offset of its followers.
  *
- * A deletion of records leaves three traces (`LogStartSources`), and any one of them proves that it was intended. If
- * there is none, the log is marked as damaged, and an empty segment takes the place of the missing ones, so that the
- * log has an intact part like every damaged log. `hasExisted`: the log was opened before, so it had a segment.
+ * A deletion of records is recorded in three places (`LogStartSources`), and any one of them proves that the deletion
+ * was intended. If there is no such record, the log is marked as damaged, and an empty segment replaces the missing
+ * segments, so that the log has an intact part like every damaged log. `hasExisted` is true if the log was opened
+ * before and therefore had a segment.
  */
 export async function markLostStart(
   { disk, directory }: { readonly disk: Disk; readonly directory: string },
@@ -35,8 +36,9 @@ export async function markLostStart(
 }
 
 /**
- * Detects that a segment file of an open log was removed, cut or replaced. Reads and appends do not notice that while
- * they use a file handle from before. No segment may be removed or replaced during the call. Throws `DiskError`.
+ * Detects that a segment file of an open log was removed, truncated or replaced. Reads and appends do not notice this
+ * while they use a file handle that was opened earlier. No segment may be removed or replaced during the call. Throws
+ * `DiskError`.
  */
 export async function findChangedSegment(segments: readonly Segment[]): Promise<LogDamage | undefined> {
   for (const segment of segments) {

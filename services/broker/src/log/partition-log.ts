@@ -33,33 +33,36 @@ export interface PartitionLogOptions extends RecoveryOptions {
   readonly config: LogConfig;
   readonly tailBudget: TailBudget;
   readonly checkpoints: LogCheckpoints;
-  /** Called when a new segment was started, or a follower has learned that its log is compacted. */
+  /** Called when a segment was rolled, or when a follower has learned that its log is compacted. */
   readonly onCheckpointDue?: () => void;
-  /** Called once, when a write or sync failed for good (row 56). */
+  /** Called once, when a write or sync has failed permanently (row 56). */
   readonly onFailure?: (error: StorageError) => void;
   /** Called when a read finds a corrupt batch (row 21). */
   readonly onDamage?: (damage: LogDamage) => void;
 }
 
-/** Checkpoints that a log needs before it changes its files. Durable when the promise resolves. */
+/**
+ * The checkpoints that must be updated before a log changes its files. Each update is durable when its promise
+ * resolves.
+ */
 export interface LogCheckpoints {
   /**
-   * Called before a truncation to `offset`: with a higher recovery point on disk, recovery would take the truncated
-   * records for lost.
+   * Called before a truncation to `offset`. With a higher recovery point on disk, recovery would treat the truncated
+   * records as lost.
    */
   recoveryPointLowered(log: PartitionLog, offset: number): Promise<void>;
-  /** Called before segments are deleted: if a crash makes them reappear, they must count as deleted. */
+  /** Called before segments are deleted, so that they count as deleted if they reappear after a crash. */
   logStartMoved(log: PartitionLog, offset: number): Promise<void>;
-  /** Called before a cleaned segment is put in place: `manifestEntry` may have changed. */
+  /** Called before a cleaned segment is swapped in, because `manifestEntry` may have changed. */
   marksChanged?(log: PartitionLog): Promise<void>;
 }
 
 /**
- * The log of one partition: segments of batches, the newest batches also in memory.
+ * The log of one partition: segments of record batches, with the newest batches also cached in memory. This class
+ * appends and reads. `lifecycle` rolls, truncates and deletes segments, and `LogBounds` describes the offsets.
  *
- * Appends are synchronous and write into the page cache. `flush` makes them durable, with one sync for all callers that
- * wait. See `LogBounds` for the offsets. There is one writer; reads can run at any time. Truncations must be awaited
- * before the next append.
+ * Appends are synchronous and write to the page cache. `flush` makes them durable, with one sync for all waiting
+ * callers. There is one writer, and reads can run at any time. A truncation must be awaited before the next append.
  */
 export class PartitionLog {
   readonly topic: string;
@@ -67,7 +70,7 @@ export class PartitionLog {
   readonly partition: number;
   readonly directory: string;
   readonly leaderEpochs: LeaderEpochs;
-  /** For consumers with `read_committed`. */
+  /** Serves `read_committed` consumers. */
   readonly committed: CommittedReader;
   readonly followerAppender: FollowerAppender;
   readonly lifecycle: SegmentLifecycle;
@@ -138,8 +141,8 @@ export class PartitionLog {
   }
 
   /**
-   * Recovers the log after any kind of stop and makes its records durable. Throws `StorageError` when the disk fails.
-   * Damage is not an error; see `damage`.
+   * Recovers the log after a clean shutdown or a crash, and makes its records durable. Throws `StorageError` if the
+   * disk fails. Damage is reported through `damage`, not as an error.
    */
   static async open(options: PartitionLogOptions): Promise<PartitionLog> {
     try {
@@ -177,14 +180,14 @@ export class PartitionLog {
   }
 
   /**
-   * The value for the checkpoint of recovery points. Undefined during a truncation, and when the log is damaged, failed
-   * or closed.
+   * The offset to write to the recovery point checkpoint. Undefined during a truncation, and if the log is damaged,
+   * failed or closed.
    */
   get recoveryPoint(): number | undefined {
     return this.state.kind === 'open' && !this.lifecycle.isTruncating ? this.#bounds.flushedOffset : undefined;
   }
 
-  /** Leader epoch of the last batch, or the last one assigned; -1 when there is none. */
+  /** The leader epoch of the last batch or the last assigned epoch, or -1 if there is neither. */
   get latestEpoch(): number {
     return this.leaderEpochs.latest;
   }
@@ -206,12 +209,15 @@ export class PartitionLog {
     return this.#segments.snapshot();
   }
 
-  /** All segments but the active one. */
+  /** All segments except the active segment. */
   get sealedSegments(): readonly Segment[] {
     return this.#segments.sealed();
   }
 
-  /** Compaction may have removed transaction markers and tombstones below this offset; 0 if it has removed none. */
+  /**
+   * Compaction may have removed transaction markers and tombstones below this offset. The value is 0 if none were
+   * removed.
+   */
   get removedBelow(): number {
     return this.#compactionMark.removedBelow;
   }
@@ -221,15 +227,16 @@ export class PartitionLog {
     return { topicId: this.topicId, firstAbort: this.#abortMark.offset, removedBelow };
   }
 
-  /** Number of truncations. When it has changed, records that were read before may no longer be in the log. */
+  /**
+   * The number of truncations so far. If it has changed, records that were read earlier may no longer be in the log.
+   */
   get truncationsCount(): number {
     return this.#bounds.truncations;
   }
 
   /**
-   * Called by a new leader before its first append: makes its epoch, which starts at `startOffset`, durable (row 62).
-   * Throws `StorageError`: a replica must not lead before its epoch is on disk. With code `full`, the call can be
-   * repeated.
+   * Makes a new leader's epoch, which starts at `startOffset`, durable before the first append (row 62). Throws
+   * `StorageError`, in which case the replica must not become leader. If the code is `full`, the call can be retried.
    */
   async assignEpoch(epoch: number, startOffset: number): Promise<void> {
     this.#health.assertWritable();
@@ -242,9 +249,9 @@ export class PartitionLog {
   }
 
   /**
-   * Assigns offsets and the leader epoch to the batches, in place, and appends them. The caller has validated them
-   * (`validateBatch` for producers), checked them with `producers` and assigned the epoch. The log keeps the bytes:
-   * they must not change afterwards. Throws `StorageError`; with code `full` the log is unchanged.
+   * Assigns offsets and the leader epoch to the batches in place, and appends them. The caller must have validated the
+   * batches (`validateBatch` for producers), checked them against `producers` and assigned the epoch. The log retains
+   * the bytes, so they must not change afterwards. Throws `StorageError`. If the code is `full`, the log is unchanged.
    */
   appendAsLeader(records: Uint8Array, leaderEpoch: number, nowMs: number): LeaderAppend {
     assert(
@@ -261,14 +268,14 @@ export class PartitionLog {
   }
 
   /**
-   * Resolves when everything that was appended before the call is durable. Rejects with `StorageError`; after a failure
-   * every call does.
+   * Resolves when all earlier appends are durable. Rejects with `StorageError`. Once the log has failed, every call
+   * rejects.
    */
   flush(): Promise<void> {
     return this.#commit.flush();
   }
 
-  /** Reads from memory, synchronously. Returns undefined when that is not possible; then use `read`. */
+  /** Reads synchronously from memory. Returns undefined if the caller must use `read` instead. */
   readNow(offset: number, maxBytes: number, upTo: number): FetchedBatches | undefined {
     return this.#reader.readNow(offset, maxBytes, upTo);
   }
@@ -293,7 +300,7 @@ export class PartitionLog {
     this.#health.noteDamage(damage);
   }
 
-  /** Called when a read or write of the cleaner failed: the disk cannot be trusted (row 56). */
+  /** Called when a read or write by the cleaner has failed. The disk can no longer be trusted (row 56). */
   cleaningFailed(error: DiskError): void {
     this.#fail(error);
   }
@@ -302,7 +309,7 @@ export class PartitionLog {
     this.#config = config;
   }
 
-  /** Flushes, unless the disk failed, and closes. The log cannot be used afterwards. */
+  /** Flushes the log, unless the disk has failed, and closes it. The log cannot be used afterwards. */
   async close(): Promise<void> {
     if (this.state.kind === 'closed') return;
     try {

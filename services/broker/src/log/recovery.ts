@@ -32,11 +32,11 @@ export interface RecoveryOptions {
   readonly directory: string;
   readonly config: Pick<LogConfig, 'index.interval.bytes'>;
   /**
-   * From the checkpoint of the data directory; 0 for a new log. Everything below was durable when the checkpoint was
-   * written. From here on, the last stop may have left anything.
+   * From the checkpoint of the data directory, or 0 for a new log. All records below this offset were durable when the
+   * checkpoint was written. From this offset onwards, a crash may have left arbitrary content.
    */
   readonly recoveryPoint: number;
-  /** The checkpoint was unreadable. `recoveryPoint` means nothing then, and no damage can be said to lie beyond it. */
+  /** The checkpoint was unreadable. `recoveryPoint` is then meaningless, and no damage counts as lying beyond it. */
   readonly isRecoveryPointLost?: boolean;
   /** `recoveryPoint` has no checksum. */
   readonly isRecoveryPointUnchecked?: boolean;
@@ -63,27 +63,28 @@ export interface RecoveredLog {
   readonly logStartMark: LogStartMark;
   readonly abortMark: AbortMark;
   readonly logStartOffset: number;
-  /** Offset after the last valid batch; of a damaged log, the offset of the damage. */
+  /** The offset after the last valid batch. For a damaged log, this is the offset of the damage. */
   readonly logEndOffset: number;
   readonly damage: LogDamage | undefined;
 }
 
 /**
- * Restores the log of a partition after any kind of stop.
+ * Recovers the log of a partition after a clean shutdown or a crash.
  *
- * What a crash can leave (`DiskFile` says why), and what happens to it:
- * - The last batch is incomplete, or its bytes are missing or zero; no valid batch follows, and it is at or beyond the
- *   recovery point. This is a torn tail: it is truncated.
- * - The same below the recovery point or with a valid batch after it, or missing offsets between segments. This is
- *   damage. Acknowledged records may be among the remaining ones, so nothing is truncated; the log opens as damaged and
- *   is repaired from another replica (row 57). Damage beyond the recovery point is marked as such: it may consist only
- *   of unsynced writes.
- * - An interrupted swap of a cleaned segment: completed or undone (`segment-swap.ts`).
- * - Segments below the log start offset, `.deleted` and `.tmp` files: leftovers of a deletion or replacement, removed.
- * - Missing or invalid indexes and leader epochs: rebuilt from the batches.
+ * Recovery handles these states (`DiskFile` explains how a crash produces them):
+ * - Torn tail: the last batch is incomplete, or its bytes are missing or zero. No valid batch follows, and the batch is
+ *   at or beyond the recovery point. The tail is truncated.
+ * - Damage: such a batch lies below the recovery point or is followed by a valid batch, or offsets are missing between
+ *   segments. The remaining records may include acknowledged records, so nothing is truncated. The log opens as damaged
+ *   and is repaired from another replica (row 57). Damage beyond the recovery point is flagged, because it may affect
+ *   only unsynced writes.
+ * - An interrupted swap of a cleaned segment is completed or rolled back (`segment-swap.ts`).
+ * - Segments below the log start offset, and `.deleted` and `.tmp` files, are leftovers of a deletion or replacement
+ *   and are removed.
+ * - Missing or invalid indexes and leader epochs are rebuilt from the batches.
  *
- * No crash leaves a log without its first segments, or with a closed segment that is shorter or older than it was. That
- * is damage, too (`lost-files.ts`, `segment/sealed-check.ts`).
+ * A crash cannot remove the first segments of a log, or make a closed segment shorter or older than it was. These
+ * states also count as damage (`lost-files.ts`, `segment/sealed-check.ts`).
  *
  * Throws `DiskError`, `StorageError`.
  */
@@ -101,9 +102,9 @@ export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog
 }
 
 /**
- * Without its abort mark and transaction indexes, a log would serve aborted records as committed ones (row 68). The
- * manifest has a copy of the mark. Without that, a log that has seen any transaction marker may have an ABORT marker
- * anywhere, and the indexes are rebuilt from the batches when they are needed.
+ * Without its `AbortMark` and transaction indexes, a log would serve aborted records as committed (row 68). The
+ * manifest has a copy of the mark. If that copy is also missing, a log that has seen any transaction marker may have an
+ * ABORT marker anywhere, and the indexes are rebuilt from the batches on demand.
  */
 function restoreAbortMark(
   listed: ManifestEntry | undefined,
@@ -154,8 +155,8 @@ async function recoverSegments(
   const mustBuildEpochs = !found && segments.some((segment) => !segment.isEmpty);
   const recovered = await new Recovery(input, segments, epochs, mustBuildEpochs).run();
   if (recovered !== 'epochs-disagree') return { ...recovered, ...marks };
-  // Either the checkpoint or a batch header is wrong. Unless the checkpoint is verified, all headers together decide
-  // (row 62).
+  // Either the checkpoint or a batch header is wrong. Unless the checkpoint is verified, the epochs are rebuilt from
+  // all batch headers (row 62).
   logger.warn(
     { file: `${directory}/${leaderEpochFile}`, said: epochs.entries },
     'leader epoch checkpoint does not match the batches; rebuilding it',
@@ -166,13 +167,15 @@ async function recoverSegments(
   return { ...rebuilt, ...marks };
 }
 
-/** The options, and what the files of the directory show. */
+/** The options, together with the information found in the partition directory. */
 interface RecoveryInput extends RecoveryOptions {
-  /** Gets every batch that the recovery reads, so that few must be read again. */
+  /** Receives every batch that recovery reads, so that few batches must be read again. */
   readonly producers: ProducerStateStore;
-  /** Gets every ABORT marker that no sync had covered. */
+  /** Receives every unsynced ABORT marker. */
   readonly abortMark: AbortMark;
-  /** With a marker, the log was known to be damaged: everything is checked, nothing is truncated. */
+  /**
+   * If the marker file exists, the log was known to be damaged. Recovery then checks every batch and truncates nothing.
+   */
   readonly damageMark: DamageMark;
   /** The damage in the synced part that the marker describes. */
   readonly markedDamage: LogDamage | undefined;
@@ -224,8 +227,8 @@ class Recovery {
     }
     const { isLogStartMarked } = this.#options;
     if (this.#damage === undefined && isLogStartMarked && logEndOffset < this.#options.startsAt) {
-      // Only deleted records are left: the log start offset was moved beyond the log end, and a crash came before the
-      // files were removed.
+      // Only deleted records remain. The log start offset was moved beyond the log end, and the broker crashed before
+      // it removed the files.
       await this.#removeFrom(0);
       logEndOffset = this.#options.startsAt;
     }
@@ -265,8 +268,9 @@ class Recovery {
   }
 
   /**
-   * The last segment is always scanned, because no next one shows where it ends; the others if they may not have been
-   * durable. A segment that ends exactly at the recovery point may still have the indexes of an earlier shutdown.
+   * The last segment is always scanned, because no following segment shows where it ends. Other segments are scanned if
+   * they may not have been durable. A segment that ends exactly at the recovery point may still have the indexes of an
+   * earlier shutdown.
    */
   #mustScan(i: number): boolean {
     const next = this.#segments[i + 1];
@@ -291,8 +295,9 @@ class Recovery {
   }
 
   /**
-   * In a compacted log, a base offset that a bit flip has raised looks like a gap, and would make the log appear longer
-   * than the other replicas. The cleaner leaves no gaps in the last segment, and those from a leader are recorded.
+   * In a compacted log, a base offset that a bit flip has increased looks like a gap, and would make the log appear
+   * longer than the other replicas. The cleaner leaves no gaps in the last segment, and gaps received from a leader are
+   * recorded.
    */
   #visitorOf(i: number): BatchVisitor {
     const { baseOffset, place } = this.#segments[i] as Segment;
@@ -345,7 +350,10 @@ class Recovery {
     segment.truncate(await segment.planTruncation(bad.offset));
   }
 
-  /** Segment `i` does not start where the one before it ends: decides whether only unsynced records are missing. */
+  /**
+   * Called if segment `i` does not start where the previous segment ends. Determines whether only unsynced records are
+   * missing.
+   */
   async #handleGap(i: number, logEndOffset: number): Promise<void> {
     const before = this.#segments[i - 1] as Segment;
     const position = before.sizeBytes;
@@ -361,8 +369,8 @@ class Recovery {
   }
 
   /**
-   * A clean shutdown leaves a producer snapshot at the log end, with the offset in its name. That outweighs a recovery
-   * point without a checksum.
+   * A clean shutdown leaves a producer snapshot at the log end, with the offset in its file name. That offset overrides
+   * a recovery point that has no checksum.
    */
   async #wasClosedAt(logEndOffset: number): Promise<boolean> {
     const {

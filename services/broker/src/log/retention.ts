@@ -3,14 +3,18 @@ import { type LogConfig, unlimited } from './log-config.ts';
 /** The properties of a segment that retention depends on. */
 export interface RetainedSegment {
   readonly sizeBytes: number;
-  /** Timestamp of its newest record, or the time of its last write if the timestamps do not show its age. */
+  /**
+   * The timestamp of the newest record, or the time of the last write if the timestamps do not reflect the age of the
+   * segment.
+   */
   readonly newestMs: number;
 }
 
 /**
- * Whether the largest timestamp of a segment shows its age. It does not when there is none (-1), or when it is further
- * in the future than `message.timestamp.after.max.ms` accepts, which may not have been checked when the record was
- * written. Otherwise a single timestamp in microseconds would stop deletion by age for its segment and all later ones.
+ * Whether the largest timestamp of a segment reflects its age. This is false if there is no timestamp (-1), or if the
+ * timestamp is further in the future than `message.timestamp.after.max.ms` allows, which may not have been enforced
+ * when the record was written. Otherwise a single timestamp in microseconds would block time-based retention for its
+ * segment and all later segments.
  */
 export function showsAge(
   maxTimestampMs: number,
@@ -21,8 +25,8 @@ export function showsAge(
 }
 
 /**
- * Whether the oldest segment of a log of `logBytes` is deleted, by time or by size (`retention.ms`, `retention.bytes`).
- * By size only if the rest is still as large as the limit, as in Kafka.
+ * Whether the oldest segment of a log of `logBytes` bytes has exceeded `retention.ms` or `retention.bytes`. As in
+ * Kafka, a segment is deleted by size only if the remaining log is at least as large as the limit.
  */
 export function isExpired(
   segment: RetainedSegment,

@@ -77,8 +77,8 @@ export class SegmentLifecycle {
   }
 
   /**
-   * Closes the active segment if it is old, even without an append: only closed segments can be cleaned. Returns
-   * whether it did. Throws `StorageError`.
+   * Rolls the active segment if it is old, even without an append, because only closed segments can be cleaned. Returns
+   * whether the segment was rolled. Throws `StorageError`.
    */
   rollWhenOld(nowMs: number): boolean {
     const { active } = this.#segments;
@@ -93,10 +93,11 @@ export class SegmentLifecycle {
   }
 
   /**
-   * Truncates the log to `offset`, or to the start of the batch that contains it. At or beyond the log end this
-   * truncates only the leader epochs (row 17). If the part to be kept turns out to be damaged, the damage is reported,
-   * no record is removed and `StorageError` `damaged` is thrown. A log that was known to be damaged loses everything
-   * from the damage on and counts as repaired, so only a follower of a leader that has all records may truncate it.
+   * Truncates the log to `offset`, or to the start of the batch that contains it. If `offset` is at or beyond the log
+   * end, only the leader epochs are truncated (row 17). If the part to be kept turns out to be damaged, the damage is
+   * reported, no record is removed, and `StorageError` with code `damaged` is thrown. A log that was already known to
+   * be damaged loses all records from the damage onwards and counts as repaired, so it may be truncated only if its
+   * leader has all records.
    */
   truncateTo(offset: number): Promise<void> {
     return this.#truncate(async () => {
@@ -118,8 +119,8 @@ export class SegmentLifecycle {
   }
 
   /**
-   * Deletes old segments by `retention.ms` and `retention.bytes`, none at or above the high watermark. Returns their
-   * number.
+   * Deletes old segments according to `retention.ms` and `retention.bytes`, but no records at or above the high
+   * watermark. Returns the number of deleted segments.
    */
   async applyRetention(nowMs: number, highWatermark: number): Promise<number> {
     if (
@@ -130,7 +131,7 @@ export class SegmentLifecycle {
       return 0;
     const end = await this.#options.reader.expiredEnd(nowMs, highWatermark, this.#options.config());
     if (end === this.#bounds.logStartOffset || this.#isTruncating || this.#health.state.kind !== 'open') return 0;
-    // If all records have expired, a new active segment lets the last one be deleted, too.
+    // If all records have expired, the log is rolled so that the last segment can be deleted too.
     if (end === this.#bounds.logEndOffset && !this.#segments.active.isEmpty) this.roll(end);
     const before = this.#segments.count;
     await this.deleteRecordsBefore(end);
@@ -138,9 +139,9 @@ export class SegmentLifecycle {
   }
 
   /**
-   * Replaces segments by the cleaned segment that was made from them. Readers that use an old segment can continue.
-   * Returns false, and replaces nothing, when the log was truncated (`truncationsCount` has changed), when one of the
-   * segments was deleted, when the log was closed, or when the disk is full. Throws `StorageError`.
+   * Replaces segments with the cleaned segment that was built from them. Reads of an old segment can continue. Returns
+   * false and replaces nothing if the log was truncated (`truncationsCount` has changed), one of the segments was
+   * deleted, the log was closed, or the disk is full. Throws `StorageError`.
    */
   replaceSegments(
     old: readonly Segment[],
@@ -161,7 +162,7 @@ export class SegmentLifecycle {
     await this.#exclusive(() => this.#segments.releaseIdle());
   }
 
-  /** Marks the log as damaged if one of its segment files was removed, cut or replaced. Throws `StorageError`. */
+  /** Marks the log as damaged if one of its segment files was removed, truncated or replaced. Throws `StorageError`. */
   checkFiles(): Promise<void> {
     return this.#exclusive(async () => {
       const damage =
@@ -170,7 +171,7 @@ export class SegmentLifecycle {
     });
   }
 
-  /** Runs a truncation while there is no sync. The caller guarantees that there is no append. */
+  /** Runs a truncation between two syncs. The caller guarantees that nothing is appended meanwhile. */
   async #truncate(work: () => Promise<void>): Promise<void> {
     this.#health.assertReadable();
     assert(!this.#isTruncating, 'one truncation at a time');

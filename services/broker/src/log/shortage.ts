@@ -5,8 +5,8 @@ import { StorageError } from './log-errors.ts';
 const roomBytes = 65_536;
 
 /**
- * Converts the error of a step that can be repeated: a lack of space or descriptors is transient (`full`), any other
- * error of the disk is final (row 74).
+ * Converts the error of a retriable step. A lack of disk space or file descriptors is transient (`full`), and any other
+ * disk error is permanent (row 74).
  */
 export function repeatableStepFailed(step: string, cause: unknown): unknown {
   if (!isDiskError(cause)) return cause;
@@ -17,7 +17,7 @@ export function isShortage(error: unknown): boolean {
   return isDiskShortage(error) || (error instanceof StorageError && error.code === 'full');
 }
 
-/** For a step that a later call repeats. */
+/** Ignores a lack of disk space or file descriptors. Use this for a step that a later call repeats. */
 export async function ignoreShortage(step: Promise<void>): Promise<void> {
   try {
     await step;
@@ -26,7 +26,7 @@ export async function ignoreShortage(step: Promise<void>): Promise<void> {
   }
 }
 
-/** A change that cannot be repeated after it has failed halfway does not begin on a full disk. */
+/** Throws if the disk is nearly full. Call this before a change that cannot be retried after it has failed halfway. */
 export async function assertRoom(disk: Disk, directory: string): Promise<void> {
   if ((await disk.freeBytes(directory)) >= roomBytes) return;
   throw new StorageError('full', `the disk is full: no room in ${directory}`);

@@ -8,8 +8,9 @@ const decidedByBroker = 'the broker decides this itself';
 const flushed = 'flush.before.ack decides what a response waits for';
 
 /**
- * Kafka's topic settings that have no effect here. MirrorMaker, Terraform, Strimzi and other tools write them and read
- * them back, so they are validated, stored and returned. Only values that ask for a missing feature are refused.
+ * Kafka's topic settings that have no effect in Naru. MirrorMaker, Terraform, Strimzi and other tools write them and
+ * read them back, so they are validated, stored and returned. Only values that require an unsupported feature are
+ * rejected.
  */
 export const keptTopicSettings = {
   'compression.type': {

@@ -20,7 +20,9 @@ interface WaitingAck {
   readonly waiter: AckWaiter;
 }
 
-/** Appends that wait for the high watermark, ordered by their end offset. In Kafka, the produce purgatory. */
+/**
+ * Appends that wait for the high watermark, ordered by their end offset. This corresponds to Kafka's produce purgatory.
+ */
 export class AckQueue {
   readonly #queue = new Fifo<WaitingAck>();
 

@@ -3,8 +3,8 @@ import type { InvalidBatchReason } from '@naru/record';
 import type { AckOutcome } from './ack-queue.ts';
 
 /**
- * Translates internal outcomes into Kafka's error codes, in this one place. `@naru/kafka-protocol` says for each code
- * whether the request may be retried, and whether a failed write may still be in the log (row 55).
+ * All internal outcomes are translated to Kafka's error codes in this file. `@naru/kafka-protocol` defines for each
+ * code whether the request may be retried, and whether a failed write may still be in the log (row 55).
  */
 export type Outcome =
   | 'not-leader'
@@ -53,8 +53,8 @@ export const codeOf: { readonly [Name in Outcome]: number } = {
 };
 
 /**
- * For errors after the append. The records were written to this log, but a later leader may truncate them: with an
- * error, it is unknown whether they remain.
+ * The codes for errors that occur after the append. The records were written to this log, but a later leader may
+ * truncate them, so their fate is unknown.
  */
 export const ackCodeOf: { readonly [Name in AckOutcome]: number } = {
   replicated: errorCodes.NONE,
@@ -64,7 +64,7 @@ export const ackCodeOf: { readonly [Name in AckOutcome]: number } = {
   'storage-failed': errorCodes.KAFKA_STORAGE_ERROR,
 };
 
-/** The error for a batch of a producer that failed validation. */
+/** The error codes for a producer's batch that failed validation. */
 export const invalidBatchCodeOf: { readonly [Reason in InvalidBatchReason]: number } = {
   truncated: errorCodes.CORRUPT_MESSAGE,
   'bad-length': errorCodes.CORRUPT_MESSAGE,

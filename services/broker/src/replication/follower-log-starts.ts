@@ -1,12 +1,13 @@
 import { Watchers } from './watchers.ts';
 
 /**
- * The log start offsets of a leader's followers, from their fetches. A deletion of records waits for all live replicas
- * (KIP-107): a follower that does not know of it would bring the records back as leader.
+ * The log start offsets that followers have reported to the leader in their fetches. A deletion of records waits for
+ * all live replicas (KIP-107), because a follower that missed the deletion would serve the records again if it became
+ * leader.
  */
 export class FollowerLogStarts {
   readonly watchers = new Watchers();
-  /** By broker id, with the incarnation that reported it. */
+  /** Keyed by broker id. Each entry names the incarnation that reported the offset. */
   readonly #starts = new Map<number, { readonly brokerEpoch: number; readonly logStartOffset: number }>();
 
   fetched(brokerId: number, brokerEpoch: number, logStartOffset: number): void {
@@ -22,7 +23,7 @@ export class FollowerLogStarts {
     return known?.brokerEpoch === brokerEpoch ? known.logStartOffset : undefined;
   }
 
-  /** The role has changed: followers reported these offsets to this replica as leader of an earlier epoch. */
+  /** Called on a role change, because the offsets were reported in an earlier leader epoch. */
   forget(): void {
     this.#starts.clear();
     this.watchers.wakeAll();

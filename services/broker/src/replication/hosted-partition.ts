@@ -7,7 +7,7 @@ import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import { Partition, type PartitionOptions } from './partition.ts';
 
-/** Pause before a change of role is repeated that failed because the disk was full, milliseconds. */
+/** The delay before retrying a role change that failed because the disk was full, in milliseconds. */
 const retryMs = 1_000;
 
 /** The role that this replica should have according to the metadata. */
@@ -22,7 +22,7 @@ export type Target =
   | {
       readonly kind: 'follower';
       readonly followed: FollowedLeader;
-      /** No replica needs the damaged log any more; see `ReplicaManager`. */
+      /** Whether the damaged log is no longer needed by any replica. See `ReplicaManager`. */
       readonly mayRepair: boolean;
     }
   /** There is no leader, or this replica must not lead. */
@@ -61,9 +61,9 @@ export interface HostingOptions {
 }
 
 /**
- * One replica on this broker. Opens its log and changes its role, one change at a time. A newer target replaces one
- * that was not started. A target counts as reached only when all its steps are done, and repeating them is harmless
- * (row 20, KAFKA-9307).
+ * One replica on this broker. Opens its log and changes its role, one change at a time. A newer target replaces a
+ * target that has not been started. A target counts as reached only when all its steps have completed, and the steps
+ * are idempotent (row 20, KAFKA-9307).
  */
 export class HostedPartition {
   readonly identity: LogIdentity;
@@ -73,7 +73,7 @@ export class HostedPartition {
   #target: Target = { kind: 'idle' };
   #reached: Target | undefined;
   #running: Promise<void> | undefined;
-  /** Set from a change of role that found the disk full until one succeeds. */
+  /** Set from the time a role change fails on a full disk until a role change succeeds. */
   #retry: Timer | undefined;
 
   constructor(options: HostingOptions) {
@@ -191,8 +191,9 @@ export class HostedPartition {
   }
 
   /**
-   * The controller has elected this replica with its damaged log, and for exactly this damage. Truncates the log there,
-   * once, before it leads in that epoch. Undefined: it must not lead.
+   * Handles the election of this replica with a damaged log. If the controller elected it with knowledge of exactly
+   * this damage, truncates the log at the damage, once, before the replica leads in that epoch. Returns undefined if
+   * the replica must not lead.
    */
   async #recover(damaged: Partition, state: PartitionState): Promise<Partition | undefined> {
     const { recoverTo, leaderEpoch, uncleanEpoch } = state;
@@ -206,8 +207,8 @@ export class HostedPartition {
   }
 
   /**
-   * The leader has every acknowledged record. So damage in the unsynced part is truncated. A log with other damage is
-   * quarantined for analysis, and everything is fetched again (row 58).
+   * The leader has every acknowledged record, so damage in the unsynced part is simply truncated. A log with any other
+   * damage is quarantined for analysis, and all records are fetched again (row 58).
    */
   async #repair(damaged: Partition): Promise<Partition> {
     if (damaged.log.damage?.beyondRecoveryPoint) return this.#truncateDamage(damaged);
@@ -250,8 +251,8 @@ export class HostedPartition {
   }
 
   /**
-   * A read found a corrupt batch. A leader gives up its leadership at once; the controller elects another replica, and
-   * this one is repaired (row 21).
+   * Called when a read has found a corrupt batch. A leader resigns immediately, the controller elects another replica,
+   * and this replica is repaired (row 21).
    */
   logDamaged(): void {
     this.#partition?.replica.becomeIdle('storage-failed');
@@ -276,7 +277,10 @@ export class HostedPartition {
     this.#options.events.storageFailed(this, error);
   }
 
-  /** The replica has no role until then, because every change gives up the old role before it writes (row 74). */
+  /**
+   * Retries later. The replica has no role in the meantime, because every change gives up the old role before it writes
+   * (row 74).
+   */
   #waitForRoom(error: StorageError): void {
     const { logger, timers } = this.#options;
     if (this.#retry === undefined) {

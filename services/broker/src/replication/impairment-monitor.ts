@@ -15,7 +15,10 @@ import { type FaultLimits, FaultTracker } from './core/fault-tracker.ts';
 /** Implemented by `WatchedDisk`. */
 export interface MonitoredDisk {
   readonly isFull: boolean;
-  /** The oldest sync in progress, with the amount of data that it has to write. The same object until it ends. */
+  /**
+   * The oldest sync in progress, with the amount of data that it has to write. The object keeps its identity until the
+   * sync completes.
+   */
   readonly oldestSync: { readonly bytes: number } | undefined;
   /** The sync that has ended most recently. */
   readonly lastSync: { readonly durationMs: number; readonly bytes: number };
@@ -27,7 +30,7 @@ export interface MonitoredDisk {
 
 export interface ImpairmentMonitorOptions {
   readonly brokerId: number;
-  /** The name of the listener that brokers use between each other. */
+  /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -42,13 +45,16 @@ export interface ImpairmentMonitorOptions {
   readonly takeFetchActivity: () => ReadonlyMap<number, boolean>;
   /** Resolves with true if the broker responds on a new connection. */
   readonly probeBroker: (address: Address) => Promise<boolean>;
-  /** Undefined: this broker has no impairments any more. */
+  /** Called with undefined when this broker no longer has any impairments. */
   readonly publish: (impairments: Impairments | undefined) => void;
 }
 
 const tickMs = 250;
 const probeIntervalMs = 500;
-/** Shares of `replica.handover.timeout.ms`. A recovery must outlast the time that a fault needs to be suspected. */
+/**
+ * Fractions of `replica.handover.timeout.ms`. The recovery period must be longer than the time after which a fault is
+ * suspected.
+ */
 const suspectedShare = 0.4;
 const recoveryShare = 0.6;
 /**
@@ -64,9 +70,10 @@ interface Link {
 }
 
 /**
- * Notices when this broker cannot write to its disk or fetch from another broker, and publishes that for the
- * controller (row 73). Durations are counted in ticks, not read from the clock: while this process is paused or busy,
- * it cannot see a response or the end of a sync, and must not blame its disk or another broker for that time.
+ * Detects that this broker cannot write to its disk or fetch from another broker, and publishes this for the controller
+ * (row 73). Durations are counted in ticks instead of being read from the clock. While this process is paused or busy,
+ * it cannot observe a response or the completion of a sync, and that time must not be attributed to the disk or to
+ * another broker.
  */
 export class ImpairmentMonitor {
   readonly #options: ImpairmentMonitorOptions;
@@ -87,7 +94,7 @@ export class ImpairmentMonitor {
     const suspectedMs = suspectedShare * timeoutMs;
     this.#limits = { suspectedMs, failedMs: timeoutMs, recoveryMs: recoveryShare * timeoutMs };
     this.#stalled = new FaultTracker(this.#limits);
-    // A full disk is certain at once. The delay only gives other brokers the time to report the same.
+    // A full disk needs no confirmation. The delay only gives other brokers time to report the same fault.
     this.#full = new FaultTracker({ ...this.#limits, suspectedMs: tickMs, failedMs: suspectedMs });
     this.#timer = options.timers.after(tickMs, this.#tick);
   }
@@ -123,9 +130,10 @@ export class ImpairmentMonitor {
     const { disk } = this.#options;
     this.#full.observe(this.#fullAge.tick(disk.isFull ? disk : undefined), tickMs);
     const syncMs = this.#syncAge.tick(disk.oldestSync) - (disk.oldestSync?.bytes ?? 0) / slowDiskBytesPerMs;
-    // An update is suspected as early as a sync, which starts the probes, but may take as long as two syncs.
+    // An update becomes suspected as early as a sync does, which starts the probes, but it is allowed to take as long
+    // as two syncs.
     const updateMs = this.#updateAge.tick(disk.oldestUpdate);
-    // Slow syncs that overlap are each the oldest one for a short time, so only a fast sync ends a stall.
+    // Each of several overlapping slow syncs is the oldest only briefly, so only a fast sync ends a stall.
     const { durationMs, bytes } = disk.lastSync;
     const lastMs = this.#stalled.stage === undefined ? 0 : durationMs - bytes / slowDiskBytesPerMs;
     const suspicionMs = Math.min(Math.max(updateMs, lastMs), this.#limits.suspectedMs);
@@ -151,8 +159,9 @@ export class ImpairmentMonitor {
   }
 
   /**
-   * After a handover, nothing is fetched over the failed link, so only a probe can show that it works again. The disk
-   * is probed while any broker reports its own: brokers may share a storage system, and an idle one would not notice.
+   * After a handover, nothing is fetched over the failed link, so only a probe can show that the link works again. The
+   * disk is probed while any broker reports a disk fault, because brokers may share a storage system and an idle broker
+   * would not notice the fault.
    */
   #probe(brokers: ReadonlyMap<number, BrokerImage>, activity: ReadonlyMap<number, boolean>): void {
     if ([...brokers.values()].some(({ impairments }) => impairments?.disk !== undefined)) this.#options.disk.probe();
@@ -201,7 +210,7 @@ export class ImpairmentMonitor {
   }
 }
 
-/** How long consecutive ticks have seen the same thing. */
+/** Measures how long consecutive ticks have observed the same object. */
 class Age {
   #seen: object | undefined;
   #ageMs = 0;

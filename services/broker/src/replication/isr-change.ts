@@ -10,7 +10,7 @@ export interface ProposedIsrChange {
   readonly partition: number;
   readonly leadership: Leadership;
   readonly proposal: IsrProposal;
-  /** The highest controller epoch seen: an ISR change must not write back an older one (Z13). */
+  /** The highest controller epoch seen so far. An ISR change must not write back an older one (Z13). */
   readonly controllerEpoch: number;
 }
 
@@ -22,8 +22,8 @@ export async function changeIsr(
 ): Promise<ProposalOutcome> {
   const { isr, elr, added, baseVersion: expectedVersion } = proposal;
   const { leader, leaderEpoch, uncleanEpoch } = leadership.state;
-  // `recoverTo` is left out, because a leader has already truncated its damaged log; and `isUnconfirmed`, because a
-  // leader that was elected alone changes the ISR first when a follower has matched its log.
+  // `recoverTo` is omitted because a leader has already truncated its damaged log. `isUnconfirmed` is omitted because a
+  // leader that was elected alone makes its first ISR change only after a follower has matched its log.
   const state = { leader, leaderEpoch, controllerEpoch, isr, elr, uncleanEpoch };
   try {
     const result = await writer.changeIsr({

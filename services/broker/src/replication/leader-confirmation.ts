@@ -4,15 +4,16 @@ import type { MetadataSync } from './metadata-sync.ts';
 import type { Partition } from './partition.ts';
 
 /**
- * Keeps a leader that was replaced, and does not know it yet, from answering with an old state (row 65). It cannot
- * acknowledge a write, because its followers have left. But a read needs no follower:
+ * Prevents a leader that has been replaced, but does not know this yet, from serving stale state (row 65). Such a
+ * leader cannot acknowledge a write, because its followers have left, but a read needs no follower:
  *
- * 1. Broker 1 is cut off, and broker 2 is elected and commits more records.
- * 2. A client with old metadata asks broker 1 for the end of a changelog, or for the offsets of its group.
- * 3. It restores too little, or processes records again, and commits the result at broker 2.
+ * 1. Broker 1 is partitioned from the cluster. Broker 2 is elected and commits more records.
+ * 2. A client with stale metadata asks broker 1 for the end offset of a changelog, or for the offsets of its group.
+ * 3. The client restores too little or reprocesses records, and commits the result to broker 2.
  *
- * A successor comes from the ISR or the ELR, and knows of its election before it leads. So a leader that knows all that
- * those brokers knew, and no later epoch, had no successor at work when it asked. An unclean election is not covered.
+ * A successor comes from the ISR or the ELR, and learns of its election before it leads. So if the leader's metadata is
+ * at least as recent as the metadata of those brokers and shows no later epoch, no successor was active when the
+ * confirmation began. Unclean elections are not covered.
  */
 export class LeaderConfirmation {
   readonly #sync: MetadataSync;
@@ -28,7 +29,7 @@ export class LeaderConfirmation {
     return !this.#sync.isConnected;
   }
 
-  /** Resolves with true if no other broker had led the partition in a later epoch at the call. */
+  /** Resolves with true if no other broker had led the partition in a later epoch at the time of the call. */
   async confirm(partition: Partition): Promise<boolean> {
     const { leader, leaderEpoch } = partition.state;
     if (leader === undefined) return false;

@@ -1,19 +1,21 @@
 import type { Deadlines, Expiring } from '@naru/runtime';
 import type { ReplicaLookup } from './replica-lookup.ts';
 
-/** Longest wait until this broker leads a partition that it was elected for, milliseconds. */
+/**
+ * The maximum time to wait for this broker to become leader of a partition that it was elected for, in milliseconds.
+ */
 export const leadershipWaitMsMax = 1_000;
 /**
- * The wait for a topic or partition that this broker does not know. If it exists, the metadata will show it soon; if
- * not, the client should get the error soon.
+ * The maximum time to wait for a topic or partition that this broker does not know. If it exists, the metadata will
+ * show it soon. Otherwise the client should receive the error promptly.
  */
 export const unknownPartitionWaitMsMax = 300;
 
 /** One request that waits for one partition. */
 class Waiting implements Expiring {
-  /** The client gets no response (acks=0), and so no error. */
+  /** The client receives no response (acks=0), and therefore no error. */
   readonly isUnanswered: boolean;
-  /** Called once, when the partition is led here, or will not be. */
+  /** Called once, when this broker leads the partition or the wait is over. */
   readonly resume: () => void;
   readonly #onExpired: (waiting: Waiting) => void;
   #slot = 0;
@@ -38,22 +40,22 @@ class Waiting implements Expiring {
 }
 
 /**
- * Lets requests wait that arrive before this broker has become leader:
+ * Delays requests that arrive before this broker has become leader:
  *
- * 1. The controller writes the state of a partition: broker 2 is the leader.
+ * 1. The controller writes the state of a partition, with broker 2 as the leader.
  * 2. Broker 1 sees the state, and a client learns of it (from CreateTopics or Metadata).
- * 3. The client sends a request to broker 2, which has not seen the state yet, or is still opening the log.
+ * 3. The client sends a request to broker 2, which has not seen the state yet or is still opening the log.
  * 4. Broker 2 becomes leader.
  *
- * An error in step 3 costs a retry, fails a client that does not retry, and loses records with acks=0. So requests wait
- * a short time for step 4:
- * - all requests, if this broker knows that it is elected, or if it knows of no election for the partition, or not even
- *   of the topic;
- * - requests without a response, also if there is no leader.
+ * An error in step 3 costs a retry, fails a client that does not retry, and loses records with acks=0. Requests
+ * therefore wait briefly for step 4:
+ * - All requests wait if this broker knows that it was elected, knows of no election for the partition, or does not
+ *   know the topic.
+ * - Requests that have no response also wait if the partition has no leader.
  *
- * If it knows of another leader, the client probably has old metadata, and gets the error at once.
+ * If this broker knows of another leader, the client probably has stale metadata and receives the error immediately.
  *
- * Requests that wait for the same partition continue in the order of their arrival.
+ * Requests that wait for the same partition resume in the order of their arrival.
  */
 export class LeadershipWait {
   readonly #replicas: ReplicaLookup;
@@ -73,15 +75,15 @@ export class LeadershipWait {
   }
 
   /**
-   * Whether a request for the partition must wait: this broker does not lead it in the latest known epoch, but may do
-   * so soon; or other requests are already waiting.
+   * Whether a request for the partition must wait. It must wait if this broker does not lead the partition in the
+   * latest known epoch but may do so soon, or if other requests are already waiting.
    */
   isDue(topic: string, partition: number, isUnanswered = false): boolean {
     if (this.#queues.size > 0 && this.#queues.has(keyOf(topic, partition))) return true;
     return !this.#isLed(topic, partition) && this.#mayBeLed(topic, partition, isUnanswered);
   }
 
-  /** Calls `resume` once, unless the returned function cancels the wait before. */
+  /** Calls `resume` once, unless the returned function cancels the wait first. */
   add(topic: string, partition: number, resume: () => void, isUnanswered = false): () => void {
     const key = keyOf(topic, partition);
     const queue = this.#queues.get(key) ?? [];
@@ -101,7 +103,7 @@ export class LeadershipWait {
     return () => this.#remove(key, queue, waiting);
   }
 
-  /** Resolves when the partition is led here, or will not be. */
+  /** Resolves when this broker leads the partition or the wait is over. */
   async settled(topic: string, partition: number): Promise<void> {
     if (this.isDue(topic, partition)) await new Promise<void>((resolve) => this.add(topic, partition, resolve));
   }
@@ -124,7 +126,7 @@ export class LeadershipWait {
     if (this.#replicas.isElected(topic, partition)) return true;
     const { leaderId, leaderEpoch } = this.#replicas.leaderOf(topic, partition);
     if (leaderId >= 0) return false;
-    // Only the replicas of a new partition are known, or not even those.
+    // The partition is new: at most its replica assignment is known.
     return leaderEpoch < 0 || isUnanswered;
   }
 

@@ -92,8 +92,8 @@ export class LocalReplica {
   }
 
   /**
-   * Makes the leader epoch durable before the first append in it (row 62). By then, the replica may no longer have to
-   * lead. Fails with `StorageError`.
+   * Makes the leader epoch durable before the first append in that epoch (row 62). The replica stays idle if the
+   * leadership is no longer wanted by then. Rejects with `StorageError`.
    */
   async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
     this.becomeIdle();
@@ -150,7 +150,8 @@ export class LocalReplica {
 
   tick(): void {
     this.logStartMoved();
-    // On a follower, nothing else asks for the last stable offset, and decided transactions would accumulate.
+    // On a follower, nothing else computes the last stable offset, and completed transactions would accumulate in
+    // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);
     // Retries a sync that failed because the disk was full.
     this.#sync.want();
@@ -163,7 +164,10 @@ export class LocalReplica {
     this.#sync.want();
   }
 
-  /** Notifies `waiter` when the high watermark reaches `endOffset`, or when it will not; possibly at once. */
+  /**
+   * Notifies `waiter` when the high watermark reaches `endOffset` or the wait fails. The notification may be
+   * synchronous.
+   */
   awaitReplication(endOffset: number, waiter: AckWaiter): void {
     if (this.#machine.highWatermark >= endOffset) waiter.acknowledged('replicated');
     else if (this.#machine.role !== 'leader') waiter.acknowledged('leadership-lost');

@@ -8,8 +8,8 @@ export interface LogIdentity {
 }
 
 /**
- * The part of the data directory that replication needs. The log manager, which owns the logs, implements it
- * (`start/storage.ts`).
+ * The storage operations that replication needs. `start/storage.ts` implements them with the log manager, which owns
+ * the logs.
  */
 export interface LogStore {
   /**
@@ -22,8 +22,8 @@ export interface LogStore {
   /** Copies the records from `offset` on into a quarantined directory before they are truncated; returns its path. */
   quarantineEnd(log: PartitionLog, offset: number): Promise<string>;
   /**
-   * Deletes the log permanently. Only allowed when it is committed that the topic id is deleted, or that this broker is
-   * no longer a replica (row 58).
+   * Deletes the log permanently. This is allowed only after the deletion of the topic id, or the removal of this
+   * replica, has been committed (row 58).
    */
   delete(identity: LogIdentity): Promise<void>;
   /** The checkpointed high watermark, limited to the log. */

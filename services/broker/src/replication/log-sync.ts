@@ -4,16 +4,17 @@ import type { PartitionLog } from '../log/partition-log.ts';
 export interface LogSyncOptions {
   readonly log: PartitionLog;
   readonly turnEnd: TurnEnd;
-  /** Some records must be synced. */
+  /** Whether there are records that must be synced. */
   readonly isWanted: () => boolean;
-  /** `flushedOffset` of the log may have increased. */
+  /** Called when the `flushedOffset` of the log may have increased. */
   readonly onFlushed: () => void;
 }
 
 /**
- * Syncs one log to disk: one sync for all appends of a turn, and one at a time. The next sync covers everything that
- * was appended in the meantime. If the disk is too full for the leader epochs, the next `want` tries again. Every other
- * failure is final: the log has reported it to its owner, and is never synced again (row 56).
+ * Schedules the syncs of one log. All appends in one turn of the event loop share a sync, and only one sync runs at a
+ * time. The next sync covers all appends that arrived in the meantime. If the disk is too full to write the leader
+ * epochs, the next `request` retries. Every other failure is permanent: the log has reported it to its owner, and is
+ * never synced again (row 56).
  */
 export class LogSync {
   readonly #options: LogSyncOptions;

@@ -19,7 +19,9 @@ export class LogView implements LeaderLogView {
     return this.#replica.logEndOffset;
   }
 
-  /** The lookup of KIP-279. An epoch newer than those of this log ends at the log end. */
+  /**
+   * Implements the lookup of KIP-279. An epoch that is newer than all epochs of this log ends at the log end offset.
+   */
   endOf(epoch: number): EpochEnd | undefined {
     const { latestEpoch, leaderEpochs } = this.#log;
     if (latestEpoch < 0) return undefined;

@@ -1,4 +1,5 @@
-// Row 65: which questions a caller may rely on. `simulation/replication/replaced-leaders.test.ts` has whole brokers.
+// Row 65: which metadata requests a caller may rely on. `simulation/replication/replaced-leaders.test.ts` tests
+// complete brokers.
 import { RpcError } from '@naru/rpc';
 import { beforeEach, expect, test } from 'vitest';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
@@ -10,7 +11,7 @@ const [running, dead, older] = [2, 3, 4];
 
 let world: ReplicaWorld;
 let sync: MetadataSync;
-/** Each answers one read of the coordinators. */
+/** Each function completes one read from the coordinators. */
 let reads: ((hasSession: boolean) => void)[];
 let asked: number[];
 let answers: Record<string, boolean>;

@@ -12,7 +12,7 @@ export interface MetadataSyncOptions {
   readonly turnEnd: TurnEnd;
 }
 
-/** The brokers are asked only if the coordinators have not answered after this time. */
+/** The other brokers are queried only if the coordinators have not responded within this time. */
 const coordinatorsMsMax = 50;
 const roundMsMax = 1_000;
 
@@ -21,21 +21,24 @@ interface Caller {
   readonly resolve: (hasCaughtUp: boolean) => void;
 }
 
-/** Callers that share the same questions. They have called before the first one was sent. */
+/** Callers that share the same requests. All of them called before the first request was sent. */
 interface Round {
   readonly callers: Set<Caller>;
   readonly timers: readonly Timer[];
 }
 
 /**
- * Makes sure that this broker's metadata is not older than that of some other brokers. A read of the coordinators does
- * that for all of them. Without the coordinators, the brokers say how far they are. No clock is trusted.
+ * Ensures that this broker's metadata is at least as recent as the metadata of some other brokers. One read from the
+ * coordinators ensures this for all brokers. If the coordinators are unavailable, the brokers are asked for their
+ * metadata position. The protocol does not depend on clocks.
  */
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
   #nextCallers: Caller[] = [];
   #round: Round | undefined;
-  /** One read at a time: without the coordinators, they would pile up in the session. */
+  /**
+   * Only one read runs at a time, because reads would accumulate in the session while the coordinators are unavailable.
+   */
   #isReading = false;
   #isClosed = false;
 
@@ -48,7 +51,10 @@ export class MetadataSync {
     return this.#options.membership.isConnected;
   }
 
-  /** Resolves with true when this broker knows all that these brokers knew at the call; with false after a timeout. */
+  /**
+   * Resolves with true once this broker has all metadata that these brokers had at the time of the call, or with false
+   * after a timeout.
+   */
   catchUpWith(brokerIds: readonly number[]): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -81,7 +87,7 @@ export class MetadataSync {
     this.#isReading = true;
     if (await this.#options.membership.catchUp()) this.#settleAll(round, true);
     this.#isReading = false;
-    // A round that started during the read needs one of its own (row 28).
+    // A round that started during the read needs its own read (row 28).
     if (this.#round !== undefined && this.#round !== round) void this.#askCoordinators(this.#round);
   }
 

@@ -64,8 +64,8 @@ export class PartitionFollower {
   }
 
   /**
-   * Truncates to where both logs agree, as far as the leader could tell (row 3). Then the follower fetches again.
-   * Resolves with false when it has refused to remove records that may be committed (row 67).
+   * Truncates to the offset at which the logs diverge according to the leader's response (row 3). The follower then
+   * fetches again. Resolves with false if the replica refused to remove records that may be committed (row 67).
    */
   truncateAtDivergence(followed: FollowedLeader, leaderEnd: EpochEnd, isSuperseded: boolean): Promise<boolean> {
     return this.#truncate(followed, async () => {
@@ -83,8 +83,9 @@ export class PartitionFollower {
   }
 
   /**
-   * The leader does not have the records at this replica's log end. Empties the log and continues at the leader's log
-   * start. Resolves with false when it has refused to remove records that may be committed (row 67).
+   * Called if the leader does not have the records at this replica's log end. Empties the log and restarts it at the
+   * leader's log start offset. Resolves with false if the replica refused to remove records that may be committed (row
+   * 67).
    */
   restartAt(followed: FollowedLeader, leaderLogStartOffset: number, isSuperseded: boolean): Promise<boolean> {
     return this.#truncate(followed, async () => {
@@ -99,8 +100,8 @@ export class PartitionFollower {
   }
 
   /**
-   * The leader's log starts within a batch, which followers get as a whole. Restarts the log at the first offset of the
-   * batch and appends it. Then the log start follows that of the leader.
+   * Called if the leader's log starts inside a batch, which followers receive whole. Restarts the log at the base
+   * offset of the batch and appends the batch. The log start offset then advances to the leader's log start offset.
    */
   async restartWithBatch(followed: FollowedLeader, response: LeaderResponse): Promise<boolean> {
     const [first] = response.records;
@@ -122,8 +123,8 @@ export class PartitionFollower {
   }
 
   /**
-   * Runs `change` if this replica still follows `followed`, and no other change at the same time. Then updates the
-   * state machine. Resolves with false when the replica has refused the change.
+   * Runs `change` if this replica still follows `followed` and no other truncation is in progress. Resolves with false
+   * if the replica refused the change.
    */
   async #truncate(followed: FollowedLeader, change: () => Promise<boolean>): Promise<boolean> {
     if (!this.#isCurrent(followed)) return true;

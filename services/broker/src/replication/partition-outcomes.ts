@@ -31,8 +31,7 @@ export type MarkersOutcome =
   | { readonly kind: 'storage-failed'; readonly error: StorageError };
 
 /**
- * Whether this replica can answer a client as leader. The client's leader epoch is checked first, as in Kafka
- * (KIP-320).
+ * Whether this replica can serve a client as leader. The client's leader epoch is checked first, as in Kafka (KIP-320).
  */
 export type LeaderCheck = 'leader' | 'not-leader' | 'fenced-leader-epoch' | 'unknown-leader-epoch' | 'storage-failed';
 
@@ -46,7 +45,7 @@ export interface FollowerRequest {
   readonly logStartOffset: number;
 }
 
-/** The part of a leader's response that is for one partition. */
+/** The part of a leader's fetch response that concerns one partition. */
 export interface LeaderResponse {
   readonly records: readonly Uint8Array[];
   readonly highWatermark: number;

@@ -61,7 +61,7 @@ export class Partition {
     return this.state.highWatermark;
   }
 
-  /** Taken from the log, because retention moves it between two events of the state machine. */
+  /** Read from the log, because retention advances the offset before the state machine is notified. */
   get logStartOffset(): number {
     return this.log.logStartOffset;
   }
@@ -74,7 +74,7 @@ export class Partition {
     return this.state.role === 'leader';
   }
 
-  // For clients.
+  // Requests from clients.
 
   checkLeader(clientEpoch: number): LeaderCheck {
     if (clientEpoch >= 0 && clientEpoch < this.state.leaderEpoch) return 'fenced-leader-epoch';
@@ -84,15 +84,16 @@ export class Partition {
   }
 
   /**
-   * `records` are batches that passed `validateBatch` for producers. The log keeps the bytes. Duplicates are not
-   * appended again (KIP-98). But with acks=all they wait for replication like new records, since the first attempt may
-   * not be replicated yet. So do all transactional batches: what only the leader has can be lost after the commit.
+   * `records` must have passed `validateBatch` for producers. The log retains the bytes. Duplicates are not appended
+   * again (KIP-98), but with acks=all they wait for replication like new records, because the first attempt may not be
+   * replicated yet. Transactional batches require acks=all, because records that only the leader has can be lost after
+   * the commit.
    */
   append(records: Uint8Array, requiresAll: boolean, guard?: VerificationGuard): AppendOutcome {
     const leader = this.state.leader;
     if (leader === undefined) return { kind: 'not-leader' };
     if (!requiresAll && isTransactional(records)) return { kind: 'invalid-required-acks' };
-    // Checked before the append: a refused record must not be in the log (C13, row 7).
+    // This is checked before the append, because a rejected record must not be in the log (C13, row 7).
     if (requiresAll && leader.isUnderMinInSync) return { kind: 'not-enough-replicas' };
     const verdict = this.log.producers.check(records, guard);
     if (verdict.kind === 'duplicate') return this.#appendRest(records, verdict);
@@ -100,16 +101,17 @@ export class Partition {
   }
 
   /**
-   * Called before `append`. Undefined: append at once. Otherwise the records begin a transaction here: ask its
-   * coordinator whether this partition belongs to it, and pass the guard to `append` only if it does (KIP-890).
+   * Called before `append`. Returns undefined if the records can be appended immediately. Otherwise they begin a
+   * transaction in this partition. The caller must then ask the transaction coordinator whether the partition belongs
+   * to the transaction, and pass the guard to `append` only if it does (KIP-890).
    */
   prepareVerification(records: Uint8Array): VerificationGuard | undefined {
     return this.isLeader ? this.log.producers.prepareVerification(records, this.#options.clock.wallMs()) : undefined;
   }
 
   /**
-   * Ends transactions, with one write for all markers, at most one for each producer. Their coordinator must have
-   * decided for good: consumers see the result as soon as the markers are replicated.
+   * Ends transactions, with one write for all markers and at most one marker per producer. The coordinator's decision
+   * must be final, because consumers see the result as soon as the markers are replicated.
    */
   appendMarkers(markers: readonly MarkerRequest[]): MarkersOutcome {
     const { leader } = this.state;
@@ -182,11 +184,11 @@ export class Partition {
   }
 
   /**
-   * Wait for this before the latest offset of a partition is returned to a client. With a single replica, the high
-   * watermark waits for the disk, and acks=1 does not: a producer that asks for the latest offset after its
-   * acknowledgement would get one from before its record. Kafka advances the high watermark before it acknowledges.
-   * Here the question waits for the sync in progress, so that no returned offset is lost in a power failure, and no
-   * write waits. With several replicas, acks=1 says nothing about the high watermark, as in Kafka.
+   * Await this before returning the latest offset to a client. With a single replica, the high watermark waits for the
+   * disk but acks=1 does not, so a producer that requests the latest offset after its acknowledgement could receive an
+   * offset before its own record. Kafka advances the high watermark before it acknowledges. In Naru the offset request
+   * waits for the sync in progress instead, so that no returned offset is lost in a power failure and no write is
+   * delayed. With several replicas, acks=1 implies nothing about the high watermark, as in Kafka.
    */
   acknowledgedIsCommitted(): Promise<void> | undefined {
     const { leader, highWatermark, logEndOffset } = this.state;
@@ -198,12 +200,12 @@ export class Partition {
     return this.log.committed.lastStableOffset(this.state.highWatermark);
   }
 
-  /** The end of what consumers can read. It moves only together with the high watermark. */
+  /** Returns the end of the range that consumers can read. It advances only together with the high watermark. */
   endFor(isolation: Isolation): EndOffset {
     return isolation === 'read_committed' ? this.lastStableOffset : this.state.highWatermark;
   }
 
-  /** Reads from memory, up to the end for consumers. Undefined: the records must be read from disk. */
+  /** Reads from memory, up to `endFor(isolation)`. Returns undefined if the records must be read from disk. */
   readNow(offset: number, maxBytes: number, isolation: Isolation = 'read_uncommitted'): FetchedBatches | undefined {
     const { log } = this;
     return (isolation === 'read_committed' ? log.committed : log).readNow(offset, maxBytes, this.endFor(isolation));
@@ -215,7 +217,7 @@ export class Partition {
   }
 
   /**
-   * Checks whether the records that a client has read before `fetchOffset` are those of this log (KIP-320), by the same
+   * Checks whether the records that a client has read before `fetchOffset` match this log (KIP-320), using the same
    * rule as for followers.
    */
   checkPosition(reader: FollowerLogEnd): Reconciliation {
@@ -233,9 +235,12 @@ export class Partition {
     this.followerLogStarts.watchers.wakeAll();
   }
 
-  // For followers.
+  // Requests from followers.
 
-  /** Counts the fetch if it is from this leader epoch and the follower's log is a prefix of this one (rows 3, 4). */
+  /**
+   * Records the follower's progress if the fetch is from this leader epoch and the follower's log is a prefix of this
+   * log (rows 3, 4).
+   */
   followerFetched(request: FollowerRequest): Exclude<LeaderCheck, 'leader'> | Reconciliation {
     const check = this.checkLeader(request.leaderEpoch);
     if (check !== 'leader') return check;

@@ -6,7 +6,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 
 export interface PeerChannelsOptions {
   readonly rpc: Rpc;
-  /** The name of the listener that brokers use between each other. */
+  /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly publisher: MetadataPublisher;
 }
@@ -25,7 +25,7 @@ export class PeerChannels {
     this.#options = options;
   }
 
-  /** Fails with an `RpcError`; after that, the request may have been carried out. */
+  /** Rejects with an `RpcError`, in which case the request may still have been executed. */
   async call<Request, Response>(
     brokerId: number,
     method: UnaryMethod<Request, Response>,

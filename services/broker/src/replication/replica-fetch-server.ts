@@ -17,7 +17,7 @@ import { ReplicaFetchSession } from './replica-fetch-session.ts';
 type Request = replication.ReplicaFetchRequest;
 type Response = replication.ReplicaFetchResponse;
 
-/** The part of `ReplicaManager` that it needs. */
+/** The part of `ReplicaManager` that the server needs. */
 export interface ReplicaSource {
   readonly registrations: Registrations;
   partitionById(topicId: string, partition: number): Partition | undefined;
@@ -30,7 +30,10 @@ export interface ReplicaFetchServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly requests: RequestMetrics;
-  /** Why the other end of a connection may not fetch as this broker. `session`: as in `StreamContext`. */
+  /**
+   * Returns the reason why the peer of a connection is not authorized to fetch as broker `replicaId`. For `session`,
+   * see `StreamContext`.
+   */
   readonly refusalOf: (session: unknown, replicaId: number) => string | undefined;
 }
 
@@ -53,7 +56,7 @@ export class ReplicaFetchServer {
   }
 
   /**
-   * One stream per follower. Requests that are still arriving on its older connection would look as if its log had
+   * Each follower has only one stream. Requests that still arrive on its older connection would look as if its log had
    * become shorter.
    */
   #identified(replicaId: number, follower: FollowerStream): void {
@@ -101,7 +104,7 @@ class FollowerStream implements StreamEvents<Request> {
   }
 
   /**
-   * A request that cannot be processed ends the stream: otherwise the session would no longer match the state of the
+   * A request that cannot be processed closes the stream. Otherwise the session would no longer match the state of the
    * follower.
    */
   onMessage(request: Request): void {
@@ -112,7 +115,8 @@ class FollowerStream implements StreamEvents<Request> {
       this.fail('permission-denied', refusal);
       return;
     }
-    // An earlier incarnation, or one that this broker does not know yet. Its fetches must not be counted (rows 5, 10).
+    // The fetch is from an earlier incarnation, or from an incarnation that this broker does not know yet. It must not
+    // be counted (rows 5, 10).
     if (this.#options.source.registrations.get(replicaId) !== brokerEpoch) {
       this.fail(
         'failed-precondition',

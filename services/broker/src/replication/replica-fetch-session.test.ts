@@ -118,7 +118,8 @@ describe('requests and responses only have what has changed', () => {
     leader.append(3);
     await leader.run();
     expect(leader.last).toEqual(['3@0 1 chunks', '7@0 1 chunks']);
-    // Partition 3 was sent but not acknowledged by a position yet; partition 7 is where its records have brought it.
+    // Partition 3 was sent, but no new position has acknowledged it yet. Partition 7 reports the position after its
+    // records.
     leader.request([{ partition: 7, fetchOffset: 1 }]);
     await leader.run();
     expect(leader.answers).toHaveLength(2);

@@ -19,28 +19,30 @@ export interface ReplicaFetchSessionOptions {
 }
 
 /**
- * A fetch also counts for the partitions that it does not name, but at most once in this time: a single message must
- * not cost work for all partitions.
+ * A fetch also counts for the partitions that it does not name, but at most once per interval, so that the cost of a
+ * single message does not depend on the number of partitions.
  */
 const countIntervalMs = 100;
 
 /** The state of one replica as the follower reported it, and the follower's identity. */
 type Position = replication.ReplicaPartitionFetch & FollowerRequest;
 
-/** A fetch that is not answered yet. */
+/** A fetch that is waiting for its response. */
 interface PendingFetch {
   readonly maxBytes: number;
   readonly partitionMaxBytes: number;
 }
 
-/** The records that were read for an answer, and the position that they belong to. */
+/** The records that were read for a response, and the position that they were read from. */
 type Read = Map<FollowedPartition, { readonly position: Position; readonly records: readonly Uint8Array[] }>;
 
 /** One replica of the follower, with its latest reported position. */
 class FollowedPartition implements Watcher {
   readonly partition: Partition;
   position: Position;
-  /** Records were sent for this position. No more are sent until the follower reports the next one. */
+  /**
+   * Whether records were sent for this position. No more records are sent until the follower reports its next position.
+   */
   isServed = false;
   sentHighWatermark = -1;
   sentLogStartOffset = -1;
@@ -80,47 +82,50 @@ class FollowedPartition implements Watcher {
 }
 
 /**
- * The state that a leader keeps about one follower during one stream. It makes the cost of a fetch depend on what has
- * changed, not on the number of partitions.
+ * The leader's fetch session for one follower, which lasts as long as one stream. With a session, the cost of a fetch
+ * depends on the number of changes, not on the number of partitions.
  *
- * The invariant: **after each request, the session holds the positions that the follower's replicas had when it sent
- * that request**, except those that an answer has refused. So every request counts for all positions in the session
- * (rows 4, 9), whether it names them or not. This holds because
+ * Invariant: **after each request, the session holds the positions that the follower's replicas had when it sent that
+ * request**, except for positions that a response has rejected. Every request therefore counts for all positions in the
+ * session (rows 4, 9), whether or not it names them. The invariant holds for three reasons:
  *
- * 1. the stream delivers everything in order, and a failure of the stream ends the session: no position outlives a lost
+ * 1. The stream delivers all requests in order, and a stream failure ends the session, so no position outlives a lost
  *    request.
- * 2. a follower whose replica changes its role (another epoch, a truncation, a closed log) sends `forgotten` in its
- *    next request at the latest. So a position from before a truncation is never counted after it: A leads in epoch 5,
- *    and F follows at offset 100. F learns of epoch 6 first, follows B, and truncates to 90. The other partitions of F
- *    keep its stream to A busy, but every request after the truncation includes the `forgotten`.
- * 3. there is one stream per follower: a new one ends the former one (`ReplicaFetchServer`), and a restarted follower
- *    has none. The session of a dead stream is never counted, because only a request counts.
+ * 2. A follower whose replica changes its role (a new epoch, a truncation, a closed log) sends `forgotten` no later
+ *    than in its next request. A position from before a truncation is therefore never counted after it. For example, A
+ *    leads in epoch 5 and F follows at offset 100. F learns of epoch 6 first, follows B, and truncates to 90. F's other
+ *    partitions keep its stream to A busy, but A processes no request from after the truncation without having received
+ *    the `forgotten`.
+ * 3. Each follower has one stream. A new stream closes the previous stream (`ReplicaFetchServer`), and a restarted
+ *    follower has none. The session of a dead stream is never counted, because only requests are counted.
  *
- * What can go wrong:
+ * Failure cases:
  *
- * - The leader loses the partition or its epoch, or finds that the follower's log diverges: it reports this once, and
- *   the partition leaves the session. A position of that partition that was in flight adds it again, and is refused or
- *   answered on its own.
- * - The follower's log changes while an answer is in flight. The answer names the leader epoch and the offset that it
- *   continues, and the follower drops it if its log no longer has them. If they match, the answer fits, even if the log
- *   was truncated in the meantime: in one leader epoch, it can only have reached this offset again with the leader's
- *   own records, received earlier on this stream.
- * - The follower cannot append the records. It forgets the partition and names it again after a pause, instead of
- *   receiving the same records again and again.
- * - The leader's own state of the follower starts again (a new epoch; replicas removed and added, row 12; removal from
- *   the ISR). The next fetch that counts all positions restores it, although the follower noticed nothing.
+ * - The leader loses the partition or its epoch, or finds that the follower's log diverges. The leader reports this
+ *   once and removes the partition from the session. A position for that partition that was in flight adds it again,
+ *   and is rejected or served separately.
+ * - The follower's log changes while a response is in flight. The response names the leader epoch and the fetch offset,
+ *   and the follower discards it if they no longer match its log. If they match, the response is valid even if the log
+ *   was truncated in the meantime: within one leader epoch, the log can have reached this offset again only with the
+ *   leader's own records, received earlier on this stream.
+ * - The follower cannot append the records. It removes the partition from the session and adds it again after a
+ *   backoff, instead of receiving the same records repeatedly.
+ * - The leader resets its state for the follower (a new epoch; replicas removed and added, row 12; removal from the
+ *   ISR). The next fetch that counts all positions restores the state, without any action by the follower.
  */
 export class ReplicaFetchSession implements Expiring {
   readonly #options: ReplicaFetchSessionOptions;
   readonly #followed = new Map<Partition, FollowedPartition>();
-  /** Partitions that may have records, or may no longer be led here. The one that was served last comes last. */
+  /**
+   * Partitions that may have new records or may have lost their leadership, ordered from least to most recently served.
+   */
   readonly #ready = new Set<FollowedPartition>();
   /**
-   * Partitions whose high watermark or log start offset may differ from the last sent one. That alone does not trigger
-   * an answer.
+   * Partitions whose high watermark or log start offset may differ from the value last sent. Such a change alone does
+   * not trigger a response.
    */
   readonly #moved = new Set<FollowedPartition>();
-  /** Refusals since the last answer. */
+  /** The positions that were rejected since the last response. */
   #refusals: Answer[] = [];
   #pending: PendingFetch | undefined;
   #slot: number | undefined;
@@ -150,7 +155,9 @@ export class ReplicaFetchSession implements Expiring {
     return true;
   }
 
-  /** Answers even without records, so that the follower learns the high watermarks at least this often. */
+  /**
+   * Responds even without records, so that the follower learns the high watermarks at least once per maximum wait time.
+   */
   expired(): void {
     this.#slot = undefined;
     if (this.#pending === undefined) return;
@@ -276,7 +283,10 @@ export class ReplicaFetchSession implements Expiring {
     }
   }
 
-  /** Everything in an answer is current when it is sent, and records are only sent while this replica still leads. */
+  /**
+   * All values in a response are current when it is sent, and records are sent only while this replica is still the
+   * leader.
+   */
   #send(read: Read): void {
     if (this.#isClosed) return;
     const answers: Answer[] = [];

@@ -7,14 +7,14 @@ import type { FollowedLeader } from './core/partition-state-machine.ts';
 import type { Partition } from './partition.ts';
 
 export interface ReplicaFetcherConfig {
-  /** Limit of one partition in a response, bytes. */
+  /** The maximum size of one partition's records in a response, in bytes. */
   readonly partitionBytesMax: number;
   readonly responseBytesMax: number;
   readonly waitMaxMs: number;
-  /** Longest pause after a failure. */
+  /** The maximum backoff after a failure. */
   readonly backoffMaxMs: number;
   /**
-   * How long to pause fetching a replica that has just received this many bytes (KIP-73), milliseconds. Without it,
+   * Returns the throttle delay for a replica that has just received `bytes` bytes (KIP-73), in milliseconds. If absent,
    * nothing is throttled.
    */
   readonly pauseMs?: (topic: string, partition: number, bytes: number) => number;
@@ -43,9 +43,9 @@ const backoffMinMs = 20;
 interface Assignment {
   readonly partition: Partition;
   readonly followed: FollowedLeader;
-  /** The partition is in the session of the leader, or the leader has just refused it. */
+  /** The partition is in the leader's session, or the leader has just rejected it. */
   isInSession: boolean;
-  /** Do not fetch before this time: the leader refused the fetch, or the replica is throttled. */
+  /** No fetch is sent before this time, because the leader rejected the fetch or the replica is throttled. */
   notBeforeMs: number;
   failures: number;
   /** A truncation is in progress. */
@@ -55,14 +55,14 @@ interface Assignment {
 type FetchStream = RpcStream<replication.ReplicaFetchRequest, replication.ReplicaFetchResponse>;
 
 /**
- * Fetches all partitions that this broker follows from one leader, over one stream. The leader keeps a session for it
- * (`ReplicaFetchSession` describes the invariant). One fetch waits at the leader until there are new records. Its
- * response is appended, and the next fetch is sent at once with the new positions, while the appended records are being
- * synced. Other changes (a completed sync, an added or removed partition) are sent without a fetch, so the leader's
- * high watermark waits for a disk, but never for a long poll.
+ * Fetches all partitions that this broker follows from one leader, over one stream. The leader keeps a fetch session
+ * for the stream (`ReplicaFetchSession` describes the invariant). One fetch waits at the leader until there are new
+ * records. Its response is appended, and the next fetch is sent immediately with the new positions, while the appended
+ * records are being synced. Other changes (a completed sync, an added or removed partition) are sent without a fetch,
+ * so the leader's high watermark may wait for a disk, but never for a long poll.
  *
- * Each request has everything that has changed since the previous one: code that changes an assignment adds it to
- * `#changed` in the same turn.
+ * Each request carries all changes since the previous request. Code that changes an assignment must add it to
+ * `#changed` in the same turn of the event loop.
  */
 export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
@@ -95,7 +95,10 @@ export class ReplicaFetcher {
     return this.#assignments.size === 0;
   }
 
-  /** Why the leader cannot be reached although there are partitions to fetch; undefined while the stream is open. */
+  /**
+   * The reason why the leader is unreachable although there are partitions to fetch. Undefined while the stream is
+   * open.
+   */
   get failure(): { readonly address: Address; readonly error: Error } | undefined {
     if (this.#leader === undefined || this.#lastFailure === undefined || this.isEmpty) return undefined;
     return { address: this.#leader.address, error: this.#lastFailure };
@@ -131,7 +134,10 @@ export class ReplicaFetcher {
     this.#options.turnEnd.schedule(this.#sendChanges);
   }
 
-  /** Undefined: the leader is not registered. Another incarnation needs a new connection, even at the same address. */
+  /**
+   * `leader` is undefined if the leader is not registered. A new incarnation needs a new connection, even at the same
+   * address.
+   */
   setLeader(leader: LeaderAddress | undefined): void {
     const before = this.#leader;
     this.#leader = leader;
@@ -212,8 +218,8 @@ export class ReplicaFetcher {
     this.#lastFailure = undefined;
     for (const answer of partitions) {
       const assignment = this.#byTopicId.get(answer.topicId)?.get(answer.partition);
-      // A response for another epoch is ignored. The leader does not know the current one yet, or gets it with the next
-      // request.
+      // A response for another epoch is ignored. The leader either does not know the current epoch yet, or receives it
+      // with the next request.
       if (assignment?.followed.leaderEpoch === answer.leaderEpoch) this.#handleAnswer(assignment, answer);
     }
     this.#sendChanges();
@@ -249,7 +255,7 @@ export class ReplicaFetcher {
     }
   }
 
-  /** A throttled replica leaves the session for as long as its records should have taken at the configured rate. */
+  /** A throttled replica leaves the session for the time that its records would have taken at the configured rate. */
   #continue(assignment: Assignment, records: readonly Uint8Array[]): void {
     const bytes = records.reduce((sum, part) => sum + part.length, 0);
     const pauseMs = this.#pauseMs(assignment, bytes);
@@ -257,7 +263,7 @@ export class ReplicaFetcher {
     if (pauseMs > 0) this.#pause(assignment, pauseMs);
   }
 
-  /** How long the throttle requires this replica to pause, milliseconds. */
+  /** Returns the throttle delay of this replica, in milliseconds. */
   #pauseMs({ partition }: Assignment, fetchedBytes: number): number {
     return this.#options.config.pauseMs?.(partition.topic, partition.index, fetchedBytes) ?? 0;
   }
@@ -340,7 +346,7 @@ export class ReplicaFetcher {
     this.#sendChanges();
   }
 
-  /** Reconnects after a pause that grows with each failure. */
+  /** Reconnects after a backoff that grows with each failure. */
   #failed(error: unknown): void {
     this.#lastFailure = error instanceof Error ? error : new Error('the leader ended the stream');
     this.#disconnect();

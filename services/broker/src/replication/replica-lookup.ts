@@ -1,11 +1,11 @@
 import type { Partition } from './partition.ts';
 
-/** The result of a client's request for a partition of this broker. */
+/** The result of looking up the partition that a client has requested. */
 export type Lookup =
   | { readonly kind: 'partition'; readonly partition: Partition }
   | { readonly kind: 'unknown-topic-or-partition' | 'unknown-topic-id' | 'not-leader' };
 
-/** The replicas of this broker, by the names that clients use, and their leaders according to the metadata. */
+/** Looks up the replicas of this broker by the names that clients use, and their leaders according to the metadata. */
 export interface ReplicaLookup {
   /** An empty `topicId` finds the partition by its name alone. */
   find(topic: string, topicId: string, partition: number): Lookup;
@@ -13,7 +13,7 @@ export interface ReplicaLookup {
   /** The leader according to the metadata of this broker; -1 when there is none. */
   leaderOf(topic: string, partition: number): { readonly leaderId: number; readonly leaderEpoch: number };
 
-  /** The metadata names this broker as leader. Its replica may not have taken that role yet. */
+  /** Whether the metadata names this broker as leader. The replica may not have assumed that role yet. */
   isElected(topic: string, partition: number): boolean;
 
   /**

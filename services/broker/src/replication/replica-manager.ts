@@ -36,7 +36,7 @@ export interface ReplicaManagerOptions {
   readonly turnEnd: TurnEnd;
   readonly random: Random;
   readonly rpc: Rpc;
-  /** The name of the listener that brokers use between each other. */
+  /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly store: LogStore;
   readonly isrWriter: IsrWriter;
@@ -47,26 +47,26 @@ export interface ReplicaManagerOptions {
   readonly fetcher: ReplicaFetcherConfig;
   /** Returns the configuration of a topic: the broker's defaults with the topic's overrides. */
   readonly logConfigOf: (overrides: ConfigOverrides) => LogConfig;
-  /** The list `damaged` has changed. */
+  /** Called when `damaged` has changed. */
   readonly onDamagedChanged: () => void;
   /** The disk failed. The broker must stop. */
   readonly onStorageFailed: (error: StorageError) => void;
 }
 
-/** Interval at which the lag of followers is checked, milliseconds. */
+/** The interval at which the lag of followers is checked, in milliseconds. */
 const tickMs = 250;
 
 /**
- * All replicas of this broker. Receives the metadata in zxid order and gives each replica its target role;
- * `HostedPartition` carries it out.
+ * Manages all replicas of this broker. Receives the metadata in zxid order and assigns each replica its target role.
+ * `HostedPartition` performs the role change.
  */
 export class ReplicaManager implements ReplicaSource, ReplicaLookup {
-  /** Lets requests wait until this broker leads the partitions that it was elected for. */
+  /** Delays requests until this broker leads the partitions that it was elected for. */
   readonly leadership: LeadershipWait;
   readonly traffic = new ReplicaTraffic();
   readonly #options: ReplicaManagerOptions;
   readonly #byTopicId = new Map<string, Map<number, HostedPartition>>();
-  /** All replicas as a list; undefined after a change, until it is needed again. */
+  /** A cached list of all replicas. Cleared on every change and rebuilt on demand. */
   #list: readonly HostedPartition[] | undefined;
   readonly #fetchers = new Map<number, ReplicaFetcher>();
   readonly #ledListeners: ((partition: Partition) => void)[] = [];
@@ -84,7 +84,10 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   #self: Member | undefined;
   #tickTimer: Timer | undefined;
   #isClosed = false;
-  /** For the last checkpoint: after its restart, a follower defends the records below its high watermark (row 67). */
+  /**
+   * Kept for the final checkpoint. After a restart, a follower refuses to truncate the records below its high watermark
+   * (row 67).
+   */
   readonly #lastHighWatermarks = new Map<string, number>();
 
   constructor(options: ReplicaManagerOptions) {
@@ -210,7 +213,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     this.#options.truncationGuard.metadataChanged();
   }
 
-  /** Call it when `logConfigOf` may return another configuration for any topic. */
+  /** Called when `logConfigOf` may return a different configuration for any topic. */
   reconfigure(): void {
     for (const hosted of this.hosted) {
       const topic = this.#image?.topics.get(hosted.identity.topic);
@@ -245,7 +248,10 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     return new Map([...this.#admissible].filter(([brokerId]) => !excluded.some((broker) => broker.id === brokerId)));
   }
 
-  /** None while the ISR is below `min.insync.replicas`: then any replica that has caught up is better than none. */
+  /**
+   * Returns no followers while the ISR is below `min.insync.replicas`, because any replica that has caught up is then
+   * better than none.
+   */
   #impairedFollowersOf({ topic: name, partition }: LogIdentity): readonly BrokerImage[] {
     const { brokerId, logConfigOf } = this.#options;
     const impaired = this.#impaired.filter(({ impairments }) =>
@@ -279,12 +285,11 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     (hosted ?? this.#host(topic, partition)).setTarget(target ?? { kind: 'idle' });
   }
 
-  /** Undefined: the controller has not written a state for the partition yet. */
+  /** Returns undefined if the controller has not written a state for the partition yet. */
   #targetOf(topic: TopicImage, partition: number, self: Member): Target | undefined {
     const image = topic.partitions[partition];
     if (image === undefined) return { kind: 'closed' };
-    // The partition was moved to other brokers: a committed assignment of this very topic does not include this broker
-    // (row 13).
+    // The partition was reassigned: a committed assignment for this topic id does not include this broker (row 13).
     if (!image.replicas.includes(self.brokerId)) return { kind: 'deleted' };
     const { state, stateVersion: version, replicas } = image;
     if (state === undefined) return undefined;
@@ -294,19 +299,18 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     if (leader !== self.brokerId) {
       return { kind: 'follower', followed: { leader, leaderEpoch }, mayRepair: this.#mayRepair(state, self) };
     }
-    // The elected incarnation has restarted and lost its unsynced tail. The controller will see that and elect again
-    // (row 10).
+    // If the elected incarnation has restarted, it has lost its unsynced records. The controller will notice this and
+    // hold a new election (row 10).
     return isInSync ? { kind: 'leader', self, replicas, state, version } : { kind: 'idle' };
   }
 
   /**
-   * Whether this replica may discard its damaged log. It may only do so while there is a live leader that has
-   * everything: the very incarnation that was elected, with an intact log. And only when this broker is in no ISR or
-   * ELR, in any incarnation. While it is in one, its next incarnation may be elected because of what is on its disk
-   * (R7):
-   * 1. broker 3, in the ISR, finds its log damaged and quarantines it; its new log is empty and intact;
-   * 2. it is killed while it fetches, and starts again: nothing is damaged any more;
-   * 3. all others die; broker 3 returns with a log that looks intact, and is elected with an empty log (rows 57, 58).
+   * Whether this replica may discard its damaged log. There must be a live leader that has all records, that is, the
+   * same incarnation that was elected, with an intact log. In addition, no incarnation of this broker may be in the ISR
+   * or the ELR, because its next incarnation could otherwise be elected on the basis of its disk contents (R7):
+   * 1. Broker 3, which is in the ISR, finds its log damaged and quarantines it. Its new log is empty and intact.
+   * 2. Broker 3 is killed while it is catching up, and restarts with no sign of damage.
+   * 3. All other brokers fail. Broker 3 has a log that looks intact, and is elected with an empty log (rows 57, 58).
    */
   #mayRepair({ leader, isr, elr, recoverTo }: PartitionState, self: Member): boolean {
     const elected = isr.find((member) => member.brokerId === leader);

@@ -1,15 +1,15 @@
 import type { Clock } from '@naru/runtime';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 
-/** Shorter pauses are not worth a timer. They add up to longer ones. */
+/** Shorter delays do not justify a timer, and are accumulated instead. */
 const pauseMsMin = 10;
-/** A longer pause is made of several, so that a new rate soon takes effect. */
+/** A longer delay is split into several, so that a new rate takes effect quickly. */
 const pauseMsMax = 5_000;
 
 export interface ReplicationThrottleOptions {
   readonly brokerId: number;
   readonly image: () => MetadataImage;
-  /** `follower.replication.throttled.rate`, bytes per second; undefined: no limit. */
+  /** `follower.replication.throttled.rate` in bytes per second, or undefined for no limit. */
   readonly rate: () => number | undefined;
   readonly clock: Clock;
 }
@@ -34,8 +34,8 @@ export class ReplicationThrottle {
   }
 
   /**
-   * How long to pause fetching a replica that has just received this many bytes, milliseconds. Ask again after the
-   * pause, with 0 bytes.
+   * Returns the throttle delay for a replica that has just received `bytes` bytes, in milliseconds. After the delay,
+   * call this again with 0 bytes.
    */
   pauseMs(topic: string, partition: number, bytes: number): number {
     const rate = this.#options.rate();

@@ -22,8 +22,9 @@ interface Refusal {
 }
 
 /**
- * Applies `judgeTruncation` to all replicas of this broker, and keeps their refusals. A refusal is valid for one
- * version of the partition state. The follower keeps fetching, and is judged again by each response.
+ * Applies `judgeTruncation` to all replicas of this broker, and records their refusals to truncate. A refusal is valid
+ * for one version of the partition state. The follower continues to fetch, and the decision is made again for each
+ * response.
  */
 export class TruncationGuard {
   readonly #options: TruncationGuardOptions;
@@ -33,7 +34,7 @@ export class TruncationGuard {
     this.#options = options;
   }
 
-  /** For the broker's registration, where the controller reads them. */
+  /** The refusals to publish in the broker's registration, where the controller reads them. */
   get refusals(): TruncationRefusals {
     return new Map([...this.#refusals].map(([key, { stateVersion }]) => [key, stateVersion]));
   }
@@ -47,7 +48,7 @@ export class TruncationGuard {
   async permits(log: PartitionLog, followed: FollowedLeader, request: TruncationRequest): Promise<boolean> {
     const { brokerId, image, store, logger } = this.#options;
     const { state, stateVersion = -1 } = this.#partitionOf(log) ?? {};
-    // The metadata has another leader already, and the replica is about to follow it.
+    // The metadata already names another leader, and the replica is about to follow that leader.
     if (state?.leaderEpoch !== followed.leaderEpoch) return false;
     const isMember = [...state.isr, ...state.elr].some((member) => member.brokerId === brokerId);
     const verdict = judgeTruncation(request, {

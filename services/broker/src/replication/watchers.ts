@@ -1,4 +1,4 @@
-/** Is notified when a partition has changed. */
+/** An observer that is notified when a partition has changed. */
 export interface Watcher {
   /** May be called several times before the watcher reads the partition, which it does at the end of the turn. */
   wake(): void;

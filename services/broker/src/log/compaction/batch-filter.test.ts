@@ -6,7 +6,7 @@ import { type CleaningRules, filterBatch } from './batch-filter.ts';
 const storedLimits = { maxBatchBytes: 1_000_000, source: 'log' } as const;
 const rules: CleaningRules = { lastOffsetOf: () => -1, latestOffset: 1_000, nowMs: 50_000, deleteRetentionMs: 500 };
 
-/** The rules when the offset map has a later record for each of these keys. */
+/** Returns rules for an offset map that has a later record for each of these keys. */
 function replaced(...keys: string[]): CleaningRules {
   return { ...rules, lastOffsetOf: (key) => (keys.includes(Buffer.from(key).toString()) ? 900 : -1) };
 }

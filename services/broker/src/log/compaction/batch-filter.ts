@@ -24,9 +24,9 @@ import {
 /** Positions of a record in the decompressed records of its batch. */
 interface RecordSpan {
   readonly start: number;
-  /** After the length. */
+  /** The position after the length field. */
   readonly bodyStart: number;
-  /** After attributes, timestamp and offset. Key, value and headers follow. */
+  /** The position after the attributes, timestamp and offset. The key, value and headers follow. */
   readonly restStart: number;
   readonly end: number;
   readonly timestampMs: number;
@@ -35,23 +35,26 @@ interface RecordSpan {
   readonly isTombstone: boolean;
 }
 
-/** What decides which records are kept. */
+/** The rules that determine which records compaction retains. */
 export interface CleaningRules {
-  /** Returns the last offset of the key up to `latestOffset`; -1 for an unknown key. */
+  /** Returns the last offset of the key up to `latestOffset`, or -1 for an unknown key. */
   readonly lastOffsetOf: (key: Uint8Array) => number;
   /** The last offset that the offset map covers. Later records are kept. */
   readonly latestOffset: number;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
-  /** Tombstones stay even after their delete horizon. */
+  /** Whether tombstones are retained even after their delete horizon. */
   readonly keepsAllTombstones?: boolean;
   readonly onDecompressed?: OnDecompressed;
 }
 
-/** Called with the size of a batch's records, which can be thousands of times that of the batch. */
+/** Called with the decompressed size of a batch, which can be thousands of times its stored size. */
 export type OnDecompressed = (bytes: number) => void;
 
-/** Calls `visit` for every record with a key until it returns false; returns false then. Throws `RecordError`. */
+/**
+ * Calls `visit` for every record that has a key. Stops and returns false if `visit` returns false. Throws
+ * `RecordError`.
+ */
 export function visitKeys(
   batch: Uint8Array,
   header: BatchHeader,
@@ -66,17 +69,17 @@ export function visitKeys(
 }
 
 /**
- * Returns what is left of a batch: the batch itself when nothing changes; undefined when no record is left, or with
- * `mustStay` a batch without records. Offsets, leader epoch, producer fields and codec do not change (L9). The rules
- * are those of Kafka's Cleaner.shouldRetainRecord:
+ * Returns the batch without the records that compaction removes, or the same batch if nothing changes. If no record
+ * remains, returns undefined, or an empty batch if `mustStay` is set. Offsets, leader epoch, producer fields and codec
+ * do not change (L9). The rules follow Kafka's Cleaner.shouldRetainRecord:
  *
- * - A record is removed when its key has a later one.
+ * - A record is removed if there is a later record with the same key.
  * - A record without a key is removed. It was written before the topic was compacted, and no later record can replace
  *   it.
- * - A tombstone is kept until its delete horizon, which its batch gets when it is first cleaned (bit 6 of the
- *   attributes; the base timestamp is then the horizon, KIP-534). This is the time that consumers have to read from the
- *   start and see that the key was deleted.
- * - The records of an aborted transaction are removed. `MarkerFilter` decides on control batches.
+ * - A tombstone is retained until its delete horizon, which is set when its batch is first cleaned (bit 6 of the
+ *   attributes; the base timestamp then holds the horizon, KIP-534). This gives consumers time to read from the start
+ *   and see that the key was deleted.
+ * - The records of an aborted transaction are removed. `MarkerFilter` handles control batches.
  *
  * Throws `RecordError`.
  */
@@ -114,8 +117,8 @@ export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombston
 }
 
 /**
- * Returns a control batch that nothing needs any more with a delete horizon, as tombstones get one; undefined when its
- * horizon has passed.
+ * Sets a delete horizon on an obsolete control batch, as for a tombstone. Returns undefined once the horizon has
+ * passed.
  */
 export function withDeleteHorizon(
   batch: Uint8Array,

@@ -31,7 +31,7 @@ async function dirtyWorld(seed: string): Promise<{ world: LogWorld; log: Partiti
   return { world, log, before: await readAll(world, log) };
 }
 
-/** The content of the log after an undisturbed cleaning. */
+/** Returns the content of the log after an uninterrupted cleaning. */
 async function cleanedContent(): Promise<Buffer> {
   const { world, log } = await dirtyWorld('reference');
   await world.complete(world.manager.compact());
@@ -58,7 +58,8 @@ for (const how of ['power loss', 'kill', 'kill, then power loss during the recov
       const all = recordsIn(before);
       expect(again.logEndOffset).toBe(all.length);
       const kept = await recordsOf(world, again);
-      // Every segment has its old or its new content: at least what the cleaning keeps, at most what was there before.
+      // Every segment has either its old or its new content, so the log has at least the retained records and at most
+      // the original records.
       expectWithin(after, kept);
       expectWithin(kept, all);
       if (isOver) expect(kept).toEqual(after);
@@ -74,7 +75,7 @@ for (const how of ['power loss', 'kill', 'kill, then power loss during the recov
 }
 
 describe('disk faults during a swap', () => {
-  /** Killed directly after step 2: the swap file is valid, but no further step has happened. */
+  /** Kills the broker directly after step 2, when the swap file is valid but no further step has run. */
   async function killedBeforeDeletion(seed: string): Promise<{ world: LogWorld; before: Buffer; swap: string }> {
     const { world, before } = await dirtyWorld(seed);
     const swapFile = (): string | undefined =>
@@ -135,7 +136,7 @@ function expectWithin(some: readonly StoredRecord[], all: readonly StoredRecord[
   expect(some.filter((record) => !there.has(JSON.stringify(record)))).toEqual([]);
 }
 
-/** Starts the log manager, and loses power after some events of the start. */
+/** Starts the log manager, and cuts the power after `events` events of the startup. */
 async function cutDuringRecovery(world: LogWorld, events: number): Promise<void> {
   const start = world.simulation.eventCount + events;
   world.node.restart();

@@ -7,21 +7,21 @@ import type { PartitionLog } from '../partition-log.ts';
 import { CleaningPass, type PassResult } from './cleaning-pass.ts';
 import { findLogToClean, type LogToClean } from './log-to-clean.ts';
 
-/** Length of the window of the I/O limit, milliseconds. */
+/** The window over which the I/O limit is enforced, in milliseconds. */
 const throttleWindowMs = 1_000;
 
 export interface CleanerSettings {
-  /** `log.cleaner.backoff.ms`: pause after a round that left nothing to clean. */
+  /** `log.cleaner.backoff.ms`: the delay after a round that left nothing to clean. */
   readonly backoffMs: number;
-  /** `log.cleaner.dedupe.buffer.size`: most memory for the offset map. */
+  /** `log.cleaner.dedupe.buffer.size`: the maximum memory for the offset map. */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`. */
   readonly ioBytesPerSecondMax: number;
 }
 
-/** Up to which offsets logs were cleaned, for the next start: `cleaner-offset-checkpoint`. */
+/** Stores the offset up to which each log has been cleaned across restarts (`cleaner-offset-checkpoint`). */
 export interface CleanerCheckpoint {
-  /** 0 when it is unknown. Then the whole log is dirty, which is always safe. */
+  /** Returns 0 if the offset is unknown. The whole log then counts as dirty, which is always safe. */
   cleanedTo(log: PartitionLog): number;
   /** Called after the swaps are durable. */
   logCleaned(log: PartitionLog, offset: number): Promise<void>;
@@ -37,14 +37,14 @@ export interface LogCleanerOptions {
   readonly settings: CleanerSettings;
 }
 
-/** For metrics; since the start of the broker. */
+/** Metrics of the cleaner since the broker started. */
 export interface CleanerCounts {
   passes: number;
   readBytes: number;
-  /** Size of the cleaned segments, before and after. */
+  /** The size of the cleaned segments before and after cleaning. */
   bytesBefore: number;
   bytesAfter: number;
-  /** Logs that cannot be cleaned until the next start. */
+  /** The number of logs that cannot be cleaned until the broker restarts. */
   uncleanable: number;
   /** Dirty ratio of the dirtiest log, when the logs were last compared. */
   maxDirtyRatio: number;
@@ -53,9 +53,9 @@ export interface CleanerCounts {
 class Stopped extends Error {}
 
 /**
- * Compacts logs, one at a time, the dirtiest first. A broker has one cleaner for all its logs. It works in short
- * slices, so that other work can run in between, and only on closed segments of committed records. A log has to wait
- * for it only while the files are swapped.
+ * Compacts logs one at a time, starting with the dirtiest. A broker has one cleaner for all its logs. The cleaner
+ * yields to the event loop frequently, and works only on closed segments of committed records. It blocks other
+ * operations on a log only while it swaps files.
  */
 export class LogCleaner {
   readonly counts: CleanerCounts = {
@@ -78,7 +78,7 @@ export class LogCleaner {
     this.#options = options;
   }
 
-  /** Cleans until no log is dirty enough. A call during a round joins it. Never rejects. */
+  /** Cleans until no log is dirty enough. A call during a round waits for that round. Never rejects. */
   clean(): Promise<void> {
     this.#round ??= this.#cleanAll()
       .catch((error: unknown) => {
@@ -90,7 +90,7 @@ export class LogCleaner {
     return this.#round;
   }
 
-  /** Discards what was not swapped yet. Resolves when the cleaner no longer uses any file. */
+  /** Discards cleaned segments that have not been swapped in. Resolves when the cleaner no longer uses any file. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#stopping.abort(new Stopped());
@@ -99,14 +99,14 @@ export class LogCleaner {
 
   async #cleanAll(): Promise<void> {
     await this.#closeOldSegments();
-    // The round ends: either a pass makes progress, or its log is skipped for the rest of the round.
+    // The round terminates, because each pass either makes progress or excludes its log from the rest of the round.
     const skipped = new Set<PartitionLog>();
     for (let target = await this.#dirtiest(skipped); target !== undefined; target = await this.#dirtiest(skipped)) {
       if (!(await this.#cleanLog(target))) skipped.add(target.log);
     }
   }
 
-  /** A log without further appends would otherwise never be cleaned completely. */
+  /** Rolls old active segments. Otherwise a log that receives no more appends would never be cleaned completely. */
   async #closeOldSegments(): Promise<void> {
     for (const log of [...this.#options.logs()]) {
       if (!isCompacted(log.config)) continue;
@@ -180,7 +180,7 @@ export class LogCleaner {
       const { directory } = log;
       if (log.state.kind === 'closed' || log.state.kind === 'failed') return undefined;
       if (error instanceof RecordError) {
-        // Cleaning the other batches could bring back a record that this batch replaces or deletes.
+        // Cleaning the other batches could resurrect a record that this batch replaces or deletes.
         logger.error(
           { err: error, directory },
           'could not read the records of a batch; the log is not compacted until the next start',

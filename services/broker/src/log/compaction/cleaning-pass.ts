@@ -11,9 +11,12 @@ import type { LogToClean } from './log-to-clean.ts';
 import { MarkerFilter } from './marker-filter.ts';
 import { OffsetMap } from './offset-map.ts';
 
-/** Smallest read, bytes. */
+/** The minimum size of a read, in bytes. */
 const readBytesMin = 1024 * 1024;
-/** Work before other tasks can run, in records: one or two milliseconds. `bytesPerRecord` bytes count as one record. */
+/**
+ * The number of records to process before yielding, which takes one or two milliseconds. `bytesPerRecord` bytes count
+ * as one record.
+ */
 const turnRecords = 1_500;
 const bytesPerRecord = 256;
 
@@ -23,9 +26,9 @@ export interface PassOptions {
   readonly nowMs: number;
   /** All replicas are in the ISR. */
   readonly isFullyReplicated: boolean;
-  /** Called after every short piece of work. Lets other tasks run; throws to end the pass. */
+  /** Called after every short piece of work to yield to other tasks. Throws to abort the pass. */
   readonly turn: () => Promise<void>;
-  /** Called after every read. Enforces the I/O limit; throws to end the pass. */
+  /** Called after every read to enforce the I/O limit. Throws to abort the pass. */
   readonly throttle: (readBytes: number) => Promise<void>;
 }
 
@@ -46,16 +49,15 @@ export type PassResult =
   | { readonly kind: 'damaged'; readonly damage: LogDamage };
 
 /**
- * Cleans a log once, from its start to the end of the dirty part, or to where the offset map is full:
+ * Cleans a log once, from its start to the end of the dirty part, or to the offset at which the offset map is full:
  *
- *   1. The map gets the last offset of every key in the dirty part. Before it, a key occurs at most once, except in the
- *      part that earlier passes did not reach.
- *      Records of aborted transactions do not count.
- *   2. Groups of segments that fit into one are rewritten without the records that have a later one in the map. They
- *      are swapped in one after the other, lowest offsets first: a tombstone must not be removed before the records
- *      that it deletes.
+ * 1. The map records the last offset of every key in the dirty part. Before the dirty part, a key occurs at most once,
+ *    except in a range that earlier passes did not reach. Records of aborted transactions are ignored.
+ * 2. Groups of segments that fit into one segment are rewritten without the records whose key has a later offset in the
+ *    map. The groups are swapped in one at a time, lowest offsets first, because a tombstone must not be removed before
+ *    the records that it deletes.
  *
- * Throws `RecordError` when the records of a batch cannot be read here: the log cannot be cleaned then.
+ * Throws `RecordError` if this broker cannot decode the records of a batch. The log cannot be cleaned in that case.
  */
 export class CleaningPass {
   readonly #target: LogToClean;
@@ -66,9 +68,9 @@ export class CleaningPass {
   /** The segments that are being read. */
   #segmentsInUse: readonly Segment[] = [];
   #lastEpoch = -1;
-  /** A marker or a tombstone was removed after its delete horizon. */
+  /** Whether a transaction marker or a tombstone was removed after its delete horizon. */
   #hasRemoved = false;
-  /** Work since other tasks could last run, in records. */
+  /** The work done since the pass last yielded, in records. */
   #work = 0;
   #readBytes = 0;
   #bytesBefore = 0;
@@ -122,7 +124,7 @@ export class CleaningPass {
     return this.#segmentsInUse.some((segment) => segment.isGone);
   }
 
-  /** The end of the segments that can be cleaned. */
+  /** The end offset of the cleanable segments. */
   get #endOffset(): number {
     return (this.#target.segments.at(-1) as Segment).nextOffset;
   }
@@ -187,14 +189,14 @@ export class CleaningPass {
       await cleaned.discard();
       return false;
     } catch (error) {
-      // After a failed swap the log has failed. No file is removed then; the next start determines which steps
-      // happened.
+      // A failed swap also fails the log. No file is removed in that case, and recovery determines which steps
+      // completed.
       if (this.#log.state.kind === 'open') await cleaned.discard();
       throw error;
     }
   }
 
-  /** The batch that ends at the position `end` stays in any case. */
+  /** The batch that ends at the position `end` is always retained. */
   async #cleanSegment(
     segment: Segment,
     end: number,
@@ -205,7 +207,7 @@ export class CleaningPass {
     let isChanged = false;
     const offsets = new OffsetCheck(segment);
     await this.#visitBatches(segment, 0, (batch, header, position) => {
-      // In the cleaned segment a corrupt offset would look right.
+      // A corrupt offset would look valid in the cleaned segment.
       const reason = offsets.visit(header);
       if (reason !== undefined) throw new FoundDamage(segment, position, reason);
       const mustStay = this.#mustStay(header) || position + header.sizeBytes === end;
@@ -223,9 +225,10 @@ export class CleaningPass {
   }
 
   /**
-   * Batches that are kept even without records: the first one of every leader epoch, so that the epochs can still be
-   * rebuilt from the batches (L2, row 62), and the last one of every producer, so that its sequence numbers can (row
-   * 39). If that is a marker, its epoch fences.
+   * Whether a batch is retained even if it has no records left. The first batch of every leader epoch is retained, so
+   * that the epochs can be rebuilt from the batches (L2, row 62). The last batch of every producer is retained, so that
+   * its sequence numbers can be rebuilt (row 39). If that batch is a transaction marker, its epoch fences older
+   * producers.
    */
   #mustStay(header: BatchHeader): boolean {
     const isFirstOfEpoch = header.partitionLeaderEpoch > this.#lastEpoch;
@@ -288,7 +291,7 @@ async function withOpenFiles<T>(segments: readonly Segment[], work: () => Promis
   return first === undefined ? work() : first.use(() => withOpenFiles(others, work));
 }
 
-/** The last batch of a producer with records; without `lastOffset`, its epoch has only a marker. */
+/** A producer's last batch with records. `lastOffset` is absent if the producer epoch has only a transaction marker. */
 interface LastBatch {
   readonly epoch: number;
   readonly lastOffset: number | undefined;
@@ -305,8 +308,8 @@ function lastOffsetsOf(log: PartitionLog): Map<number, LastBatch> {
 }
 
 /**
- * Groups neighbouring segments that fit into one, however much of them is kept (Cleaner.groupSegmentsBySize). Otherwise
- * small segments would accumulate.
+ * Groups adjacent segments that fit into one segment even if all their records are retained
+ * (Cleaner.groupSegmentsBySize). Otherwise small segments would accumulate.
  */
 async function groupsOf(segments: readonly Segment[], config: LogConfig): Promise<Segment[][]> {
   const groups: { segments: Segment[]; bytes: number; indexBytes: number }[] = [];

@@ -2,7 +2,7 @@ import { isCompacted } from '../log-config.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { headerAt, type Segment } from '../segment/segment.ts';
 
-/** A log with the part that can be cleaned now. */
+/** A log and the part of it that can be cleaned now. */
 export interface LogToClean {
   readonly log: PartitionLog;
   /**
@@ -12,16 +12,16 @@ export interface LogToClean {
   readonly segments: readonly Segment[];
   /** The log was cleaned up to this offset. */
   readonly firstDirtyOffset: number;
-  /** Cleanable bytes that were not cleaned yet / all cleanable bytes. */
+  /** The dirty ratio: the share of the cleanable bytes that has not been cleaned yet. */
   readonly ratio: number;
-  /** Because of the dirty ratio or of `max.compaction.lag.ms`. */
+  /** Whether the dirty ratio or `max.compaction.lag.ms` requires a cleaning. */
   readonly mustClean: boolean;
 }
 
 /**
- * Kafka's LogCleanerManager.cleanableOffsets. Excludes everything at or above the last stable offset, because it may
- * still be truncated or aborted (L9, row 48), everything that is not durable here, the active segment, and
- * everything newer than `min.compaction.lag.ms`. Returns undefined when nothing is dirty.
+ * Corresponds to Kafka's LogCleanerManager.cleanableOffsets. Records at or above the last stable offset are excluded,
+ * because they may still be truncated or aborted (L9, row 48). Unflushed records, the active segment and records newer
+ * than `min.compaction.lag.ms` are also excluded. Returns undefined if nothing is dirty.
  */
 export async function findLogToClean(
   log: PartitionLog,
@@ -59,7 +59,7 @@ async function cleanableSegments(log: PartitionLog, limit: number, nowMs: number
 
 async function isOverdue(log: PartitionLog, segment: Segment, nowMs: number): Promise<boolean> {
   const lagMs = log.config['max.compaction.lag.ms'];
-  // True for the default, which is later than any clock.
+  // This holds for the default lag, which exceeds any current timestamp.
   if (lagMs >= nowMs) return false;
   const first = await segment.use(async () => headerAt(await segment.file(), 0));
   return first !== undefined && first.maxTimestampMs < nowMs - lagMs;

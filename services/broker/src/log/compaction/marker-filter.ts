@@ -3,14 +3,15 @@ import type { AbortedTransaction } from '../log-types.ts';
 import { type CleaningRules, withDeleteHorizon } from './batch-filter.ts';
 
 /**
- * Follows the transactions of a log while it is cleaned, from its first batch on. All that is cleaned is decided.
+ * Tracks the transactions of a log during cleaning, starting at the first batch. Every transaction in the cleaned range
+ * has been committed or aborted.
  *
- * A marker is needed as long as a batch of its transaction is in the log. The first pass that finds none gives the
- * marker a delete horizon, and the first one after the horizon removes it (row 48, KAFKA-8351). Until then a consumer
- * that has already read the batches can still learn how they ended.
+ * A marker is needed as long as a batch of its transaction is in the log. The first pass that finds no such batch sets
+ * a delete horizon on the marker, and the first pass after the horizon removes the marker (row 48, KAFKA-8351). Until
+ * then, a consumer that has already read the batches can still learn the outcome of the transaction.
  *
- * A replica outside of the ISR may have the batches without the marker. Its producer's next marker would decide them
- * there, so no marker is removed until all replicas are back.
+ * A replica outside the ISR may have the batches but not the marker. On that replica, the producer's next marker would
+ * commit or abort them, so no marker is removed until all replicas have rejoined the ISR.
  */
 export class MarkerFilter {
   /** Offsets of the markers that were removed. */
@@ -25,13 +26,13 @@ export class MarkerFilter {
     this.#committed = new CommittedBatches(aborted);
   }
 
-  /** Must be called for all batches in the order of the log. Returns whether the records of this one were aborted. */
+  /** Must be called for every batch in log order. Returns whether the records of the batch were aborted. */
   isAborted(header: BatchHeader, batch: Uint8Array): boolean {
     if (header.isTransactional && !header.isControl) this.#withBatches.add(header.producerId);
     return this.#committed.isAborted(header, batch);
   }
 
-  /** Returns what is left of a control batch. */
+  /** Returns the control batch to retain, or undefined if the batch is removed. */
   filter(batch: Uint8Array, header: BatchHeader, rules: CleaningRules, mustStay: boolean): Uint8Array | undefined {
     const isNeeded = this.#withBatches.delete(header.producerId) || mustStay || header.recordsCount === 0;
     const kept = isNeeded || !this.#isFullyReplicated ? batch : withDeleteHorizon(batch, header, rules);

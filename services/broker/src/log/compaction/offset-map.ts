@@ -1,28 +1,28 @@
 import { hash } from 'node:crypto';
 
-/** 16 bytes of the key's hash, then its offset as a float, which is exact for every safe integer. */
+/** A slot holds 16 bytes of the key's hash and the offset as a float, which is exact for every safe integer. */
 const slotBytes = 24;
 /** A fuller table needs too many probes. Kafka's `log.cleaner.io.buffer.load.factor`. */
 const loadFactor = 0.9;
 const slotsMin = 16;
 
 /**
- * The last offset of every key that the cleaner has seen, in bounded memory: a key of any length takes 24 bytes. If two
- * keys had the same hash, a record would be lost. So the hash is a cryptographic one (the first half of SHA-256), for
- * which collisions cannot be constructed.
+ * Maps every key that the cleaner has seen to its last offset, in bounded memory: a key of any length uses 24 bytes. A
+ * hash collision would lose a record, so the hash is cryptographic (the first half of SHA-256) and collisions cannot be
+ * constructed.
  *
- * Open addressing with linear probing. Entries are never removed.
+ * The table uses open addressing with linear probing. Entries are never removed.
  */
 export class OffsetMap {
   readonly capacity: number;
   readonly #slots: number;
   readonly #words: Uint32Array;
-  /** Offset + 1; 0 for a free slot. */
+  /** The offset plus one, or 0 for a free slot. */
   readonly #offsets: Float64Array;
   readonly #hash = new Uint32Array(4);
   #size = 0;
 
-  /** Large enough for `entriesWanted`, but within `bytesMax`. */
+  /** Sizes the map for `entriesWanted` entries, but uses at most `bytesMax` bytes. */
   constructor(bytesMax: number, entriesWanted: number) {
     const slotsMax = Math.max(slotsMin, Math.floor(bytesMax / slotBytes));
     this.#slots = Math.min(slotsMax, Math.max(slotsMin, Math.ceil(entriesWanted / loadFactor) + 1));
@@ -58,7 +58,7 @@ export class OffsetMap {
     return (this.#offsets[this.#find(key) * 3 + 2] as number) - 1;
   }
 
-  /** The slot of the key, or the free slot for it. */
+  /** Returns the slot that holds the key, or the free slot where the key belongs. */
   #find(key: Uint8Array): number {
     const digest = hash('sha256', key, 'binary');
     const words = this.#hash;

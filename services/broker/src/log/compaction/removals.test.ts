@@ -28,7 +28,7 @@ class Pair {
     this.leader.appendAsLeader(keyedBatch([{ key, value }]), 0, 0);
   }
 
-  /** Twice, with a pause that is longer than `delete.retention.ms`. */
+  /** Cleans twice, with a delay longer than `delete.retention.ms` in between. */
   async clean(): Promise<void> {
     const world = this.leaderWorld;
     for (let pass = 0; pass < 2; pass++) {

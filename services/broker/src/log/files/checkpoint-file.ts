@@ -43,7 +43,7 @@ export async function readIfExists(disk: Disk, path: string): Promise<Uint8Array
   }
 }
 
-/** For a file that can be written later: ignores a full disk. */
+/** Ignores a disk-full error. Use this for a file that can be written later. */
 export async function ignoreFullDisk(work: Promise<void>): Promise<void> {
   try {
     await work;
@@ -53,22 +53,21 @@ export async function ignoreFullDisk(work: Promise<void>): Promise<void> {
 }
 
 /**
- * Not a valid topic name. Kafka's format has no place for a checksum, so the last line has this topic, partition 0, and
- * as its offset the CRC-32C of the lines of all other entries. Other readers of the format see a partition that they do
- * not know.
+ * Kafka's format has no field for a checksum. The last line therefore has this invalid topic name, partition 0, and the
+ * CRC-32C of all other entry lines as its offset. Other readers of the format see an unknown partition.
  */
 const checksumTopic = '.';
 
 export interface Checkpointed {
-  /** By `topic-partition`; empty when the file is missing. */
+  /** Keyed by `topic-partition`. Empty if the file is missing. */
   readonly offsets: Map<string, number>;
   /** `none`: a release without checksums wrote the file. `wrong`: the file is corrupt. */
   readonly checksum: 'right' | 'none' | 'wrong';
 }
 
 /**
- * One offset per partition, in a file of a data directory: `topic partition offset` per line. Only one write runs at a
- * time; calls during a write share the next one.
+ * A file in a data directory that stores one offset per partition, as lines of `topic partition offset`. Only one write
+ * runs at a time. Calls that arrive during a write share the next write.
  */
 export class OffsetCheckpoint {
   readonly #disk: Disk;
@@ -94,7 +93,7 @@ export class OffsetCheckpoint {
     for (const [topic, partition, offset] of entries) {
       const value = parseWhole(offset);
       if (value === undefined || value < 0) throw unreadable;
-      // A checksum line that is not the last one was copied by a release without checksums.
+      // A checksum line that is not the last line was copied by a release that does not write checksums.
       if (topic !== checksumTopic) offsets.set(`${topic}-${partition}`, value);
     }
     return { offsets, checksum: last === undefined ? 'none' : isRight ? 'right' : 'wrong' };

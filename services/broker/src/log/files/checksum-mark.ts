@@ -2,9 +2,9 @@ import { crc32c } from '@naru/record';
 import { type Disk, isDiskError } from '@naru/runtime';
 
 /**
- * Naru's own: an empty marker file whose name is the CRC-32C of another file, for a format of Kafka that has no place
- * for a checksum. A match shows that the other file is neither corrupt nor an older version. A mismatch proves nothing,
- * because a crash or an earlier release can change one of the two without the other.
+ * An empty marker file, specific to Naru, whose name is the CRC-32C of another file. It protects Kafka formats that
+ * have no field for a checksum. A match shows that the other file is neither corrupt nor out of date. A mismatch proves
+ * nothing, because a crash or an earlier release can change one of the two files without the other.
  */
 export class ChecksumMark {
   readonly #disk: Disk;
@@ -40,7 +40,7 @@ export class ChecksumMark {
     this.#names = [name];
   }
 
-  /** Returns false when the mark has disappeared. */
+  /** Returns false if the marker file has disappeared. */
   async #rename(from: string, to: string): Promise<boolean> {
     try {
       if (from !== to) await this.#disk.rename(`${this.#directory}/${from}`, `${this.#directory}/${to}`);

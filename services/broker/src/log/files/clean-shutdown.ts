@@ -3,16 +3,16 @@ import { readIfExists } from './checkpoint-file.ts';
 
 export const cleanShutdownFile = '.kafka_cleanshutdown';
 
-/** A clean shutdown, with the epoch of the broker at that time; -1 when it had none. */
+/** A clean shutdown, with the broker epoch at that time, or -1 if the broker had no epoch. */
 export interface CleanShutdown {
   readonly brokerEpoch: number;
-  /** The start that this shutdown ended (`LogManifest.start`). Earlier releases do not write it. */
+  /** The number of the run that this shutdown ended (`LogManifest.start`). Earlier releases do not write it. */
   readonly start?: number | undefined;
 }
 
 /**
- * Reads the clean shutdown marker and removes it, durably, before anything else happens: if this start fails halfway,
- * the next one must not see a clean shutdown (row 59, KAFKA-13773). Returns undefined after an unclean shutdown.
+ * Reads the clean shutdown marker and durably removes it before any other change. If this startup fails halfway, the
+ * next startup must not see a clean shutdown (row 59, KAFKA-13773). Returns undefined after an unclean shutdown.
  */
 export async function takeCleanShutdown(disk: Disk, directory: string): Promise<CleanShutdown | undefined> {
   const path = `${directory}/${cleanShutdownFile}`;

@@ -2,7 +2,7 @@ import type { Disk } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import { readIfExists } from './checkpoint-file.ts';
 
-/** Naru's own marker file: the partition directory has damage that was not repaired yet. */
+/** A marker file, specific to Naru, which records that the partition directory has unrepaired damage. */
 const damageMarkFile = 'damaged';
 
 /** The kind of damage. An unreadable marker counts as the worse kind. */
@@ -13,8 +13,8 @@ function pathIn(directory: string): string {
 }
 
 /**
- * While the marker exists, opening the log checks every batch and truncates nothing (row 57). Otherwise, with a
- * recovery point that was lowered or lost, the second start could take known damage for a torn tail.
+ * While the marker exists, opening the log checks every batch and truncates nothing (row 57). Otherwise, if the
+ * recovery point was lowered or lost, a later startup could mistake known damage for a torn tail.
  */
 export async function readDamageMark(disk: Disk, directory: string): Promise<DamageMark> {
   const bytes = await readIfExists(disk, pathIn(directory));

@@ -10,7 +10,7 @@ export const metaPropertiesFile = 'meta.properties';
 export interface DirectoryIdentity {
   readonly brokerId: number;
   readonly clusterId: string;
-  /** Created once for each directory. A directory that was lost and created again has a new one. */
+  /** Generated once per directory. A directory that was lost and recreated has a new id. */
   readonly directoryId: string;
 }
 
@@ -30,7 +30,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Direc
     const at = line.indexOf('=');
     if (at > 0 && !line.startsWith('#')) values.set(line.slice(0, at).trim(), line.slice(at + 1).trim());
   }
-  // Apache Kafka wrote it: version 0 before KRaft, `node.id` since then.
+  // The file was written by Apache Kafka, which uses version 0 before KRaft and `node.id` with KRaft.
   if (values.get('version') === '0' || values.has('node.id')) {
     throw new StorageError(
       'foreign-directory',
@@ -61,8 +61,8 @@ async function writeIdentity(disk: Disk, directory: string, identity: DirectoryI
 }
 
 /**
- * Restores a missing, corrupt or older `meta.properties` or directory id marker from `copy`, the identity in the log
- * manifest, which has a checksum. Does nothing if an earlier release has given the directory another id since then.
+ * Restores a missing, corrupt or outdated `meta.properties` or directory id marker from `copy`, the identity in the log
+ * manifest, which has a checksum. Does nothing if an earlier release has since given the directory another id.
  */
 export async function restoreIdentity(
   disk: Disk,
@@ -86,9 +86,9 @@ export async function restoreIdentity(
 }
 
 /**
- * The directory id of a directory with logs that has lost `meta.properties`; undefined for any other directory. The
- * broker may use the directory under that id: the controller does not trust the logs of a directory that it knows from
- * another broker, and the logs of another cluster have other topic ids.
+ * Returns the id of a directory that has logs but has lost `meta.properties`, and undefined for any other directory.
+ * The broker can safely use the directory under that id: the controller does not trust the logs of a directory that
+ * another broker has registered, and the logs of another cluster have different topic ids.
  */
 export async function orphanedDirectoryId(disk: Disk, directory: string): Promise<string | undefined> {
   if ((await readIntactIdentity(disk, directory)) !== undefined) return undefined;
@@ -96,7 +96,7 @@ export async function orphanedDirectoryId(disk: Disk, directory: string): Promis
   return names.some((name) => classifyName(name).kind === 'partition') ? markedIn(names) : undefined;
 }
 
-/** Like `readIdentity`, but an unreadable file counts as a missing one. */
+/** Like `readIdentity`, but treats an unreadable file as missing. */
 export function readIntactIdentity(disk: Disk, directory: string): Promise<DirectoryIdentity | undefined> {
   return readIdentity(disk, directory).catch((error: unknown) => {
     if (error instanceof StorageError && error.code === 'unreadable') return undefined;
@@ -115,9 +115,9 @@ export async function claimDirectory(disk: Disk, directory: string, identity: Di
 }
 
 /**
- * Returns the id by which the cluster knows this directory. With another id, the broker counts as one that has lost all
- * its data; if that happens to all brokers, no partition has a leader (row 64). So the id is also the name of an empty
- * marker file, which cannot become corrupt like the content of a file.
+ * Returns the id by which the cluster knows this directory. A broker that registers with a different id is treated as
+ * having lost all its data, and if that happens to all brokers, no partition has a leader (row 64). The id is therefore
+ * also stored as the name of an empty marker file, which is not subject to the corruption of file contents.
  */
 export async function confirmDirectoryId(
   disk: Disk,
@@ -144,7 +144,7 @@ function markedIn(names: readonly string[]): string | undefined {
   return mark?.slice(0, -markSuffix.length);
 }
 
-/** Refuses a directory of another broker or cluster: serving its logs would mix two histories. */
+/** Rejects a directory of another broker or cluster, because serving its logs would mix two histories. */
 export function assertOwn(directory: string, found: DirectoryIdentity, brokerId: number, clusterId: string): void {
   if (found.clusterId !== clusterId) {
     throw new StorageError(

@@ -7,13 +7,13 @@ import { type DirectoryIdentity, readIdentity, readIntactIdentity } from './dire
 
 export const logManifestFile = 'log-manifest';
 
-/** Copies of the marker files of a log whose absence would otherwise look like a normal state. */
+/** Copies of those marker files of a log whose loss could not be detected otherwise. */
 export interface ManifestEntry {
   /** Undefined only for a missing log whose topic id is not known. */
   readonly topicId?: string | undefined;
-  /** See `AbortMark`. Undefined: no transaction was aborted in the log. */
+  /** See `AbortMark`. Undefined if no transaction was aborted in the log. */
   readonly firstAbort?: number | undefined;
-  /** See `CompactionMark`. Undefined: the log was never compacted. */
+  /** See `CompactionMark`. Undefined if the log was never compacted. */
   readonly removedBelow?: number | undefined;
 }
 
@@ -25,16 +25,16 @@ interface Content {
 }
 
 /**
- * Lists the logs that a data directory should have. A file cannot report its own absence, so the manifest is outside of
- * the partition directories, and each of the two can be rebuilt from the other (row 68).
+ * Lists the logs that a data directory should contain. The loss of a file can only be detected from elsewhere, so the
+ * manifest is stored outside the partition directories, and each can be rebuilt from the other (row 68).
  *
- * The manifest can be out of date: an earlier release does not maintain it, and the file can be replaced by an older
- * version. So nothing is ever deleted because of it, and every value stays safe when it is old.
+ * The manifest can be out of date, because earlier releases do not maintain it and the file can be replaced by an older
+ * version. For that reason it never causes a deletion, and every value in it is safe to use when stale.
  */
 export class LogManifest {
-  /** What the file said when the directory was opened; undefined when it was missing or corrupt. */
+  /** The content of the file when the directory was opened, or undefined if the file was missing or corrupt. */
   readonly found: Pick<Content, 'owner' | 'start'> | undefined;
-  /** Counts the times that the directory was opened, including this one. */
+  /** The number of times that the directory has been opened, including this time. */
   readonly start: number;
   readonly #entries: Map<string, ManifestEntry>;
   readonly #writes: GroupCommit;
@@ -56,7 +56,7 @@ export class LogManifest {
     return new LogManifest(disk, file, content);
   }
 
-  /** By the name of the partition directory. */
+  /** Keyed by the name of the partition directory. */
   get entries(): ReadonlyMap<string, ManifestEntry> {
     return this.#entries;
   }
@@ -112,7 +112,7 @@ export class LogManifest {
 export async function storedClusterId(disk: Disk, directory: string, logger: Logger): Promise<string | undefined> {
   const copy = (await LogManifest.read(disk, directory, logger)).found?.owner.clusterId;
   if (copy === undefined) return (await readIntactIdentity(disk, directory))?.clusterId;
-  // A flipped bit can even make the file look like that of Apache Kafka.
+  // A flipped bit can even make the file look as if Apache Kafka had written it.
   const identity = await readIdentity(disk, directory).catch(() => undefined);
   return identity?.clusterId === copy ? copy : undefined;
 }

@@ -4,11 +4,14 @@ import { readIfExists } from './checkpoint-file.ts';
 export const partitionMetadataFile = 'partition.metadata';
 
 /**
- * For deleted partitions. Their directories are renamed before they are removed, so that a crash cannot leave half a
- * partition under its name.
+ * The suffix of deleted partitions. A directory is renamed before it is removed, so that a crash cannot leave half a
+ * partition under the original name.
  */
 const deleteSuffix = '-delete';
-/** For quarantined directories that belong to no known topic. They are kept for the operator (row 58), as in Kafka. */
+/**
+ * The suffix of quarantined directories, which belong to no known topic. They are kept for the operator (row 58), as in
+ * Kafka.
+ */
 const straySuffix = '-stray';
 
 export interface PartitionName {
@@ -16,7 +19,7 @@ export interface PartitionName {
   readonly partition: number;
 }
 
-/** `topic-3`. */
+/** For example, `topic-3`. */
 export function partitionDirectoryName(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
@@ -59,7 +62,7 @@ export async function readTopicId(disk: Disk, directory: string): Promise<string
   return /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n$/.exec(Buffer.from(bytes).toString('utf8'))?.[1];
 }
 
-/** The text at the place of the topic id, if a corrupt file has the right length. */
+/** Returns the text at the position of the topic id, if a corrupt file has the expected length. */
 export async function readCorruptTopicId(disk: Disk, directory: string): Promise<string | undefined> {
   const bytes = await readIfExists(disk, `${directory}/${partitionMetadataFile}`);
   const text = Buffer.from(bytes ?? []).toString('latin1');

@@ -5,9 +5,9 @@ import { strayName, writeTopicId } from './partition-directory.ts';
 const chunkBytes = 1_048_576;
 
 /**
- * Copies the segments with the records from `offset` on into a new `…-stray` directory beside the log, durably, and
- * returns its path. The files are copied as they are, so that the bytes after a corrupt batch are kept as well. Nothing
- * may be appended meanwhile. Throws `StorageError`, and then leaves nothing behind.
+ * Durably copies the segments that hold the records from `offset` onwards into a new `…-stray` directory next to the
+ * log, and returns its path. The files are copied verbatim, so that the bytes after a corrupt batch are kept as well.
+ * Nothing may be appended during the call. On failure, removes the partial copy and throws `StorageError`.
  */
 export async function quarantineSegments(
   { disk, random }: { readonly disk: Disk; readonly random: Random },

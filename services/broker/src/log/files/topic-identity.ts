@@ -3,7 +3,7 @@ import type { Disk } from '@naru/runtime';
 import { ignoreFullDisk } from './checkpoint-file.ts';
 import { partitionMetadataFile, readCorruptTopicId, readTopicId, writeTopicId } from './partition-directory.ts';
 
-/** Naru's own: an empty marker file whose name is the topic id of the directory. */
+/** An empty marker file, specific to Naru, whose name is the topic id of the directory. */
 const markPattern = /^([A-Za-z0-9_-]{22})\.topicid$/;
 
 /** Up to this many characters of a topic id may be corrupt. Two random ids differ in nearly all 22. */
@@ -16,11 +16,11 @@ export async function writeNewTopicId(disk: Disk, directory: string, topicId: st
 }
 
 /**
- * Returns the topic id of a partition directory. If it were wrong, the directory would be quarantined and replaced by
- * an empty log; if that log became the leader, the other replicas would truncate theirs (row 64). So the id is also the
- * name of a marker file, which cannot become corrupt like the content of a file. `partition.metadata` has Kafka's
- * format and is rewritten when it differs. `listed` is the third copy, from the log manifest. Returns undefined when
- * all are missing. Also returns a corrupt topic id; see `isCorruptCopy`.
+ * Returns the topic id of a partition directory. With a wrong id, the directory would be quarantined and replaced by an
+ * empty log, and if that log became the leader, the other replicas would truncate their logs (row 64). The id is
+ * therefore also stored as the name of a marker file, which is not subject to the corruption of file contents.
+ * `partition.metadata` has Kafka's format and is rewritten if it differs. `listed` is the third copy, from the log
+ * manifest. Returns undefined if all copies are missing. The result may be a corrupt id; see `isCorruptCopy`.
  */
 export async function findTopicId(
   disk: Disk,
@@ -31,7 +31,8 @@ export async function findTopicId(
   const marks = (await disk.list(directory)).flatMap((name) => markPattern.exec(name)?.[1] ?? []);
   const said = await readTopicId(disk, directory);
   const isListedId = listed !== undefined && (said === undefined || isCorruptCopy(said, listed));
-  // Two of the three places outweigh an older marker. The manifest alone counts only if nothing contradicts it.
+  // Two matching copies override an outdated marker file. The manifest alone is used only if no other copy contradicts
+  // it.
   const isOutweighed = said !== undefined && said === listed && marks.some((mark) => mark !== said);
   if (listed !== undefined && (isOutweighed || (marks.length === 0 && isListedId))) {
     logger.warn({ directory, said, used: listed }, 'restored the topic id of a partition from the log manifest');
@@ -41,7 +42,7 @@ export async function findTopicId(
   }
   const [marked] = marks;
   if (marked === undefined) {
-    // A release without markers wrote the directory.
+    // The directory was written by a release that has no marker files.
     if (said !== undefined) await markTopicId(disk, directory, said);
   } else if (said !== marked) {
     const file = `${directory}/${partitionMetadataFile}`;
@@ -52,8 +53,8 @@ export async function findTopicId(
 }
 
 /**
- * Whether `found` is a corrupt copy of `topicId`. A release without markers wrote the id only to a file, where a
- * corrupt one can still look valid.
+ * Whether `found` is a corrupt copy of `topicId`. A release without marker files stored the id only inside a file,
+ * where a corrupt id can still look valid.
  */
 export function isCorruptCopy(found: string, topicId: string): boolean {
   const bad = [...topicId].filter((character, i) => found[i] !== character).length;

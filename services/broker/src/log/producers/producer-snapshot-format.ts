@@ -15,18 +15,20 @@ import { type ProducerEntry, runsPerProducerMax, type SequenceRun } from './prod
 /**
  * Kafka's producer snapshot, version 1 (ProducerStateManager). Numbers are big endian:
  *
- *   version i16 · crc u32 (CRC32C of what follows) · count i32 · entries, each
- *   producerId i64 · producerEpoch i16 · lastSequence i32 · lastOffset i64 · offsetDelta i32 · timestamp i64 ·
- *   coordinatorEpoch i32 · currentTxnFirstOffset i64
+ * ```
+ * version i16 · crc u32 (CRC32C of the rest) · count i32 · entries
+ * entry: producerId i64 · producerEpoch i16 · lastSequence i32 · lastOffset i64 · offsetDelta i32 · timestamp i64 ·
+ *        coordinatorEpoch i32 · currentTxnFirstOffset i64
+ * ```
  *
- * Kafka writes one entry per producer, for its last batch. Naru writes one per remembered run, oldest first, so that a
- * restart loses no state. A reader that uses only the last entry of a producer, as Kafka does, gets what Kafka would
- * have written. A producer whose state expired has one entry, with last offset -1. The last two fields are those of the
- * producer, in each of its entries; -1 without a transaction.
+ * Kafka writes one entry per producer, for its last batch. Naru writes one entry per retained run, oldest first, so
+ * that a restart loses no state. A reader that uses only the last entry of a producer, as Kafka does, sees the entry
+ * that Kafka would have written. A producer whose state has expired has one entry, with last offset -1. The last two
+ * fields describe the producer and are repeated in each of its entries. They are -1 if there is no transaction.
  *
- * A transaction whose marker may not be replicated still holds back the last stable offset (T4). It has an entry before
- * the others of its producer, with last sequence -1 and the marker as last offset. Readers that do not know such
- * entries find no run in them, and take everything else from the last one.
+ * A transaction whose marker may not be replicated yet still limits the last stable offset (T4). It has an entry before
+ * the producer's other entries, with last sequence -1 and the marker's offset as last offset. Readers that do not
+ * support such entries find no run in them, and read all other fields from the last entry.
  */
 const version = 1;
 const crcAt = 2;
@@ -68,7 +70,7 @@ export function encodeProducerSnapshot(
   return bytes;
 }
 
-/** Returns undefined when the bytes are not a complete snapshot or have impossible values. */
+/** Returns undefined if the bytes are not a complete snapshot or contain invalid values. */
 export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | undefined {
   if (bytes.length < entriesAt || readInt16(bytes, 0) !== version) return undefined;
   if (readInt32(bytes, crcAt) >>> 0 !== crc32c(bytes.subarray(countAt))) return undefined;
@@ -79,7 +81,7 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
     const row = readRow(bytes, at);
     if (row === undefined) return undefined;
     const before = producers.get(row.producerId);
-    // A newer epoch starts again without runs. Within an epoch, runs follow each other.
+    // A newer epoch starts with no runs. Within an epoch, runs are consecutive.
     const runs = before !== undefined && before.epoch === row.epoch ? before.runs : [];
     if (row.run !== undefined) runs.push(row.run);
     if (runs.length > runsPerProducerMax) runs.shift();
@@ -89,7 +91,7 @@ export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | und
   return [...producers.values()];
 }
 
-/** The transactions whose markers may not have been replicated, of a snapshot that can be decoded. */
+/** Returns the transactions whose markers may not have been replicated. The snapshot must be decodable. */
 export function unreplicatedIn(bytes: Uint8Array): Decided[] {
   const found: Decided[] = [];
   for (let at = entriesAt; at < bytes.length; at += entryBytes) {

@@ -17,21 +17,21 @@ export interface ProducerStateStoreOptions {
 }
 
 /**
- * The producer state of a log, with its snapshot files: `<offset>.snapshot` is the state before the batch at `offset`.
- * A snapshot is taken whenever a segment starts and at a clean shutdown, so that an open reads only the batches after
- * the newest one.
+ * The producer state of a log and its snapshot files. `<offset>.snapshot` holds the state before the batch at `offset`.
+ * A snapshot is taken whenever a segment is rolled and at a clean shutdown, so that opening the log reads only the
+ * batches after the newest snapshot.
  *
- * A snapshot must never contain batches that are not in the log. Otherwise new batches at the same offsets would be
- * refused or, worse, taken for duplicates. So a truncation first removes, durably, every snapshot beyond it, and an
- * open removes snapshots beyond the log end before anything is appended. The opposite is harmless: without a snapshot,
- * the batches are read.
+ * A snapshot must never reflect batches that are not in the log. Otherwise new batches at the same offsets would be
+ * rejected or, worse, mistaken for duplicates. A truncation therefore first removes every later snapshot durably, and
+ * opening the log removes snapshots beyond the log end before anything is appended. A missing snapshot is harmless,
+ * because the state is rebuilt from the batches.
  */
 export class ProducerStateStore {
   readonly state = new ProducerState();
   readonly #options: ProducerStateStoreOptions;
   /** Offsets of the snapshot files, ascending. */
   #offsets: number[] = [];
-  /** During recovery: the state covers everything before this offset. */
+  /** During recovery, the state reflects all batches below this offset. */
   #position = 0;
   /** Snapshots that were taken but not written yet. */
   #pending: { readonly offset: number; readonly content: Uint8Array }[] = [];
@@ -103,8 +103,8 @@ export class ProducerStateStore {
   }
 
   /**
-   * Removes the snapshots of deleted segments. The newest one is always kept, because the state outlives the records
-   * (row 41).
+   * Removes the snapshots of deleted segments. The newest snapshot is always kept, because the state outlives the
+   * records (row 41).
    */
   async removeBelow(offset: number): Promise<void> {
     const kept = this.#offsets.filter((each, i) => each >= offset || i === this.#offsets.length - 1);
@@ -115,8 +115,8 @@ export class ProducerStateStore {
   }
 
   /**
-   * Removes the snapshots inside a segment that was merged from several. The one at its start is enough, and the newest
-   * one is always kept.
+   * Removes the snapshots inside a segment that was merged from several segments. The snapshot at its start is
+   * sufficient, and the newest snapshot is always kept.
    */
   async removeBetween(after: number, before: number): Promise<void> {
     const newest = this.#offsets.at(-1);
@@ -126,9 +126,9 @@ export class ProducerStateStore {
   }
 
   /**
-   * Called before compaction removes markers below `offset`. With a snapshot from before a marker, its transaction
-   * would stay open for ever, so the snapshots below `offset` are removed. Returns false when the disk has no room for
-   * a newer one: then the markers must stay.
+   * Called before compaction removes transaction markers below `offset`. Removes the snapshots below `offset`, because
+   * a transaction would stay open forever if the state were rebuilt from a snapshot that precedes its removed marker.
+   * Returns false if the disk has no space for a newer snapshot. The markers must then be retained.
    */
   async forgetBefore(offset: number, logEndOffset: number): Promise<boolean> {
     if ((this.#offsets.at(-1) ?? -1) < offset) {
@@ -143,8 +143,8 @@ export class ProducerStateStore {
   }
 
   /**
-   * Rebuilds the state at the log end, from the newest readable snapshot and the batches after it. Stops at damage and
-   * returns it: the log must not be led then.
+   * Rebuilds the state at the log end from the newest readable snapshot and the batches after it. Stops at the first
+   * damage and returns it. The replica must not become leader in that case.
    */
   async rebuild(segments: readonly Segment[], logEndOffset: number, clock: Clock): Promise<LogDamage | undefined> {
     const from = await this.#loadNewest(this.state);
@@ -158,8 +158,9 @@ export class ProducerStateStore {
   }
 
   /**
-   * The transactions whose ABORT marker is in `segment`, from the batches. They may begin in earlier segments, so this
-   * starts with the newest snapshot before the segment. With `damage`, some may be missing.
+   * Reads the batches to find the transactions whose ABORT marker is in `segment`. These transactions may begin in
+   * earlier segments, so the scan starts at the newest snapshot before the segment. If the result has `damage`, some
+   * transactions may be missing.
    */
   async abortedIn(
     segment: Segment,

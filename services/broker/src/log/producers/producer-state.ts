@@ -16,36 +16,39 @@ import type { AbortedTransaction } from '../log-types.ts';
 import { type Decided, UndecidedTransactions } from '../transactions/last-stable-offset.ts';
 import { type VerificationGuard, Verifications } from '../transactions/verifications.ts';
 
-/** Runs that are remembered per producer. Kafka remembers five batches; every run has at least one. */
+/** The number of runs retained per producer. Kafka retains five batches, and every run has at least one batch. */
 export const runsPerProducerMax = 5;
 /**
- * Most records in a run. Five full runs have less than half of all sequence numbers, so that older and newer ones can
- * be distinguished.
+ * The maximum number of records in a run. Five full runs span less than half of all sequence numbers, so older and
+ * newer sequence numbers can be distinguished.
  */
 const runRecordsMax = 2 ** 27;
-/** Most producers of one partition. Above it, those that were inactive longest are forgotten completely. */
+/** The maximum number of producers per partition. Above this limit, the least recently active producers are evicted. */
 export const producersMax = 100_000;
-/** Number of expired producers whose epoch and last sequence number are still remembered (row 40). */
+/** The number of expired producers whose epoch and last sequence number are retained (row 40). */
 export const expiredProducersMax = 1_000;
 
-/** Batches of one producer that follow each other without a gap, in sequence numbers and in offsets. */
+/** Batches of one producer that are contiguous in both sequence numbers and offsets. */
 export interface SequenceRun {
   readonly firstSequence: number;
   readonly recordsCount: number;
   readonly baseOffset: number;
 }
 
-/** The state of one producer. `runs` has the oldest first; it is empty when the state expired. */
+/** The state of one producer. `runs` is ordered oldest first, and is empty if the state has expired. */
 export interface ProducerEntry {
   readonly producerId: number;
   readonly epoch: number;
   readonly lastSequence: number;
-  /** Wall clock time of its last append on this broker, because records may have any timestamp. */
+  /**
+   * The wall clock time of the producer's last append on this broker. Record timestamps are not used, because they can
+   * be arbitrary.
+   */
   readonly lastActiveMs: number;
   readonly runs: readonly SequenceRun[];
-  /** The highest coordinator epoch of its markers; -1 without a marker. */
+  /** The highest coordinator epoch in the producer's transaction markers, or -1 if it has none. */
   readonly coordinatorEpoch: number;
-  /** Where its open transaction begins in this log; -1 without one. */
+  /** The first offset of the producer's open transaction in this log, or -1 if there is none. */
   readonly transactionStart: number;
 }
 
@@ -57,13 +60,16 @@ export interface MarkerRequest extends TransactionMarker {
 
 export type MarkerVerdict =
   | 'written'
-  /** A newer producer or transaction was here: the marker is a late copy, or its coordinator is behind. */
+  /**
+   * The log has a newer producer epoch or transaction. The marker is a delayed duplicate, or its coordinator has stale
+   * state.
+   */
   | 'invalid-producer-epoch'
-  /** A later coordinator has already ended a transaction of this producer here. */
+  /** A newer coordinator has already ended a transaction of this producer in this partition. */
   | 'coordinator-fenced';
 
 export type ProducerRefusal =
-  /** The sequence number is neither the next one nor an earlier one: batches are missing in between. */
+  /** The sequence number is higher than the next expected number, so batches are missing. */
   | 'out-of-order-sequence'
   /** The producer has already written with a newer epoch. */
   | 'invalid-producer-epoch'
@@ -72,8 +78,8 @@ export type ProducerRefusal =
   /** Sequence number or epoch is missing, or the batches have different producers. */
   | 'invalid-producer-fields'
   /**
-   * The first batch of a transaction was not verified, or the open transaction of the producer must end first: it is of
-   * an earlier epoch, or the batch is not transactional.
+   * The first batch of a transaction was not verified. Alternatively, the producer's open transaction must end first,
+   * because it has an earlier epoch or because the batch is not transactional.
    */
   | 'invalid-transaction-state';
 
@@ -81,8 +87,9 @@ export type ProducerVerdict =
   /** None of the batches is in the log, or they have no producer id. */
   | { readonly kind: 'new' }
   /**
-   * Some or all batches are in the log already. `baseOffsets` has the offset of each of them, -1 when it is no longer
-   * known (row 42). The batches from position `newFrom` on are new; there are none when it is the end.
+   * Some or all batches are already in the log. `baseOffsets` has the offset of each duplicate, or -1 if the offset is
+   * no longer known (row 42). The batches from byte position `newFrom` onwards are new. If all batches are duplicates,
+   * `newFrom` is the end of the records.
    */
   | {
       readonly kind: 'duplicate';
@@ -103,8 +110,8 @@ interface Producer {
   lastActiveMs: number;
   runs: { firstSequence: number; recordsCount: number; baseOffset: number }[];
   /**
-   * The runs are everything that the producer has written here in this epoch. Earlier sequence numbers were never
-   * written and must not be taken for duplicates.
+   * Whether the runs cover everything that the producer has written to this partition in this epoch. If so, earlier
+   * sequence numbers were never written and must not be treated as duplicates.
    */
   hasAllRuns: boolean;
   coordinatorEpoch: number;
@@ -112,14 +119,15 @@ interface Producer {
 }
 
 /**
- * The sequence numbers that each idempotent producer has written to a partition, with their offsets (KIP-98). Pure.
+ * The sequence numbers that each idempotent producer has written to a partition, with their offsets (KIP-98). This
+ * class performs no I/O.
  *
- * The state is a function of the log: leader and follower call `appended` for their appends, recovery calls `learn` for
- * the batches that it reads. Only a leader first calls `check`. State expires by time. It does not change when
- * retention deletes records (row 41).
+ * The state is a function of the log. Leaders and followers call `appended` for their appends, and recovery calls
+ * `learn` for the batches that it reads. Only a leader calls `check` first. State expires by time, and does not change
+ * when retention deletes records (row 41).
  *
- * Kafka remembers the last five batches of a producer. Naru remembers the last five runs of adjacent batches, because a
- * request can have many batches of a partition, and all of them may be sent again.
+ * Kafka retains the last five batches of a producer. Naru retains the last five runs of adjacent batches, because one
+ * request can have many batches for a partition, and all of them may be retried.
  *
  * The open transaction of a producer begins with its first transactional batch and ends with its next marker.
  */
@@ -133,9 +141,9 @@ export class ProducerState {
   }
 
   /**
-   * Checks whether the leader can append these validated batches; the new ones are appended all or not at all. They
-   * belong to one producer or have no producer id, because a request comes from one producer. `guard` is what
-   * `prepareVerification` returned for them.
+   * Checks whether the leader can append these validated batches. Either all new batches are appended or none. The
+   * batches belong to one producer or have no producer id, because a request comes from one producer. `guard` is the
+   * result of `prepareVerification` for these batches.
    */
   check(records: Uint8Array, guard?: VerificationGuard): ProducerVerdict {
     const verdict = this.#checkSequence(records);
@@ -144,8 +152,9 @@ export class ProducerState {
   }
 
   /**
-   * Called before an append. Returns a guard if the batches begin a transaction here: the coordinator must then confirm
-   * that the partition belongs to it, and the guard is given to the append. Undefined: append them at once.
+   * Called before an append. Returns a guard if the batches begin a transaction in this partition. The coordinator must
+   * then confirm that the partition belongs to the transaction, and the caller passes the guard to the append. Returns
+   * undefined if the batches can be appended immediately.
    */
   prepareVerification(records: Uint8Array, nowMs: number): VerificationGuard | undefined {
     const id = readInt64(records, batchLayout.producerId);
@@ -177,13 +186,15 @@ export class ProducerState {
     return this.#producers.get(producerId)?.coordinatorEpoch ?? none;
   }
 
-  /** The sequence number that continues what the producer has written in this epoch. */
+  /** Returns the next sequence number that is expected from the producer in this epoch. */
   nextSequence(producerId: number, epoch: number): number {
     const known = this.#producers.get(producerId);
     return known?.epoch === epoch ? sequenceAfter(known.lastSequence, 1) : 0;
   }
 
-  /** Called when the leadership begins: answers to what an earlier leader asked are void. */
+  /**
+   * Called when the replica becomes leader. Invalidates verifications that were started under an earlier leadership.
+   */
   forgetVerifications(): void {
     this.#verifications.clear();
   }
@@ -257,26 +268,26 @@ export class ProducerState {
   }
 
   /**
-   * Lets an unknown producer continue with these batches. Whatever it wrote before them, it did not write here
-   * (KIP-360). Earlier sequence numbers are refused from now on.
+   * Allows an unknown producer to continue with these batches, on the premise that its earlier batches were not written
+   * to this log (KIP-360). Earlier sequence numbers are rejected from now on.
    */
   acceptUnknown(records: Uint8Array): void {
     const producerId = readInt64(records, batchLayout.producerId);
     if (this.#producers.has(producerId)) return;
     const epoch = readInt16(records, batchLayout.producerEpoch);
     const lastSequence = sequenceAfter(readInt32(records, batchLayout.baseSequence), -1);
-    // Its next append sets the time.
+    // The producer's next append sets the time.
     this.#add(producerId, { ...newProducer(epoch, 0), lastSequence });
   }
 
   /**
-   * Adds batches that are in the log now, with their offsets. They are not checked: the log is right. Returns the
-   * transactions that they abort.
+   * Updates the state with batches that have been appended and have their offsets. The batches are not checked, because
+   * the log is authoritative. Returns the transactions that they abort.
    */
   appended(records: Uint8Array, nowMs: number): readonly AbortedTransaction[] {
     let aborted = nothingAborted;
     for (let at = 0; at < records.length; at += batchSizeAt(records, at) as number) {
-      // The sign of the producer id: most batches have none.
+      // Checks the sign bit of the producer id, because most batches have no producer id.
       if ((records[at + batchLayout.producerId] as number) & 0x80) continue;
       if (((records[at + batchLayout.attributes + 1] as number) & attributeBits.control) === 0) {
         this.#learn(records, at, nowMs);
@@ -313,7 +324,8 @@ export class ProducerState {
   #end(marker: TransactionMarker, markerOffset: number, nowMs: number): AbortedTransaction | undefined {
     const { producerId, producerEpoch, coordinatorEpoch, outcome } = marker;
     const producer = this.#producers.get(producerId) ?? this.#add(producerId, newProducer(producerEpoch, nowMs));
-    // With an epoch for each transaction, the next one may already ask: this marker is not for it.
+    // With one epoch per transaction, the next transaction may already be in verification. This marker does not apply
+    // to it.
     const isOfEarlierEpoch = producer.transactionStart !== none && producerEpoch > producer.epoch;
     if (producerEpoch > producer.epoch) {
       // The new epoch begins with sequence number 0.
@@ -331,9 +343,9 @@ export class ProducerState {
   }
 
   /**
-   * Removes the runs of producers that were inactive for `expirationMs` (`producer.id.expiration.ms`). Epoch and last
-   * sequence number are kept, so that the producer can continue. An open transaction keeps everything: its marker may
-   * still come.
+   * Removes the runs of producers that have been inactive for `expirationMs` (`producer.id.expiration.ms`), whether or
+   * not their records were deleted (row 41). The epoch and last sequence number are kept, so that the producer can
+   * continue. A producer with an open transaction does not expire, because its marker may still arrive.
    */
   expire(nowMs: number, expirationMs: number): void {
     this.#verifications.expire(nowMs, expirationMs);
@@ -383,7 +395,7 @@ export class ProducerState {
     return producer;
   }
 
-  /** Removes a tenth at once, so that the cost is shared by the next new producers. */
+  /** Evicts a tenth of the producers in one step, which amortizes the cost over the next new producers. */
   #removeInactive(): void {
     const idle = [...this.#producers].filter(([, { transactionStart }]) => transactionStart === none);
     const bySilence = idle.sort(([, a], [, b]) => a.lastActiveMs - b.lastActiveMs);
@@ -434,8 +446,8 @@ function refused(kind: ProducerRefusal): ProducerVerdict {
 }
 
 /**
- * Whether all of these records were written before. Sequence numbers wrap around, so the distance to the last one
- * decides.
+ * Whether all of these records were written before. Sequence numbers wrap around, so the check uses the distance from
+ * the last sequence number.
  */
 function wasWritten(producer: Producer, sequence: number, recordsCount: number): boolean {
   if (producer.lastSequence < 0) return false;
@@ -447,8 +459,8 @@ function wasWritten(producer: Producer, sequence: number, recordsCount: number):
 }
 
 /**
- * The offset of these records; -1 when they are older than the remembered runs. The newest run that has the first
- * record must have all of them.
+ * Returns the offset of these records, or -1 if they are older than the retained runs. The newest run that contains the
+ * first record must contain all of them.
  */
 function offsetOf(producer: Producer, sequence: number, recordsCount: number): number {
   for (let i = producer.runs.length - 1; i >= 0; i--) {

@@ -11,7 +11,7 @@ class Partition {
   readonly state = new ProducerState();
   endOffset = 0;
 
-  /** The leader's way of an append: asks the coordinator if it must, which says yes. */
+  /** Appends as a leader does. If verification is required, the coordinator confirms. */
   send(fields: Partial<Parameters<typeof transactionalBatch>[0]> = {}): unknown {
     const records = transactionalBatch({ producerId: 7, ...fields });
     const verdict = this.state.check(records, this.state.prepareVerification(records, 0));

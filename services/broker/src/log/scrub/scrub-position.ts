@@ -12,15 +12,15 @@ export function nameOf({ topic, partition }: PartitionLog): string {
 }
 
 /**
- * How far the current pass has come. A pass takes the logs in the order of their names, so one name and one offset
- * describe it. The checkpoint only saves work after a restart: without it, the pass begins again.
+ * The progress of the current pass. A pass visits the logs in name order, so one name and one offset describe its
+ * position. The checkpoint only saves work after a restart. If it is missing, the pass starts from the beginning.
  */
 export class ScrubPosition {
   readonly #checkpoint: OffsetCheckpoint;
   readonly #logger: Logger;
   #name = '';
   #offset = 0;
-  /** What the checkpoint should say; undefined when it says so already. */
+  /** The content to write to the checkpoint, or undefined if the checkpoint is up to date. */
   #unsaved: (readonly [topic: string, partition: number, offset: number])[] | undefined;
   #isSavedEmpty = true;
 
@@ -40,7 +40,7 @@ export class ScrubPosition {
     this.#logger.warn({ file: this.#checkpoint.path }, 'ignored an unreadable checkpoint; scrubbing starts over');
   }
 
-  /** The logs that the pass has not finished, in its order. */
+  /** Returns the logs that the pass has not finished, in the order in which it visits them. */
   remainingLogs(logs: Iterable<PartitionLog>): PartitionLog[] {
     const named = [...logs].map((log) => ({ log, name: nameOf(log) })).filter(({ name }) => name >= this.#name);
     return named.sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ log }) => log);

@@ -7,18 +7,23 @@ import { nameOf, ScrubPosition } from './scrub-position.ts';
 import { checkSegment } from './segment-check.ts';
 import { watchSegment } from './segment-watch.ts';
 
-/** The longest sleep, milliseconds. After it, changed settings apply and postponed repairs are considered again. */
+/**
+ * The longest sleep, in milliseconds. After each sleep, changed settings take effect and postponed repairs are
+ * reconsidered.
+ */
 const tickMs = 1_000;
-/** Shorter pauses are added up, because a timer costs more than they save. */
+/** Shorter delays are accumulated, because the overhead of a timer would outweigh them. */
 const pauseMsMin = 10;
 /** A broker that has just started needs its disk to catch up. */
 const startDelayMs = 60_000;
 const checkpointIntervalMs = 10_000;
-/** Small batches and small files cost more CPU time than their bytes say, so they count as at least this many. */
+/**
+ * Small batches and small files cost more CPU time than their size suggests, so they count as at least this many bytes.
+ */
 const batchCostBytes = 1_024;
 const fileCostBytes = 16_384;
 
-/** Read whenever they are needed, because they can change at run time. */
+/** These settings are read on every use, because they can change at run time. */
 export interface ScrubSettings {
   /** `log.scrub.enable`. */
   readonly isEnabled: boolean;
@@ -35,7 +40,7 @@ export interface ScrubberOptions {
   readonly directory: string;
   readonly settings: ScrubSettings;
   readonly logs: () => Iterable<PartitionLog>;
-  /** Whether the partition stays in service while this replica is fetched again. */
+  /** Whether the partition remains available while this replica is fetched again. */
   readonly canBeRepaired: (log: PartitionLog) => boolean;
 }
 
@@ -43,7 +48,7 @@ export interface ScrubCounts {
   passes: number;
   readBytes: number;
   corruptSegments: number;
-  /** Wall clock time at which the last pass ended; undefined before the first one has. */
+  /** The wall clock time at which the last pass completed, or undefined if no pass has completed yet. */
   lastPassEndMs: number | undefined;
 }
 
@@ -54,13 +59,14 @@ interface Finding {
   readonly isCurrent: () => boolean;
 }
 
-/** Ends the check of a segment that the log has changed. */
+/** Aborts the check of a segment that the log has changed. */
 class SegmentChanged extends Error {}
 
 /**
  * Reads all segments of a broker in the background, so that corruption is found while other replicas still have the
- * records (row 72). A finding marks the log as damaged, which takes the replica out of service and repairs it. While
- * the partition cannot spare the replica, the finding is only reported: reads check every batch that they serve.
+ * records (row 72). A finding marks the log as damaged, which takes the replica offline and repairs it. While the
+ * partition depends on this replica, the finding is only reported. That is safe because reads check every batch that
+ * they serve.
  */
 export class Scrubber {
   readonly counts: ScrubCounts = { passes: 0, readBytes: 0, corruptSegments: 0, lastPassEndMs: undefined };
@@ -69,7 +75,7 @@ export class Scrubber {
   readonly #findings = new Map<PartitionLog, Finding>();
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>;
-  /** Work that the throttle has not yet paused for. */
+  /** The bytes processed since the throttle last delayed the scrubber. */
   #unpaidBytes = 0;
   #savedAtMs = 0;
   #attendedAtMs = 0;
@@ -146,7 +152,7 @@ export class Scrubber {
         },
       });
       if (damage !== undefined) return isCurrent() ? { segment, damage, isCurrent } : undefined;
-      // An operator has restored the file, or the disk reads it again.
+      // An operator has restored the file, or the disk can read it again.
       if (this.#findings.get(log)?.segment === segment) this.#findings.delete(log);
       return undefined;
     } catch (error) {

@@ -4,29 +4,31 @@ import type { LogDamage } from '../log-types.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 
-/** Bytes of one read. They bound the memory of a check, and its work in one turn of the event loop. */
+/** The size of one read. It limits the memory of a check, and the work done in one turn of the event loop. */
 const chunkBytes = 256 * 1024;
 
 export interface SegmentCheckOptions {
-  /** The leader epoch that the log knows for an offset; -1 when it knows none. */
+  /** Returns the leader epoch of an offset, or -1 if it is unknown. */
   readonly epochOf: (offset: number) => number;
-  /** Awaited after every read, with the work since the previous call. It throttles the check, or throws to end it. */
+  /**
+   * Awaited after every read, with the work done since the previous call. Throttles the check, or throws to abort it.
+   */
   readonly pace: (bytes: number, batches: number) => Promise<void>;
 }
 
 /**
- * Compares the file of a segment with what the log knows about it, up to the size that the segment has now. Returns the
- * first difference. The file is opened by its name, because the log's own descriptor would still read a file that was
- * deleted or replaced. The result means nothing if the log changes the segment meanwhile: the caller must check that.
- * Throws `DiskError` for errors that say nothing about this file.
+ * Compares a segment file with the log's in-memory state, up to the current size of the segment, and returns the first
+ * difference. The file is opened by name, because the log's own descriptor would still read a file that was deleted or
+ * replaced. The result is invalid if the log changes the segment during the check, which the caller must detect. Throws
+ * `DiskError` for errors that are not specific to this file.
  */
 export function checkSegment(segment: Segment, options: SegmentCheckOptions): Promise<LogDamage | undefined> {
   return new SegmentCheck(segment, options).run();
 }
 
 /**
- * Unlike `scanBatches`, this never holds a whole batch: a corrupt length must not make a serving broker read and
- * checksum hundreds of megabytes at once.
+ * Unlike `scanBatches`, this class never holds a whole batch in memory. A corrupt length must not make a running broker
+ * read and checksum hundreds of megabytes in one step.
  */
 class SegmentCheck {
   readonly #segment: Segment;
@@ -77,7 +79,7 @@ class SegmentCheck {
     return `the segment ends at offset ${this.#offset} instead of ${this.#endOffset}`;
   }
 
-  /** Moves past the next batch, or returns what is wrong with it. */
+  /** Advances past the next batch, or returns the reason why the batch is invalid. */
   async #checkBatch(file: DiskFile): Promise<string | undefined> {
     const header = await this.#bytesAt(file, this.#position, batchHeaderBytes);
     if (header.length < batchHeaderBytes) return this.#endsEarly(file);
@@ -112,7 +114,7 @@ class SegmentCheck {
   async #bytesAt(file: DiskFile, position: number, bytesMin: number): Promise<Uint8Array> {
     if (position + bytesMin > this.#chunkPosition + this.#chunk.length) {
       const read = (): Promise<Uint8Array> => file.read(position, Math.min(chunkBytes, this.#sizeBytes - position));
-      // One failed read may be transient. A second one is taken for a bad sector.
+      // One failed read may be transient. A second failure is treated as a bad sector.
       this.#chunk = await read().catch(read);
       this.#chunkPosition = position;
       await this.#options.pace(this.#chunk.length, this.#unpacedBatches);

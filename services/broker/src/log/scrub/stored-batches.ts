@@ -4,7 +4,7 @@ import { logSuffix, type Segment } from '../segment/segment.ts';
 import { readBatches } from '../segment/segment-reader.ts';
 import { watchSegment } from './segment-watch.ts';
 
-/** What a replica has on its disk from an offset on. */
+/** The batches that a replica has on disk, starting at a given offset. */
 export interface StoredBatches {
   readonly records: readonly Uint8Array[];
   /** The offset at which the next read continues. After corruption, the end of the segment. */
@@ -14,9 +14,9 @@ export interface StoredBatches {
 }
 
 /**
- * Reads batches for a comparison of replicas. Unlike `PartitionLog.read`, it never uses the batches in memory, and
- * corruption does not take the replica out of service. Returns no batches while the log is changing the segment. Throws
- * `DiskError` for errors that say nothing about the file.
+ * Reads batches for a comparison of replicas. Unlike `PartitionLog.read`, this function bypasses the in-memory cache,
+ * and corruption does not take the replica offline. Returns no batches while the log is changing the segment. Throws
+ * `DiskError` for errors that are not specific to the file.
  */
 export async function readStoredBatches(
   log: PartitionLog,

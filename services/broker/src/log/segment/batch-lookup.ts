@@ -3,8 +3,8 @@ import { ignoreFullDisk } from '../files/checkpoint-file.ts';
 import { headerAt, type Segment } from './segment.ts';
 
 /**
- * Header of the last batch in the segment that ends before `offset`; undefined when there is none, `unreadable` when a
- * header on the way is invalid.
+ * Returns the header of the last batch in the segment that ends before `offset`. Returns undefined if there is no such
+ * batch, and `unreadable` if the search encounters an invalid header.
  */
 export async function batchBefore(segment: Segment, offset: number): Promise<BatchHeader | 'unreadable' | undefined> {
   const file = await segment.file();
@@ -22,8 +22,8 @@ export async function batchBefore(segment: Segment, offset: number): Promise<Bat
 
 /**
  * Checks the largest timestamp of a closed segment, which comes from the time index, a file without a checksum. The
- * batch at the offset in the index and the last batch of the segment must confirm it; otherwise the indexes are rebuilt
- * from all batches (row 64). Returns false if they were rebuilt.
+ * indexed batch and the last batch of the segment must confirm the timestamp. Otherwise the indexes are rebuilt from
+ * all batches (row 64), and the function returns false.
  */
 export async function confirmLargestTimestamp(segment: Segment): Promise<boolean> {
   const { maxTimestampMs, maxTimestampOffset } = await segment.content();

@@ -1,7 +1,7 @@
 import { type BatchHeader, batchHeaderBytes, batchSizeAt, readBatchHeader, validateBatch } from '@naru/record';
 import type { DiskFile } from '@naru/runtime';
 
-/** Bytes that a scan reads at once. */
+/** The size of one read during a scan. */
 const chunkBytes = 1024 * 1024;
 /** No stored batch is larger. A larger length is corrupt and must not make a read reserve memory. */
 export const storedBatchBytesMax = 512 * 1024 * 1024;
@@ -47,9 +47,9 @@ class FileWindow {
 }
 
 /**
- * Reads the batches of a file from `position` on, where no batch may start below `offset`, and checks each one
- * completely: length, CRC and consecutive offsets, with gaps only if compaction may have made some (L1, L4). Stops at
- * the first invalid batch, and when `visit` returns a reason.
+ * Reads the batches of a file from `position` onwards, none of which may start below `offset`. Checks the length and
+ * CRC of each batch, and that offsets are consecutive, except where compaction may have left gaps (L1, L4). Stops at
+ * the first invalid batch, or when `visit` returns a reason.
  */
 export async function scanBatches(
   file: DiskFile,

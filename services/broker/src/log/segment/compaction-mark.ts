@@ -2,7 +2,10 @@ import type { Disk, DiskFile } from '@naru/runtime';
 import { decodeCheckedJson, encodeCheckedJson } from '../files/checked-json.ts';
 import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
 
-/** Naru's own marker file: compaction removed batches from this log, so offsets may be missing between two batches. */
+/**
+ * A marker file, specific to Naru, which records that compaction has removed batches from this log, so that there may
+ * be gaps between batches.
+ */
 export const compactionMarkFile = 'compacted';
 
 /** Identifies one version of a closed segment. */
@@ -12,11 +15,11 @@ export interface SegmentExtent {
   readonly sizeBytes: number;
 }
 
-/** Describes a cleaned segment, or a segment as it was after the last gap from a leader was appended to it. */
+/** Describes a cleaned segment, or the state of a segment after a follower last appended batches with a gap. */
 export interface SegmentRecord extends SegmentExtent {
   /** See `OffsetCheck`. */
   readonly offsetsSum: number;
-  /** What the cleaner has left. A file with more is an older version. */
+  /** The number of records that the cleaner retained. A file with more records is an older version. */
   readonly recordsCount?: number;
   readonly abortsCount?: number;
 }
@@ -29,22 +32,22 @@ interface Content {
   segments: readonly SegmentRecord[];
 }
 
-/** What the data directory knows about the compaction of a log. */
+/** Information about the compaction of a log that is stored outside its partition directory. */
 export interface CompactionEvidence {
   /** The copy of `removedBelow` in the manifest. If it is defined, the log was compacted. */
   readonly removedBelow: number | undefined;
-  /** No cleaner has passed this offset, as far as the checkpoints show. */
+  /** According to the checkpoints, no cleaner has passed this offset. */
   readonly committedOffset: number;
 }
 
 /**
- * Whether offsets may be missing between the batches of a log, and what compaction has removed. The CRC of a batch does
- * not cover its base offset. In a log without the marker, a corrupt base offset is detected because offsets must be
- * consecutive (L1). This must stay so for every log that was never compacted.
+ * Records whether a log may have gaps between its batches, and which records compaction has removed. The CRC of a batch
+ * does not cover its base offset. In a log without the marker file, a corrupt base offset is detected because offsets
+ * must be consecutive (L1). This check must remain in force for every log that was never compacted.
  *
- * The marker is set before the first gap is written. If a power loss keeps a gap and loses the marker, the log looks
- * damaged. That is safe, and possible only before the marker is durable, when nothing after the gap was acknowledged
- * yet. Earlier releases leave the file empty and ignore its content.
+ * The marker file is created before the first gap is written. If a power loss keeps a gap but loses the file, the log
+ * looks damaged. That is safe, and can happen only before the file is durable, when no record after the gap has been
+ * acknowledged. Earlier releases leave the file empty and ignore its content.
  */
 export class CompactionMark {
   readonly #disk: Disk;
@@ -68,7 +71,7 @@ export class CompactionMark {
     const mark = new CompactionMark(disk, directory, content);
     mark.#isSet = bytes !== undefined || evidence.removedBelow !== undefined;
     if (mark.#isSet && stored === undefined) {
-      // Without a record of the compaction, the worst case counts.
+      // Without a record of the compaction, the worst case is assumed.
       content.removedBelow = evidence.removedBelow ?? evidence.committedOffset;
       content.gapsBelow = Number.MAX_SAFE_INTEGER;
       mark.#change = 'optional';
@@ -100,7 +103,9 @@ export class CompactionMark {
     return this.#content.gapsBelow;
   }
 
-  /** Creates the file in the page cache, where it survives the process. Durable after `persist`. Throws `DiskError`. */
+  /**
+   * Creates the file in the page cache, where it survives a process crash. Durable after `persist`. Throws `DiskError`.
+   */
   setNow(): void {
     if (this.#isSet) return;
     const file = this.#disk.openNow(pathIn(this.#directory), { create: true });
@@ -137,7 +142,10 @@ export class CompactionMark {
     this.#noteOptionalChange();
   }
 
-  /** Called after recovery and after a truncation, with all segments. Forgets what the log no longer has. */
+  /**
+   * Called with all segments after recovery and after a truncation. Discards information about data that is no longer
+   * in the log.
+   */
   fitTo(current: readonly SegmentExtent[], logEndOffset: number): void {
     const content = this.#content;
     const ends = new Map(current.map(({ baseOffset, nextOffset }) => [baseOffset, nextOffset]));

@@ -5,9 +5,9 @@ import type { Segment } from './segment.ts';
 import { addToOffsetsSum } from './segment-content.ts';
 
 /**
- * Checks the base offsets of a segment, which no CRC covers. Where gaps are allowed, a single batch does not show that
- * its offset is corrupt. All batches of the segment do: they overlap, or their offsets do not have the sum that the
- * compaction mark has recorded (row 68).
+ * Checks the base offsets of a segment, which no CRC covers. If gaps are allowed, a corrupt offset cannot be detected
+ * from a single batch. It can be detected from all batches of the segment, because they then overlap or the sum of
+ * their offsets differs from the sum in the `CompactionMark` (row 68).
  */
 export class OffsetCheck {
   readonly #segment: Segment;
@@ -22,7 +22,10 @@ export class OffsetCheck {
     this.#recorded = segment.place.mark.recordOf(segment.baseOffset);
   }
 
-  /** Must be called for all batches from the first one on. Returns why this batch or an earlier one is corrupt. */
+  /**
+   * Must be called for every batch, starting with the first. Returns the reason why this batch or an earlier batch is
+   * corrupt.
+   */
   visit({
     baseOffset,
     lastOffset,

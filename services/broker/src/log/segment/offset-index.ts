@@ -4,10 +4,10 @@ export const offsetIndexEntryBytes = 8;
 const entriesAtFirst = 64;
 
 /**
- * Maps offsets to positions in the segment's file. Has one entry per `index.interval.bytes`, with the last offset of a
- * batch and the position where the batch starts, as in Kafka. The index is in memory while it is used. It is written to
- * its file when the segment is sealed or the log is closed, because recovery reads the end of an unsealed segment
- * anyway, and an append then costs one write instead of three.
+ * Maps offsets to positions in the segment file. As in Kafka, there is one entry per `index.interval.bytes`, which
+ * holds the last offset of a batch and the position where the batch starts. The index is kept in memory while it is in
+ * use, and is written only when the segment is sealed or the log is closed. Recovery scans the end of an unsealed
+ * segment anyway, so an append costs one write instead of three.
  */
 export class OffsetIndex {
   readonly baseOffset: number;
@@ -43,7 +43,10 @@ export class OffsetIndex {
     this.#count++;
   }
 
-  /** Position of a batch that starts at or below `offset`: from the last entry that is not above `offset`, or 0. */
+  /**
+   * Returns the position of a batch that starts at or below `offset`: the position in the last entry that is not above
+   * `offset`, or 0.
+   */
   positionFor(offset: number): number {
     const below = this.#countUpTo(offset);
     return below === 0 ? 0 : (this.#entries[below * 2 - 1] as number);

@@ -5,9 +5,9 @@ import { offsetIndexEntryBytes } from './offset-index.ts';
 import { indexSuffix, logSuffix, type Segment } from './segment.ts';
 
 /**
- * Checks that a closed segment which recovery does not scan ends where the next one starts. Otherwise the file was cut,
- * or the segments after it are missing (row 68). Reads only the batches from the last index entry on, unless the index
- * is unusable. Throws `DiskError`.
+ * Checks that a closed segment that recovery does not scan ends where the next segment starts. If it does not, the file
+ * was truncated or the following segments are missing (row 68). Reads only the batches from the last index entry
+ * onwards, unless the index is unusable. Throws `DiskError`.
  */
 export async function findWrongEnd(segment: Segment): Promise<BadBatch | undefined> {
   const { baseOffset: offset, nextOffset, mayHaveGaps } = segment;
@@ -61,7 +61,7 @@ async function lastIndexedPosition(segment: Segment): Promise<number | undefined
   return position >= 0 && position < segment.sizeBytes ? position : undefined;
 }
 
-/** Does not use the file handle of the segment, so that a start does not leave every segment open. */
+/** Opens its own file handle, so that startup does not leave every segment open. */
 async function withFile<T>(segment: Segment, suffix: string, read: (file: DiskFile) => Promise<T>): Promise<T> {
   const file = await segment.place.disk.open(segment.path(suffix));
   try {

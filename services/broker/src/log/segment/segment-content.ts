@@ -12,7 +12,7 @@ export function addToOffsetsSum(sum: number, lastOffset: number): number {
 
 const offsetsSumModulus = 1_000_000_007;
 
-/** The indexes of a segment, with the counters that decide on their next entries. */
+/** The indexes of a segment, with the counters that determine their next entries. */
 export class SegmentContent {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
@@ -56,9 +56,9 @@ export class SegmentContent {
     if (this.offsetsSum !== undefined) this.offsetsSum = addToOffsetsSum(this.offsetsSum, batch.lastOffset);
   }
 
-  /** For batches that the loaded indexes already contain. */
+  /** Called for batches that the loaded indexes already cover. */
   noteTimestamp(batch: IndexedBatch): void {
-    // Compaction leaves batches without records, so no record has their timestamp.
+    // Compaction can leave empty batches, whose timestamp belongs to no record.
     if (batch.maxTimestampMs <= this.maxTimestampMs || batch.recordsCount === 0) return;
     this.maxTimestampMs = batch.maxTimestampMs;
     this.maxTimestampOffset = batch.lastOffset;

@@ -14,13 +14,13 @@ export interface SegmentListOptions {
 }
 
 /**
- * The segments of a log in the order of their offsets. The last one is the active segment, which is appended to. The
- * list is empty only during a change.
+ * The segments of a log, ordered by offset. The last segment is the active segment, which receives appends. The list is
+ * empty only during a change.
  */
 export class SegmentList {
   readonly #options: SegmentListOptions;
   readonly #segments: Segment[];
-  /** File names in the directory changed since its last sync. */
+  /** Whether file names in the directory have changed since the directory was last synced. */
   #isDirectoryDirty = true;
   /** Deleted segments whose files are kept for readers, with the timer that removes them. */
   readonly #removals = new Map<Segment, Timer>();
@@ -52,7 +52,7 @@ export class SegmentList {
     return this.#segments[this.#indexOf(offset)] as Segment;
   }
 
-  /** The segment that contains `offset`, and all after it. */
+  /** Returns the segment that contains `offset` and all later segments. */
   from(offset: number): readonly Segment[] {
     return this.#segments.slice(Math.max(0, this.#indexOf(offset)));
   }
@@ -68,7 +68,7 @@ export class SegmentList {
     return low - 1;
   }
 
-  /** Starts a new active segment at `baseOffset`. The next sync seals the previous one. Throws `DiskError`. */
+  /** Starts a new active segment at `baseOffset`. The next sync seals the previous segment. Throws `DiskError`. */
   add(baseOffset: number, config: LogConfig, nowMs: number): void {
     const { disk, directory, mark } = this.#options;
     const place = { disk, directory, mark, baseOffset, indexIntervalBytes: config['index.interval.bytes'] };
@@ -108,12 +108,12 @@ export class SegmentList {
     for (const segment of this.#segments.splice(0, kept)) await this.#removeLater(segment, delayMs);
   }
 
-  /** All segments but the active one. */
+  /** Returns all segments except the active segment. */
   sealed(): readonly Segment[] {
     return this.#segments.slice(0, -1);
   }
 
-  /** Replaces segments by the cleaned segment that was made from them. The files are already in place. */
+  /** Replaces segments with the cleaned segment that was built from them. The files have already been swapped. */
   replace(old: readonly Segment[], cleaned: Segment, delayMs: number): void {
     const at = this.#segments.indexOf(old[0] as Segment);
     assert(
@@ -154,7 +154,7 @@ export class SegmentList {
     this.#removals.set(segment, timer);
   }
 
-  /** Unsynced segments are the last ones, because a sealed and synced segment does not change. */
+  /** Unsynced segments are at the end of the list, because a sealed and synced segment does not change. */
   #unsynced(): Segment[] {
     let first = this.#segments.length - 1;
     while (first > 0 && isUnsynced(this.#segments[first - 1] as Segment)) first--;
@@ -181,8 +181,8 @@ export function mustRoll(
   if (!content.hasIndexRoom(config['segment.index.bytes'])) return true;
   const firstMs = content.firstTimestampMs;
   const ageMs = firstMs >= 0 ? readInt64(records, batchLayout.maxTimestamp) - firstMs : -1;
-  // The age of the file counts if there is no timestamp, or if the first one is later than the new one: it may be in
-  // the future.
+  // The age of the file is used if there is no timestamp, or if the first timestamp is later than the new timestamp and
+  // may therefore be in the future.
   return (ageMs >= 0 ? ageMs : nowMs() - active.createdMs) > segmentAgeMaxMs(config);
 }
 

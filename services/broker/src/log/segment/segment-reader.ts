@@ -13,16 +13,16 @@ import type { DamagedBatch, FetchedBatches, LogDamage, TimestampOffset } from '.
 import { discontinuity, storedBatchBytesMax } from './batch-scan.ts';
 import { logSuffix, type Segment } from './segment.ts';
 
-/** Bytes read beyond the requested ones: the requested batch is about one index interval after the indexed one. */
+/** Extra bytes to read, because the requested batch can be about one index interval after the indexed batch. */
 const leadBytes = 8 * 1024;
-/** Smallest read, so that a consumer with tiny limits still skips many batches at once. */
+/** The minimum size of a read, so that one read skips many batches even for a consumer with tiny limits. */
 const readBytesMin = 64 * 1024;
 
 /**
- * Reads complete batches from a segment's file, starting with the one that contains `offset` (or the next one, where
- * compaction removed it), and checks every CRC before a batch is served (L4). The CRC does not cover the leader epoch
- * of a batch, and a follower would keep a wrong one forever. So with `epochOf`, the epoch is compared with the leader
- * epochs of the log. `offset` must be below the end of the segment.
+ * Reads complete batches from a segment file, starting with the batch that contains `offset`, or with the next batch if
+ * compaction has removed that offset. Checks the CRC of every batch before serving it (L4). The CRC does not cover the
+ * leader epoch, and a follower would keep a corrupt epoch permanently, so the epoch is compared with `epochOf` if that
+ * is given. `offset` must be below the end of the segment.
  */
 export async function readBatches(
   segment: Segment,
@@ -34,7 +34,8 @@ export async function readBatches(
   const { offsets } = await segment.content();
   const found = await readFrom(segment, offsets.positionFor(offset), { offset, maxBytes, upTo, epochOf });
   if (found.kind === 'batches' || offsets.isEmpty) return found;
-  // A wrong index looks like damage, but only batches can be damaged. Rebuild the index and read again.
+  // A corrupt index has the same symptoms as a corrupt batch, but does not count as damage. Rebuild the index and read
+  // again.
   await segment.rebuildIndexes();
   const { offsets: rebuilt } = await segment.content();
   return readFrom(segment, rebuilt.positionFor(offset), { offset, maxBytes, upTo, epochOf });
@@ -72,18 +73,18 @@ async function readFrom(segment: Segment, start: number, request: ReadRequest): 
     expected = skip.expected;
     if (position + skip.bytes > end)
       return damaged(segment, offset, position, 'a batch extends beyond the end of the segment');
-    // The next read covers the batch at which this one stopped, or starts after it.
+    // The next read either covers the batch at which this read stopped, or starts after that batch.
     if (skip.isWanted) neededBytes = Math.max(skip.bytes, maxBytes);
     else position += skip.bytes;
   }
 }
 
 type Skip =
-  /** The bytes have the complete batch that contains the offset, or else the next one. */
+  /** The bytes hold the complete batch that contains the offset, or else the next batch. */
   | { readonly kind: 'found'; readonly at: number }
   /**
-   * The bytes end inside the batch at `at` or inside its header. `bytes` is what is needed to read the batch or to skip
-   * it. `expected` is the base offset of the batch at which the next read starts.
+   * The bytes end inside the batch at `at` or inside its header. `bytes` is the size needed to read or skip the batch.
+   * `expected` is the base offset of the batch at which the next read starts.
    */
   | {
       readonly kind: 'more';
@@ -138,7 +139,7 @@ function offsetsAt(bytes: Uint8Array, at: number): { baseOffset: number; lastOff
   return delta < 0 || baseOffset < 0 ? undefined : { baseOffset, lastOffset: baseOffset + delta };
 }
 
-/** Checks the batches from `at` on and takes as many as fit, but always the first one (KIP-74). */
+/** Validates the batches from `at` onwards and returns as many as fit, but always the first batch (KIP-74). */
 function collect(
   segment: Segment,
   bytes: Uint8Array,
@@ -159,7 +160,7 @@ function collect(
         : (wrongEpoch(validation.header, request.epochOf) ??
           (isFirst ? undefined : discontinuity(validation.header.baseOffset, nextOffset, segment.mayHaveGaps)));
     if (reason !== undefined) {
-      // The valid batches before the corrupt one can be served. The next read finds it first.
+      // The valid batches before the corrupt batch can be served. The next read starts at the corrupt batch.
       if (!isFirst) break;
       return damaged(segment, request.offset, request.position + at, reason);
     }
@@ -207,8 +208,8 @@ export async function findTimestamp(
 }
 
 /**
- * Decodes only batches whose header announces a match. Beyond the budget, the first offset of such a batch is the
- * result: a consumer that starts there may get earlier records, but misses none.
+ * Decodes only batches whose header indicates a match. Once the budget is exhausted, returns the first offset of such a
+ * batch instead. A consumer that starts there may receive earlier records, but misses none.
  */
 function findInBatches(
   bytes: Uint8Array,
@@ -231,8 +232,8 @@ function findInBatches(
         }
       }
     } catch (error) {
-      // The client encoded the records incorrectly, they are too large, or their codec cannot be loaded here. The
-      // batch header must be enough.
+      // The client encoded the records incorrectly, they are too large, or their codec is unavailable. Fall back to the
+      // batch header.
       if (!(error instanceof RecordError)) throw error;
       const found = headerMatch(batch, timestampMs, fromOffset);
       if (found !== undefined) return found;

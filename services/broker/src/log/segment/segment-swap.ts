@@ -16,24 +16,24 @@ import {
 import { type IndexedBatch, SegmentContent } from './segment-content.ts';
 
 /**
- * How a cleaned segment replaces the segments that it was made from, as in Kafka (UnifiedLog.replaceSegments). The
- * syncs ensure that every state on disk is one of these:
+ * A cleaned segment replaces the segments that it was built from in four steps, as in Kafka
+ * (UnifiedLog.replaceSegments). The syncs ensure that the disk is always in one of these states:
  *
- *   1. `N.log.cleaned` (with its indexes) is written and synced. After a crash the old segments are still valid, and
- *      the next open removes the file.
- *   2. It is renamed to `N.log.swap`; the directory is synced. From here on the new content is valid: it is complete,
- *      and the next open finishes the remaining steps.
- *   3. The old segments are renamed to `.deleted`; the directory is synced. Only now is it certain that the old `N.log`
- *      cannot reappear.
- *   4. `N.log.swap` is renamed to `N.log`, and so are the indexes; the directory is synced.
+ * 1. `N.log.cleaned` and its indexes are written and synced. After a crash the old segments are still valid, and
+ *    recovery removes the file.
+ * 2. The file is renamed to `N.log.swap`, and the directory is synced. From now on the new content is complete and
+ *    valid, and recovery finishes the remaining steps.
+ * 3. The old segments are renamed to `.deleted`, and the directory is synced. Only now is it certain that the old
+ *    `N.log` cannot reappear.
+ * 4. `N.log.swap` is renamed to `N.log`, the indexes are renamed likewise, and the directory is synced.
  *
- * A cleaned segment ends where the next one starts: its last batch is kept, if necessary without records. So a missing
- * segment is detected in a compacted log, too (row 57).
+ * A cleaned segment ends where the next segment starts, because its last batch is always retained, if necessary without
+ * records. A missing segment is therefore detected in a compacted log too (row 57).
  */
 export const cleanedSuffix = '.cleaned';
 export const swapSuffix = '.swap';
 
-/** Bytes that are collected for one write. */
+/** The number of bytes that are buffered for one write. */
 const writeBytes = 1024 * 1024;
 
 /** A `.cleaned` segment that is being written, batch by batch. */
@@ -75,7 +75,7 @@ export class CleanedSegment {
     return this.#recordsCount;
   }
 
-  /** The bytes are collected for larger writes: they must not change before `finish` resolves. Throws `DiskError`. */
+  /** The bytes are buffered, so they must not change before `finish` resolves. Throws `DiskError`. */
   append(bytes: Uint8Array, batch: IndexedBatch): void {
     this.#content.add(batch, this.#place.indexIntervalBytes);
     this.#recordsCount += batch.recordsCount;
@@ -95,7 +95,7 @@ export class CleanedSegment {
     await this.#writeIndex(timeIndexSuffix, this.#content.times.encode());
   }
 
-  /** Steps 2 to 4. After a failure, only the next open can determine which of them happened. Throws `DiskError`. */
+  /** Performs steps 2 to 4. After a failure, only recovery can determine which steps completed. Throws `DiskError`. */
   async takePlaceOf(old: readonly Segment[]): Promise<Segment> {
     const { disk, directory, baseOffset } = this.#place;
     const last = old.at(-1) as Segment;
@@ -141,9 +141,9 @@ export class CleanedSegment {
 }
 
 /**
- * Called at an open, before the segments are listed. Finishes interrupted swaps and removes incomplete `.cleaned`
- * files; can itself be interrupted at any point. Returns true when records are lost: the log then has the damage
- * marker. Throws `DiskError`.
+ * Called during recovery, before the segments are listed. Finishes interrupted swaps and removes incomplete `.cleaned`
+ * files. It can itself be interrupted at any point. Returns true if records were lost, in which case the log has a
+ * damage marker file. Throws `DiskError`.
  */
 export async function finishSwaps(disk: Disk, directory: string, logger: Logger): Promise<boolean> {
   const names = await disk.list(directory);
@@ -194,7 +194,7 @@ async function finishSwap(disk: Disk, swap: FoundSwap, logger: Logger): Promise<
     if (old === undefined || old < baseOffset || old >= endOffset) continue;
     for (const suffix of segmentSuffixes) await disk.remove(`${directory}/${segmentName(old)}${suffix}`);
   }
-  // Also the indexes of an interrupted step 4: they are rebuilt from the batches.
+  // This includes the indexes of an interrupted step 4, which are rebuilt from the batches.
   for (const suffix of [indexSuffix, timeIndexSuffix]) {
     await disk.remove(`${directory}/${segmentName(baseOffset)}${suffix}`);
   }

@@ -24,7 +24,7 @@ export const segmentSuffixes = [logSuffix, indexSuffix, timeIndexSuffix] as cons
 
 const offsetDigits = 20;
 
-/** `00000000000000000042`: Kafka's name, without a suffix, of the segment with base offset 42. */
+/** Returns Kafka's file name for a segment, without a suffix: `00000000000000000042` for base offset 42. */
 export function segmentName(baseOffset: number): string {
   return String(baseOffset).padStart(offsetDigits, '0');
 }
@@ -44,7 +44,7 @@ export interface SegmentPlace {
   readonly mark: CompactionMark;
 }
 
-/** Returns why a batch is invalid at this place, or undefined. */
+/** Returns the reason why a batch is invalid at its position in the log, or undefined if it is valid. */
 export type BatchVisitor = (header: BatchHeader, batch: Uint8Array) => string | undefined;
 
 export interface TruncationPlan {
@@ -72,11 +72,11 @@ export class Segment {
   readonly baseOffset: number;
   /** Wall clock time of its creation, for `segment.ms` when the timestamps of the records do not show its age. */
   readonly createdMs: number;
-  /** Was appended to since the last sync. */
+  /** Whether the segment has been appended to since the last sync. */
   isDirty = false;
-  /** Is closed, but its indexes are not on disk yet. The next sync writes them. */
+  /** Whether the segment is closed but its indexes are not on disk yet. The next sync writes them. */
   needsSeal = false;
-  /** Was deleted, truncated or replaced. A read that fails because of this is retried. */
+  /** Whether the segment was deleted, truncated or replaced. A read that fails for this reason is retried. */
   isGone = false;
 
   readonly place: SegmentPlace;
@@ -89,7 +89,7 @@ export class Segment {
   #readers = 0;
   #wasUsed = true;
 
-  /** For a segment on disk. Its files are opened when they are needed. */
+  /** Represents an existing segment on disk. Its files are opened on demand. */
   constructor(
     place: SegmentPlace,
     state: { readonly nextOffset: number; readonly sizeBytes: number; readonly createdMs: number },
@@ -149,7 +149,7 @@ export class Segment {
     return this.#file;
   }
 
-  /** Writes complete batches at the end, into the page cache. Throws `DiskError`; nothing has changed then. */
+  /** Appends complete batches to the file, in the page cache. Throws `DiskError`, in which case nothing has changed. */
   write(bytes: Uint8Array): void {
     const file = this.#file;
     assert(file !== undefined, 'the active segment is open');
@@ -175,22 +175,26 @@ export class Segment {
     this.#nextOffset = content.nextOffset;
   }
 
-  /** Makes the batches durable, and the indexes of a sealed segment. Throws `DiskError`, which is final. */
+  /**
+   * Makes the batches durable, and also the indexes if the segment is sealed. Throws `DiskError`, which is a permanent
+   * failure.
+   */
   async sync(): Promise<void> {
     const file = await this.file();
     this.isDirty = false;
     await file.sync();
-    // If the disk is full, the segment stays unsealed and the next sync tries again. An open rebuilds missing indexes
-    // from the batches.
+    // If the disk is full, the segment stays unsealed and the next sync retries. Missing indexes are rebuilt from the
+    // batches when the log is opened.
     if (this.needsSeal) await ignoreFullDisk(this.writeIndexes());
   }
 
   /**
-   * Writes the visible content of the batches from `offset` on again, so that the next sync covers it. After a failed
-   * sync, the kernel treats pages as clean that are not on disk (ATC '20, row 56):
-   *   1. A sync fails and the process ends. A new process reads everything from the page cache.
-   *   2. Its sync succeeds, because no page is dirty, and it counts everything as durable.
-   *   3. The power fails, and the records are lost.
+   * Rewrites the batches from `offset` onwards with their current content, so that the next sync covers them. After a
+   * failed sync, the kernel treats pages as clean although they are not on disk (ATC '20, row 56):
+   *
+   * 1. A sync fails and the process exits. A new process reads everything from the page cache.
+   * 2. Its sync succeeds because no page is dirty, and it treats everything as durable.
+   * 3. The power fails, and the records are lost.
    */
   async rewriteFrom(offset: number): Promise<void> {
     const file = await this.file();
@@ -225,7 +229,7 @@ export class Segment {
   /** Called when a read finds that the indexes do not match the batches. */
   async rebuildIndexes(): Promise<void> {
     const { content } = await this.#scan(this.#sizeBytes, acceptAll);
-    // The scan stops at a corrupt batch. The segment still ends where it did, and the next append goes on there.
+    // The scan stops at a corrupt batch. The end of the segment does not change, and the next append continues there.
     if (content.sizeBytes < this.#sizeBytes) {
       const bytesSinceEntry = this.#sizeBytes - content.sizeBytes;
       content.resumeAt({ sizeBytes: this.#sizeBytes, nextOffset: this.#nextOffset, bytesSinceEntry });
@@ -261,8 +265,8 @@ export class Segment {
   }
 
   /**
-   * After a clean shutdown: continues from the last indexed batch, so that an open does not read the whole segment.
-   * Returns false when indexes and batches do not match; then use `rescan`.
+   * Used after a clean shutdown. Scans from the last indexed batch, so that opening the log does not read the whole
+   * segment. Returns false if the indexes do not match the batches. The caller must then use `rescan`.
    */
   async resume(visit: BatchVisitor): Promise<boolean> {
     const file = await this.file();

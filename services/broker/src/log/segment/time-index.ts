@@ -42,8 +42,8 @@ export class TimeIndex {
   }
 
   /**
-   * The offset where a search for `timestampMs` starts: the records of all earlier batches are older. It is the offset
-   * of the last entry that is not later than `timestampMs`, or the base offset.
+   * Returns the offset at which a search for `timestampMs` starts. The records of all earlier batches are older. This
+   * is the offset of the last entry that is not later than `timestampMs`, or else the base offset.
    */
   offsetFor(timestampMs: number): number {
     let low = 0;

@@ -10,7 +10,7 @@ import type { PartitionLog } from '../partition-log.ts';
 export const topicId = 'AAAAAAAAAAAAAAAAAAAAAA';
 export const dataDirectory = '/data';
 
-/** Limits that a few batches reach. */
+/** Limits that are small enough to be reached by a few batches. */
 export const smallConfig: LogConfig = {
   ...defaultLogConfig,
   'segment.bytes': 2_000,

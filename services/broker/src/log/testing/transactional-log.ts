@@ -48,7 +48,7 @@ export interface SeenRecord {
   readonly value: string;
 }
 
-/** The records that a consumer with `read_committed` takes from an answer, as Kafka's consumers do. */
+/** Returns the records that a `read_committed` consumer delivers from a fetch response, as Kafka's consumers do. */
 export function committedIn(read: FetchedBatches, from: number): SeenRecord[] {
   return recordsIn(read.records, read.aborted ?? []).filter(({ offset }) => offset >= from);
 }
@@ -73,7 +73,7 @@ interface Written {
   readonly kind: 'data' | 'plain' | TransactionMarker['outcome'];
 }
 
-/** Knows every batch that was written, and by that how each transaction ended. */
+/** Records every batch that was written, and derives the outcome of each transaction from them. */
 export class NaiveReader {
   #written: Written[] = [];
 
@@ -103,7 +103,7 @@ export class NaiveReader {
     return this.#written.filter((one) => one.kind === 'data' && this.#endOf(one) === undefined);
   }
 
-  /** What is committed among records of the log. */
+  /** Returns those of the records that are committed. */
   committed(records: readonly SeenRecord[]): SeenRecord[] {
     return records.filter(({ offset }) => {
       const batch = this.#written.findLast((one) => one.offset <= offset) as Written;

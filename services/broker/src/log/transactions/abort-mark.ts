@@ -1,7 +1,7 @@
 import type { Disk } from '@naru/runtime';
 import { segmentName } from '../segment/segment.ts';
 
-/** Naru's own: an empty marker file whose name contains an offset. */
+/** An empty marker file, specific to Naru, whose name contains an offset. */
 const abortMarkSuffix = '.firstabort';
 
 export const transactionIndexSuffix = '.txnindex';
@@ -9,17 +9,19 @@ export const transactionIndexSuffix = '.txnindex';
 const nothing = new Uint8Array(0);
 
 /**
- * Where the first ABORT marker of a log is. From there on, every closed segment has a transaction index, so a lost one
- * is noticed. A log without aborted transactions has neither mark nor index.
+ * The offset of the first ABORT marker in a log. From that offset onwards, every closed segment has a transaction
+ * index, so the loss of an index can be detected. A log without aborted transactions has neither a marker file nor an
+ * index.
  *
- * The smallest mark counts. One that is smaller than necessary only makes the log look for more indexes.
+ * If there are several marker files, the smallest offset applies. An offset that is too small only makes the log look
+ * for more indexes.
  */
 export class AbortMark {
   readonly #disk: Disk;
   readonly #directory: string;
   #offset: number | undefined;
   #isDirty = false;
-  /** The directory had the mark or an index when the log was opened. */
+  /** Whether the directory had the marker file or an index when the log was opened. */
   readonly wasFound: boolean;
 
   private constructor(disk: Disk, directory: string, offset: number | undefined) {
@@ -30,14 +32,14 @@ export class AbortMark {
   }
 
   static among(names: readonly string[], disk: Disk, directory: string): AbortMark {
-    // Without a mark, the first index shows that there must have been one.
+    // If the marker file is missing, the first index shows that it must have existed.
     const offsets = names
       .map((name) => offsetBefore(abortMarkSuffix, name) ?? offsetBefore(transactionIndexSuffix, name))
       .filter((offset) => offset !== undefined);
     return new AbortMark(disk, directory, offsets.length === 0 ? undefined : Math.min(...offsets));
   }
 
-  /** No ABORT marker is below this offset. Undefined: there is none at all. */
+  /** No ABORT marker is below this offset. Undefined if the log has no ABORT marker. */
   get offset(): number | undefined {
     return this.#offset;
   }
@@ -53,7 +55,7 @@ export class AbortMark {
     this.#isDirty = true;
   }
 
-  /** Must succeed before the marker counts as durable. Throws `DiskError`. */
+  /** Must succeed before an ABORT marker counts as durable. Throws `DiskError`. */
   async persist(): Promise<void> {
     if (this.#offset === undefined) return;
     await this.#disk.replaceFile(`${this.#directory}/${segmentName(this.#offset)}${abortMarkSuffix}`, nothing);

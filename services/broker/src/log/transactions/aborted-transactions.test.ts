@@ -315,7 +315,8 @@ describe('row 48: compaction', () => {
     writer.write(-1, ['a']);
     for (let i = 0; i < 12; i++) {
       writer.write(5, ['a', 'b']);
-      // What stays keeps the segments apart, with their snapshots. No marker may end one: the last batch stays.
+      // The retained records keep the segments and their snapshots separate. No segment may end with a marker, because
+      // the last batch is always retained.
       writer.write(-1, [`${i}`.padEnd(90, 'x')]);
     }
     writer.append(marker(5, 'commit'));
@@ -347,7 +348,7 @@ describe('row 48: compaction', () => {
     for (let events = 0, isOver = false; !isOver; events += 7) {
       const writer = await oldTransactions(`killed-${events}`);
       for (let pass = 0; pass < 2; pass++) await cleanAgain(writer);
-      // The producer goes on: an index entry without its marker would hide this.
+      // The producer continues. An index entry without its marker would hide this record.
       writer.write(1, ['a']);
       writer.append(marker(1, 'commit'));
       await writer.world.complete(writer.log.flush());

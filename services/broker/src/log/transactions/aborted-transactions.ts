@@ -22,7 +22,7 @@ export interface AbortedTransactionsOptions {
 
 /** The transactions whose ABORT marker is in one segment. */
 interface SegmentAborts {
-  /** By marker offset. Undefined: only in the file. */
+  /** Ordered by marker offset. Undefined if the entries are only in the file. */
   entries: AbortedTransaction[] | undefined;
   /** The lowest first offset of all entries. */
   reach: number;
@@ -37,11 +37,11 @@ export type AbortedSearch =
 const nothingFound: AbortedSearch = { kind: 'found', aborted: [] };
 
 /**
- * The aborted transactions of a log, for consumers that read only committed records. Those of the active segment are in
- * memory. Every closed segment has an index file (`….txnindex`), which is loaded when it is needed.
+ * The aborted transactions of a log, for `read_committed` consumers. The entries of the active segment are in memory.
+ * Every closed segment has an index file (`….txnindex`), which is loaded on demand.
  *
- * The files can always be made again from the batches. So they are written late, and removed before their segment
- * changes: a crash can lose an index, but never leave a wrong one.
+ * The files can always be rebuilt from the batches, so they are written lazily, and removed before their segment
+ * changes. A crash can therefore lose an index, but never leaves an incorrect index.
  */
 export class AbortedTransactions {
   readonly #options: AbortedTransactionsOptions;
@@ -69,7 +69,7 @@ export class AbortedTransactions {
     if (segments.active.nextOffset > mark.offset) await this.load(segments.active);
   }
 
-  /** Called for what an append has aborted. */
+  /** Called with the transactions that an append has aborted. */
   add(aborted: readonly AbortedTransaction[]): void {
     for (const transaction of aborted) {
       this.#options.abortMark.note(transaction.markerOffset);
@@ -92,8 +92,8 @@ export class AbortedTransactions {
   }
 
   /**
-   * Called before records count as durable. Writes the mark, and the indexes of closed segments if the disk has room.
-   * Throws `DiskError`.
+   * Called before records count as durable. Writes the `AbortMark`, and the indexes of closed segments if the disk has
+   * space. Throws `DiskError`.
    */
   async persist(): Promise<void> {
     const { abortMark: mark } = this.#options;
@@ -114,8 +114,8 @@ export class AbortedTransactions {
   }
 
   /**
-   * The transactions that have records between `from` and `end` or around them, and are aborted: those that begin below
-   * `end` and have their marker at or above `from`. Everything below `end` must be decided.
+   * Finds the aborted transactions that overlap the range: those that begin below `end` and have their marker at or
+   * above `from`. No transaction that begins below `end` may still be open.
    */
   find(from: number, end: EndOffset): AbortedSearch {
     const { abortMark: mark, segments } = this.#options;
@@ -151,7 +151,8 @@ export class AbortedTransactions {
     const path = segment.path(transactionIndexSuffix);
     const bytes = await readIfExists(disk, path);
     const stored = bytes && decodeTransactionIndex(bytes, segment.nextOffset);
-    // An index from before a cleaning names transactions whose marker is gone. They would hide committed records.
+    // An index from before a cleaning lists transactions whose marker was removed. These entries would hide committed
+    // records.
     const countMax = segment.place.mark.countsOf(segment)?.abortsCount ?? Number.POSITIVE_INFINITY;
     if (stored !== undefined && stored.length <= countMax) {
       this.#set(segment, stored);
@@ -159,7 +160,8 @@ export class AbortedTransactions {
     }
     const { aborted, damage } = await producers.abortedIn(segment, segments.snapshot());
     if (damage !== undefined) {
-      // With an incomplete index, aborted records would pass for committed ones. The log still opens, for its repair.
+      // With an incomplete index, aborted records would be served as committed. The log still opens, so that it can be
+      // repaired.
       health.noteDamage(damage);
       if (segment !== segments.active) throw new StorageError('damaged', damage.reason);
     }

@@ -167,7 +167,7 @@ test.each([false, true])(
   },
 );
 
-/** A follower that copies the log answers the same as soon as it leads. */
+/** A follower that copies the log returns the same results as soon as it becomes leader. */
 async function checkFollower(scenario: Scenario, checked: Parameters<Scenario['check']>[1]): Promise<void> {
   const { world, log } = scenario;
   const follower = await world.log('copy', 'BBBBBBBBBBBBBBBBBBBBBB');

@@ -12,9 +12,9 @@ export interface CommittedReaderParts {
 }
 
 /**
- * Reads a log for consumers with `read_committed`: up to the last stable offset, with the names of the aborted
- * transactions. Aborted records are returned, too, because batches are never changed for a reader; the consumer drops
- * them.
+ * Reads a log for `read_committed` consumers: up to the last stable offset, together with the list of aborted
+ * transactions. Aborted records are also returned, because batches are never rewritten for a reader. The consumer
+ * discards them.
  */
 export class CommittedReader {
   readonly #parts: CommittedReaderParts;
@@ -23,7 +23,10 @@ export class CommittedReader {
     this.#parts = parts;
   }
 
-  /** The last stable offset: all records below it belong to no transaction, or to one whose end is replicated. */
+  /**
+   * Every record below the last stable offset is either non-transactional or belongs to a transaction whose marker is
+   * replicated.
+   */
   lastStableOffset(highWatermark: EndOffset): EndOffset {
     return Math.max(this.#parts.bounds.logStartOffset, this.#parts.undecided.lastStableOffset(highWatermark));
   }
@@ -44,7 +47,8 @@ export class CommittedReader {
       const read = await reader.read(offset, maxBytes, upTo);
       if (read.kind !== 'batches' || read.records.length === 0) return read;
       const aborted = await this.abortedBetween(offset, read.nextOffset);
-      // Retention deletes the aborted transactions with their segment: their records would pass for committed ones.
+      // Retention deletes the list of aborted transactions together with its segment, so aborted records could be
+      // served as committed.
       if (truncations === bounds.truncations && offset >= bounds.logStartOffset) return withAborted(read, aborted);
     }
   }

@@ -9,15 +9,19 @@ export interface Decided {
 }
 
 /**
- * The transactions of a log whose result a consumer cannot know yet: they are open, or their marker is not below the
- * high watermark. Pure. Transactions begin in the order of the log, so the first one in each set is the earliest.
+ * Computes the last stable offset from the undecided transactions of a log: those that are open, or whose marker is not
+ * yet below the high watermark. This class performs no I/O. Transactions are added in log order, so the first element
+ * of each set is the earliest.
  */
 export class UndecidedTransactions {
-  /** First offsets. */
+  /** The first offsets of the open transactions. */
   readonly #open = new Set<number>();
-  /** First offsets of the open ones and of `#decided`. */
+  /** The first offsets of the open transactions and of the transactions in `#decided`. */
   readonly #undecided = new Set<number>();
-  /** Those with a marker that was not replicated when `lastStableOffset` was last called. */
+  /**
+   * The transactions whose marker was not yet replicated when `lastStableOffset` was last called, ordered by marker
+   * offset.
+   */
   readonly #decided = new Fifo<Decided>();
 
   get openCount(): number {
@@ -29,7 +33,7 @@ export class UndecidedTransactions {
     return firstOf(this.#open);
   }
 
-  /** Those whose marker may not be replicated yet. */
+  /** The transactions whose marker may not be replicated yet. */
   get unreplicated(): Iterable<Decided> {
     return this.#decided;
   }
@@ -58,7 +62,10 @@ export class UndecidedTransactions {
     return Math.min(highWatermark, firstOf(this.#undecided) ?? highWatermark);
   }
 
-  /** Replaces everything by the transactions of a snapshot, in any order. `open`: their first offsets. */
+  /**
+   * Replaces the state with the transactions of a snapshot, which may be in any order. `open` holds the first offsets
+   * of the open transactions.
+   */
   load(open: readonly number[], unreplicated: readonly Decided[] = []): void {
     this.#open.clear();
     this.#undecided.clear();

@@ -6,9 +6,9 @@ import type { AbortedTransaction, EndOffset } from '../log-types.ts';
  *
  *   version i16 · producerId i64 · firstOffset i64 · markerOffset i64 · lastStableOffset i64
  *
- * Naru adds the end offset of the segment and a CRC-32C of everything before it. Kafka ignores a rest that is shorter
- * than an entry. With these, a file that is damaged or older than the segment is not used: an entry too few would show
- * aborted records, and one too many would hide committed ones.
+ * Naru appends the end offset of the segment and a CRC-32C of all preceding bytes. Kafka ignores trailing bytes that
+ * are shorter than an entry. The trailer prevents the use of a file that is corrupt or older than the segment: a
+ * missing entry would expose aborted records, and an extra entry would hide committed records.
  */
 const entryBytes = 34;
 const endBytes = 8;

@@ -1,9 +1,9 @@
 import { isSequenceUpTo } from '@naru/record';
 
 /**
- * Permission to begin a transaction in a partition, bound to the moment in which the coordinator was asked. Only the
- * very same symbol counts. With a flag, a late "yes" for an aborted transaction would let a batch into the producer's
- * next one.
+ * Permission to begin a transaction in a partition, tied to one verification request to the coordinator. Guards are
+ * compared by identity. With a plain flag, a delayed confirmation for an aborted transaction would admit a batch into
+ * the producer's next transaction.
  */
 export type VerificationGuard = symbol;
 
@@ -16,28 +16,32 @@ interface Verification {
   readonly guard: VerificationGuard;
   readonly askedMs: number;
   /**
-   * The lowest sequence number that asked, if the log does not know the producer. Otherwise its sequence numbers are
-   * checked anyway.
+   * The lowest sequence number that requested verification, if the producer is unknown to the log. The sequence numbers
+   * of a known producer are checked anyway.
    */
   lowestSequence: number | undefined;
 }
 
-/** Most producers that a partition remembers as being verified. Above it, the one that asked first must ask again. */
+/**
+ * The maximum number of producers in verification per partition. Above this limit, the oldest verification is evicted
+ * and must be repeated.
+ */
 export const verificationsMax = 10_000;
 
 /**
- * The producers that are being verified (KIP-890): before the first batch of a transaction, the coordinator is asked
- * whether the partition belongs to it. This is memory of one leadership, not of the log. Pure.
+ * The producers whose transaction is being verified (KIP-890). Before the first batch of a transaction is appended, the
+ * leader asks the coordinator whether the partition belongs to the transaction. This state lasts for one leader epoch
+ * and is not derived from the log. This class performs no I/O.
  */
 export class Verifications {
-  /** By producer id, then by epoch: a client cannot make the guard of another epoch worthless by asking. */
+  /** Keyed by producer id and then by epoch, so that a request cannot invalidate the guard of another epoch. */
   readonly #asked = new Map<number, Map<number, Verification>>();
 
   get size(): number {
     return this.#asked.size;
   }
 
-  /** Batches of the same producer and epoch that ask together get the same guard. */
+  /** Concurrent batches with the same producer id and epoch receive the same guard. */
   ask(producer: ProducerIdentity, sequence: number | undefined, nowMs: number): VerificationGuard {
     let epochs = this.#asked.get(producer.id);
     if (epochs === undefined) {
@@ -71,8 +75,8 @@ export class Verifications {
   }
 
   /**
-   * The producer has begun a transaction or got a marker: what was asked before is void, except for epochs from
-   * `keptEpoch` on.
+   * Called when the producer has begun a transaction or received a marker. Invalidates its verifications for epochs
+   * below `keptEpoch`.
    */
   forget(producerId: number, keptEpoch = Number.POSITIVE_INFINITY): void {
     const epochs = this.#asked.get(producerId);

@@ -1,10 +1,10 @@
 import type { FaultStage } from '../../metadata/impairments.ts';
 
 export interface FaultLimits {
-  /** A fault that has lasted this long is suspected, milliseconds. */
+  /** A fault becomes suspected once it has lasted this long, in milliseconds. */
   readonly suspectedMs: number;
   readonly failedMs: number;
-  /** How long there must be no suspicion before the fault counts as ended, milliseconds. */
+  /** A fault counts as resolved once it has not been suspected for this long, in milliseconds. */
   readonly recoveryMs: number;
 }
 

@@ -1,12 +1,13 @@
 /**
- * What a leader knows of one incarnation of a follower. An object of this class exists only once that incarnation has
- * fetched in the current leader epoch. A position from an earlier epoch may be truncated later (row 4), and one from an
- * earlier incarnation may be lost with its page cache (rows 9, 10).
+ * The leader's record of one incarnation of a follower. It exists only after that incarnation has fetched in the
+ * current leader epoch. A position from an earlier epoch may since have been truncated (row 4), and a position from an
+ * earlier incarnation may have been lost with the page cache (rows 9, 10).
  *
- * Under constant load, a follower is never at the end of the log, because the log grows while its fetch travels and its
- * disk syncs. So it is measured against a mark, the leader's log end at some moment. When it reaches the mark, it was
- * caught up as of that moment, and the next mark is set. KAFKA-1546 has the idea. A mark that stays until it is reached
- * also suits positions that become durable later than they are fetched.
+ * Under constant load, a follower is never at the log end, because the log grows while its fetch is in flight and its
+ * disk syncs. Its lag is therefore measured against a mark, which is the leader's log end offset at some earlier time.
+ * When the follower reaches the mark, it counts as caught up as of that time, and the next mark is set. The idea comes
+ * from KAFKA-1546. Keeping the mark until it is reached also works for positions that become durable some time after
+ * they are fetched.
  */
 export class FollowerProgress {
   readonly brokerEpoch: number;
@@ -33,8 +34,8 @@ export class FollowerProgress {
   }
 
   /**
-   * A follower that was removed from the ISR for its silence must fetch before it can join again. It is not enough that
-   * the high watermark has not moved since it left.
+   * A follower that was removed from the ISR because it stopped fetching must fetch again before it can rejoin, even if
+   * the high watermark has not moved since.
    */
   get mayJoin(): boolean {
     return this.#mayJoin;
@@ -55,7 +56,7 @@ export class FollowerProgress {
   }
 
   /**
-   * Its lag time starts again when it is proposed for the ISR: it may have joined at the high watermark, below the
+   * Resets the lag time when the follower is proposed for the ISR, because it may join at the high watermark, below the
    * mark.
    */
   joins(nowMs: number): void {

@@ -5,7 +5,7 @@ import { includesMember, type Member, type PartitionState } from '../../metadata
  * A change of ISR and ELR that is sent to the coordinators: a compare-and-set on the version of the partition state.
  */
 export interface IsrProposal {
-  /** Identifies the answer; increases within a leader epoch. */
+  /** Matches the response to the proposal. Increases within a leader epoch. */
   readonly id: number;
   readonly baseVersion: number;
   readonly isr: readonly Member[];
@@ -15,12 +15,13 @@ export interface IsrProposal {
 }
 
 /**
- * - `committed`: written, as `version`.
- * - `conflict`: another broker changed the state first; the metadata will show the new state.
- * - `refused`: `member`, which was to be added, is no longer registered as this incarnation.
+ * - `committed`: the change was written as `version`.
+ * - `conflict`: another broker changed the state first. The metadata will show the new state.
+ * - `rejected`: `member`, which was to be added, is no longer registered as this incarnation.
  * - `not-registered`: the leader's own incarnation is no longer registered.
- * - `unknown`: the session ended before the response, or the write failed unexpectedly. The change may be written now,
- *   later, or never. After a lost connection, `PartitionStateWriter` retries the write itself.
+ * - `unknown`: the session expired before the response arrived, or the write failed unexpectedly. The change may have
+ *   been written, or may be written later, or never. After a lost connection, `PartitionStateWriter` retries the write
+ *   itself.
  */
 export type ProposalOutcome =
   | { readonly kind: 'committed'; readonly version: number }
@@ -28,26 +29,29 @@ export type ProposalOutcome =
   | { readonly kind: 'conflict' | 'not-registered' | 'unknown' };
 
 /**
- * The ISR as its leader must see it: the committed one, and every change that may have been committed without the
- * leader knowing. `LeaderState` decides when a follower joins or leaves.
+ * The leader's view of the ISR: the committed ISR, and every change that may have been committed without the leader's
+ * knowledge. `LeaderState` decides when a follower joins or leaves.
  *
  * Row 6 (Vanlightly §6.5.2, KIP-497):
- * 1. the leader proposes to add broker 3 and continues to acknowledge with {1, 2};
- * 2. the coordinators commit {1, 2, 3}; the answer is late;
- * 3. brokers 1 and 2 die; broker 3 is in the ISR and is elected, but lacks what was acknowledged since step 1.
+ * 1. The leader proposes to add broker 3 and continues to acknowledge with {1, 2}.
+ * 2. The coordinators commit {1, 2, 3}, but the response is delayed.
+ * 3. Brokers 1 and 2 fail. Broker 3 is in the ISR and is elected, but lacks the records acknowledged since step 1.
  *
- * So the high watermark waits for the maximal ISR: the union of the committed ISR and of every proposal with an unknown
- * outcome. Such a proposal counts until the version of the state has moved past the one that it was based on. From then
- * on, its compare-and-set has either been that change or can never succeed.
+ * The high watermark therefore waits for the maximal ISR: the union of the committed ISR and every proposal whose
+ * outcome is unknown. Such a proposal counts until the state has a newer version than the proposal was based on. At
+ * that point, its compare-and-set has either produced that version or can never succeed.
  */
 export class IsrWithProposals {
   #isr: readonly Member[];
   #elr: readonly Member[];
   #version: number;
-  /** All have `baseVersion` = `#version`. There is more than one only after unknown outcomes. */
+  /** The `baseVersion` of every entry equals `#version`. There are several entries only after unknown outcomes. */
   #unresolved: IsrProposal[] = [];
   #inFlight: IsrProposal | undefined;
-  /** Another change of `#version` was written first. No further proposal until the metadata shows it. */
+  /**
+   * Set if a conflicting change to `#version` was written first. No proposal is made until the metadata shows that
+   * change.
+   */
   #overtaken = false;
   #maximal: readonly Member[];
   #nextId = 1;
@@ -98,7 +102,7 @@ export class IsrWithProposals {
     return proposal;
   }
 
-  /** An answer to a proposal that a newer state has already resolved adds nothing. */
+  /** The response to a proposal is ignored if a newer state has already resolved the proposal. */
   answered(proposalId: number, outcome: ProposalOutcome): void {
     const proposal = this.#unresolved.find((p) => p.id === proposalId);
     if (this.#inFlight?.id === proposalId) this.#inFlight = undefined;
@@ -121,7 +125,8 @@ export class IsrWithProposals {
   }
 
   /**
-   * A committed state of the same leader epoch, from the metadata or from an own proposal. Returns true if it is new.
+   * Applies a committed state of the same leader epoch, from the metadata or from one of this leader's proposals.
+   * Returns true if the state is new.
    */
   observed(isr: readonly Member[], elr: readonly Member[], version: number): boolean {
     if (version <= this.#version) return false;

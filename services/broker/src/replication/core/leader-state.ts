@@ -12,7 +12,10 @@ export interface ReplicationRules {
   readonly minInSyncReplicas: number;
   /** `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: number;
-  /** `flush.before.ack`: a replica counts with what it has synced to disk; otherwise with what it has appended. */
+  /**
+   * `flush.before.ack`: if set, only the records that a replica has synced to disk count as replicated. Otherwise all
+   * appended records count.
+   */
   readonly flushBeforeAck: boolean;
 }
 
@@ -24,7 +27,9 @@ export interface Leadership {
   readonly state: PartitionState;
   /** Version of the znode with the partition state. */
   readonly version: number;
-  /** The log end offset at the start of this leadership. Every record from here on has its epoch. */
+  /**
+   * The log end offset at the start of this leadership. Every record from this offset onwards has this leader epoch.
+   */
   readonly epochStartOffset: number;
 }
 
@@ -58,8 +63,8 @@ export class LeaderState {
   readonly #followers = new Map<number, FollowerProgress>();
   readonly #startedMs: number;
   /**
-   * Members whose registration has ended according to the coordinators, while the metadata does not show it yet. They
-   * are not proposed again.
+   * Members whose registration has expired according to the coordinators, although the metadata does not show this yet.
+   * They are not proposed again.
    */
   #refused: readonly Member[] = [];
   #proposeNotBeforeMs = Number.NEGATIVE_INFINITY;
@@ -133,11 +138,12 @@ export class LeaderState {
   }
 
   /**
-   * The offset up to which every member of the maximal ISR has the log. Undefined while the high watermark must not
-   * advance:
-   * - fewer than `min.insync.replicas` are in sync: the members that left last must stay complete (rows 7, 8; KIP-966);
-   * - there are eligible leader replicas outside the ISR: they are complete only up to the current high watermark;
-   * - a member has not fetched in this epoch in its current incarnation (rows 4, 9, 10).
+   * Returns the offset up to which every member of the maximal ISR has the log. Returns undefined in these cases, in
+   * which the high watermark must not advance:
+   * - Fewer than `min.insync.replicas` replicas are in sync. The members that left last must remain complete (rows 7,
+   *   8; KIP-966).
+   * - There are eligible leader replicas outside the ISR. They are complete only up to the current high watermark.
+   * - A member has not fetched in this epoch in its current incarnation (rows 4, 9, 10).
    */
   replicatedByAll(log: LogPosition): number | undefined {
     if (this.isUnderMinInSync || this.#inSync.eligible.length > 0) return undefined;
@@ -151,7 +157,7 @@ export class LeaderState {
     return replicated;
   }
 
-  /** Returns the change of ISR or ELR that the followers' positions require now, if any. It is pending from then on. */
+  /** Returns the ISR or ELR change that the followers' positions now require, if any, and records it as pending. */
   proposeIsr(log: LogPosition, highWatermark: number, nowMs: number): IsrProposal | undefined {
     if (!this.#inSync.mayPropose || nowMs < this.#proposeNotBeforeMs) return undefined;
     const { committed, eligible, isUncertain } = this.#inSync;
@@ -188,7 +194,7 @@ export class LeaderState {
     const { lagTimeMaxMs } = this.#rules;
     const progress = this.#followers.get(member.brokerId);
     if (progress === undefined) return nowMs - this.#startedMs > lagTimeMaxMs;
-    // A newer incarnation fetches, so this one will not return (row 10).
+    // A newer incarnation is fetching, so this incarnation will not return (row 10).
     if (progress.brokerEpoch > member.brokerEpoch) return true;
     return progress.isLagging(log.logEndOffset, this.#startedMs, nowMs, lagTimeMaxMs);
   }
@@ -205,8 +211,8 @@ export class LeaderState {
   }
 
   /**
-   * A leader that was elected after a restart may lack acknowledged records, and only a member of the ELR can tell (row
-   * 67). Together with a replica that was behind, the leader could commit other records in their place.
+   * A leader that was elected after a restart may lack acknowledged records, which only a member of the ELR can detect
+   * (row 67). Together with a lagging replica, the leader could otherwise commit different records at the same offsets.
    */
   get #awaitsEligibleFollower(): boolean {
     const { eligible } = this.#inSync;
@@ -215,11 +221,11 @@ export class LeaderState {
   }
 
   /**
-   * R6: the follower has fetched in this epoch (otherwise it would have no progress), its incarnation is registered,
-   * and it has everything below the high watermark and below the start of this epoch.
+   * R6: a follower may join if it has fetched in this epoch (otherwise it has no progress), its incarnation is
+   * registered, and it has all records below the high watermark and below the start of this epoch.
    *
-   * The start of the epoch matters while the high watermark of a new leader is still behind the true one (row 11,
-   * Vanlightly §6.5.3): everything that was acknowledged before this epoch is below its start.
+   * The start of the epoch matters while a new leader's high watermark is still lower than the previous leader's (row
+   * 11, Vanlightly §6.5.3). All records that were acknowledged before this epoch are below its start.
    */
   #mayJoinIsr(member: Member, progress: FollowerProgress, highWatermark: number): boolean {
     return (
@@ -232,9 +238,9 @@ export class LeaderState {
   }
 
   /**
-   * KIP-966: a member that leaves an ISR that is, or falls, below `min.insync.replicas` stays eligible, because the
-   * high watermark does not advance from then on. Once the ISR is large enough again, no replica outside it is needed
-   * as leader, and none stays complete.
+   * KIP-966: a member that leaves the ISR remains eligible if the ISR is then below `min.insync.replicas`, because the
+   * high watermark stops advancing. Once the ISR is large enough again, replicas outside it are no longer needed as
+   * leader and are no longer complete.
    */
   #eligibleBeside(isr: readonly Member[]): readonly Member[] {
     if (isr.length >= this.minInSync) return [];

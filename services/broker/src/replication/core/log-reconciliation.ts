@@ -1,12 +1,12 @@
 /**
- * How a follower's log is made equal to the leader's: by leader epoch, never by high watermark.
+ * A follower reconciles its log with the leader's log by leader epoch, never by high watermark.
  *
  * A follower learns the high watermark one fetch late. Truncating to it loses acknowledged records (row 1, KIP-101
- * scenario 1) or keeps two different records at one offset (row 2, KIP-101 scenario 2). A record is identified by
- * (leader epoch, offset): two logs that agree on the epoch of their last common offset agree on everything before it.
+ * scenario 1) or leaves two different records at one offset (row 2, KIP-101 scenario 2). A record is identified by
+ * (leader epoch, offset), so two logs that agree on the epoch of their last common offset agree on all earlier records.
  */
 
-/** The highest epoch of a log that is not above the requested one, and its end offset (KIP-279). */
+/** The highest epoch of a log that is not above the requested epoch, and its end offset (KIP-279). */
 export interface EpochEnd {
   readonly epoch: number;
   readonly endOffset: number;
@@ -14,9 +14,9 @@ export interface EpochEnd {
 
 /** The end of a follower's log, as sent with each fetch (KIP-595). */
 export interface FollowerLogEnd {
-  /** Its log end offset: the next offset that it needs. */
+  /** The follower's log end offset, which is the next offset that it needs. */
   readonly fetchOffset: number;
-  /** The epoch of its last batch; -1 for an empty log. */
+  /** The epoch of the follower's last batch, or -1 for an empty log. */
   readonly lastFetchedEpoch: number;
 }
 
@@ -24,14 +24,14 @@ export interface FollowerLogEnd {
 export interface LeaderLogView {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Undefined when even the oldest epoch of the log is above the requested one. */
+  /** Returns undefined if even the oldest epoch of the log is above the requested epoch. */
   endOf(epoch: number): EpochEnd | undefined;
 }
 
 export type Reconciliation =
   /** The follower's log is a prefix of the leader's. */
   | { readonly kind: 'consistent' }
-  /** It is not. The follower must truncate its log and fetch again. */
+  /** The logs diverge. The follower must truncate its log and fetch again. */
   | { readonly kind: 'diverging'; readonly end: EpochEnd }
   /**
    * The leader no longer has, or never had, the records to compare. The follower must restart at the leader's log start
@@ -42,7 +42,9 @@ export type Reconciliation =
 const consistent: Reconciliation = { kind: 'consistent' };
 const outOfRange: Reconciliation = { kind: 'out-of-range' };
 
-/** The leader's part: checks whether the follower's log is a prefix of its own (Kafka: Partition.readRecords). */
+/**
+ * Runs on the leader. Checks whether the follower's log is a prefix of the leader's log (Kafka: Partition.readRecords).
+ */
 export function reconcile(follower: FollowerLogEnd, leader: LeaderLogView): Reconciliation {
   if (follower.fetchOffset < leader.logStartOffset) return outOfRange;
   if (follower.lastFetchedEpoch < 0) return follower.fetchOffset > leader.logEndOffset ? outOfRange : consistent;
@@ -53,13 +55,13 @@ export function reconcile(follower: FollowerLogEnd, leader: LeaderLogView): Reco
 }
 
 /**
- * The follower's part: the offset to truncate to after a `diverging` answer. `ownEnd` is the end of the highest epoch
- * of the follower's own log that is not above the answered one; undefined when its whole log is newer, and is therefore
- * truncated.
+ * Runs on the follower. Returns the offset to truncate to after a `diverging` response. `ownEnd` is the end of the
+ * follower's highest epoch that is not above the epoch in the response. It is undefined if the follower's whole log is
+ * newer, in which case the whole log is truncated.
  *
- * The result is the smaller of both ends, and then the follower fetches again (row 3, KIP-279). After several quick
- * elections, neither log need have the last epoch of the other, and each step only finds the next older epoch to
- * compare.
+ * The result is the smaller of the two end offsets. The follower then fetches again (row 3, KIP-279), because after
+ * several elections in quick succession, neither log may contain the other's last epoch, and each step only finds the
+ * next older epoch to compare.
  */
 export function truncationPoint(answered: EpochEnd, ownEnd: EpochEnd | undefined, ownLogStartOffset: number): number {
   return Math.min(answered.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);

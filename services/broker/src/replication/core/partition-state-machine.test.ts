@@ -246,7 +246,7 @@ describe('leaving the ISR', () => {
     const leader = new Leader();
     for (let i = 0; i < 50; i++) {
       leader.append(10);
-      // Always what was the end two fetches ago.
+      // The followers always report the log end offset of two fetches ago.
       for (const id of [2, 3])
         leader.fetch(id, leader.machine.logEndOffset - 5, { flushed: leader.machine.logEndOffset - 20 });
       leader.after(100);

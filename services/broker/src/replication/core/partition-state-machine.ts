@@ -16,7 +16,7 @@ export interface FollowedLeader {
   readonly leaderEpoch: number;
 }
 
-/** What the caller has to do after an event. */
+/** An action that the caller must perform after an event. */
 export type Effect =
   /** The high watermark advanced: complete the requests that wait for it. */
   | { readonly kind: 'high-watermark-advanced'; readonly highWatermark: number }
@@ -24,7 +24,10 @@ export type Effect =
   | { readonly kind: 'propose-isr'; readonly proposal: IsrProposal; readonly leadership: Leadership }
   /** The committed ISR has changed. */
   | { readonly kind: 'isr-changed'; readonly isr: readonly Member[] }
-  /** Stop leading: a committed state no longer has this incarnation in its ISR, or its registration has ended. */
+  /**
+   * Resign, because a committed state no longer has this incarnation in its ISR, or because its registration has
+   * expired.
+   */
   | { readonly kind: 'leadership-lost' };
 
 const nothing: readonly Effect[] = [];
@@ -38,21 +41,22 @@ const idle: Role = { kind: 'idle' };
 
 export interface Restored extends LogPosition {
   readonly logStartOffset: number;
-  /** The checkpointed high watermark. It may be behind the true one. */
+  /** The checkpointed high watermark. It may be lower than the actual high watermark. */
   readonly highWatermark: number;
 }
 
 /**
- * One replica of one partition: its role, what is replicated, and what is committed. Synchronous and without I/O: it
- * receives events and returns effects. The caller (`partition.ts`) owns the log, the clock and the network.
+ * The state of one replica of one partition: its role, and which records are replicated and committed. The class is
+ * synchronous and performs no I/O. It receives events and returns effects. The caller (`local-replica.ts`) owns the
+ * log, the clock and the network.
  *
  * ```
  * call or effect                    new role   leader epoch
- * lead(e)                           leader     e is higher than in every role before
+ * lead(e)                           leader     e is higher than in every earlier role
  * follow(e)                         follower   e is not lower than before, and higher if the replica is leader
  * becomeIdle(), 'leadership-lost'   idle       unchanged
  * ```
- * The calls are possible in every role; the effect 'leadership-lost' ends the role of a leader.
+ * The calls are allowed in every role. The effect 'leadership-lost' occurs only on a leader.
  *
  * Invariants (tests/invariants.ts):
  * - L3: logStart ≤ HW ≤ LEO, flushed ≤ LEO.
@@ -60,7 +64,7 @@ export interface Restored extends LogPosition {
  * - R5: a replica's leader epoch never decreases, and it becomes leader of an epoch only once. It may follow another
  *   broker in the same epoch again, for example after it was idle.
  *
- * A follower's HW is a hint: it follows the leader's responses, and is lowered when its log is truncated.
+ * A follower's HW is only a hint. It tracks the leader's responses, and is lowered when the log is truncated.
  */
 export class PartitionStateMachine {
   #role: Role = idle;
@@ -116,16 +120,17 @@ export class PartitionStateMachine {
   }
 
   /**
-   * Until the high watermark has passed the start of its epoch, a leader may know a lower one than clients have seen
-   * (row 15). Then it must not return the latest offset.
+   * Until the high watermark reaches the start of the leader's epoch, it may be lower than a high watermark that
+   * clients have already seen (row 15). During that time the leader must not return the latest offset.
    */
   get knowsLatestOffset(): boolean {
     return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;
   }
 
   /**
-   * Whether this leader has something in place of the records that a follower has from `divergingOffset` on: batches
-   * from before its election, or records that it has committed itself. Otherwise it merely lacks them (row 67).
+   * Whether this leader has records that supersede a follower's records from `divergingOffset` onwards: either batches
+   * from before its election, or records that it has committed itself. Otherwise the leader merely lacks the follower's
+   * records (row 67).
    */
   supersedes(divergingOffset = Number.POSITIVE_INFINITY): boolean {
     if (this.#role.kind !== 'leader') return false;
@@ -153,7 +158,9 @@ export class PartitionStateMachine {
     this.#role = { kind: 'follower', followed };
   }
 
-  /** Neither leads nor follows: there is no leader, the log is damaged, or the session has expired. */
+  /**
+   * The replica neither leads nor follows, because there is no leader, the log is damaged, or the session has expired.
+   */
   becomeIdle(): void {
     this.#role = idle;
   }
@@ -175,7 +182,7 @@ export class PartitionStateMachine {
     return this.#rules.flushBeforeAck ? this.#advance() : nothing;
   }
 
-  /** Retention, or the log start offset of the leader, removed the records below. */
+  /** Called when retention or the leader's log start offset has removed the records below `logStartOffset`. */
   logStartMoved(logStartOffset: number): readonly Effect[] {
     assert(logStartOffset <= this.#logEndOffset, 'L3: the log start is within the log');
     this.#logStartOffset = Math.max(this.#logStartOffset, logStartOffset);
@@ -213,7 +220,8 @@ export class PartitionStateMachine {
     outcome: ProposalOutcome,
     nowMs: number,
   ): readonly Effect[] {
-    // A proposal of an earlier leadership. Its result is already in the state that this leadership started with.
+    // The proposal belongs to an earlier leadership. Its result is already part of the state that this leadership
+    // started with.
     if (this.#role.kind !== 'leader' || this.#role.state.leadership !== leadership) return nothing;
     const before = this.#role.state.inSync.version;
     this.#role.state.proposalCompleted(proposal, outcome, nowMs);
@@ -225,8 +233,8 @@ export class PartitionStateMachine {
   }
 
   /**
-   * The metadata shows a newer state of the same leader epoch: an ISR change of the controller, or one of this leader
-   * before its answer arrived.
+   * Called when the metadata shows a newer state of the same leader epoch: either an ISR change by the controller, or a
+   * change by this leader whose response has not arrived yet.
    */
   stateObserved(state: PartitionState, version: number, nowMs: number): readonly Effect[] {
     if (this.#role.kind !== 'leader' || state.leaderEpoch !== this.#leaderEpoch) return nothing;
@@ -267,7 +275,7 @@ export class PartitionStateMachine {
 
   // As follower.
 
-  /** The leader's high watermark may be beyond the log of this replica, or lower than the one that it knows. */
+  /** The leader's high watermark may be beyond this replica's log end, or lower than this replica's high watermark. */
   leaderResponded(leaderHighWatermark: number): readonly Effect[] {
     const known = Math.min(leaderHighWatermark, this.#logEndOffset);
     return known > this.#highWatermark ? this.#moveHighWatermark(known) : nothing;

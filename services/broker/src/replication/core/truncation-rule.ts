@@ -6,22 +6,22 @@ export interface TruncationRequest {
   /** Leader epoch of the last batch; -1 without batches. */
   readonly lastEpoch: number;
   /**
-   * The leader has something in place of the follower's records: batches of a later epoch from before its election, or
+   * Whether the leader has records that supersede the follower's: batches of a later epoch from before its election, or
    * records that it has committed itself.
    */
   readonly isSuperseded: boolean;
 }
 
-/** What the metadata says about the election of the leader. */
+/** The metadata about the election of the leader. */
 export interface LeaderElection {
   /** The leader epoch of the last unclean election of the partition; -1 when there was none. */
   readonly uncleanEpoch: number;
   /**
    * The leader was elected after a restart, no replica has matched its log since, and the follower is a member of the
-   * ISR or the ELR. Nothing has been committed in this epoch, and the follower may know an old high watermark only.
+   * ISR or the ELR. Nothing has been committed in this epoch, and the follower's high watermark may be stale.
    */
   readonly isUnconfirmed: boolean;
-  /** All brokers support `truncation_refusal`. Otherwise an unclean election may have left no trace. */
+  /** Whether all brokers support `truncation_refusal`. Otherwise an unclean election may not have been recorded. */
   readonly mayRefuse: boolean;
 }
 
@@ -33,11 +33,12 @@ export interface LeaderElection {
 export type TruncationVerdict = 'truncate' | 'quarantine' | 'refuse';
 
 /**
- * A follower never destroys committed records on the word of a leader (row 67). This rule does not depend on the
- * comparison of logs in the election: either of them alone keeps a faulty replica from emptying the others.
+ * A follower never destroys committed records only because a leader instructs it to (row 67). This rule is independent
+ * of the comparison of logs during the election. Either safeguard alone prevents a faulty replica from emptying the
+ * other replicas.
  *
- * A superseded follower does not refuse. Its own files may be the faulty ones, and replacing the leader would remove
- * records that the leader has acknowledged.
+ * A superseded follower does not refuse. Its own files may be faulty, and replacing the leader would remove records
+ * that the leader has acknowledged.
  */
 export function judgeTruncation(request: TruncationRequest, election: LeaderElection): TruncationVerdict {
   const { to, logEndOffset, highWatermark, lastEpoch, isSuperseded } = request;

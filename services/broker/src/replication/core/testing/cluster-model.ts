@@ -153,8 +153,8 @@ export class ClusterModel {
       while ([...this.#streams.values()].some((stream) => stream.length > 0)) this.#deliver();
       this.#check();
     }
-    // Without flush.before.ack, there may be no replica left that is known to be complete. Then the partition is
-    // rightly offline.
+    // Without flush.before.ack, there may be no replica left that is known to be complete. The partition is then
+    // correctly offline.
     if (!this.#options.rules.flushBeforeAck && this.#state.leader === noLeader) return;
     const [first, ...others] = this.#brokers as [Broker, ...Broker[]];
     for (const other of others) {
@@ -365,7 +365,9 @@ export class ClusterModel {
     this.#commitWrite(write, false);
   }
 
-  /** The multi at the coordinator. Its answer may get lost, before or after it was applied (row 6). */
+  /**
+   * The coordinator applies the multi request. The response may be lost, before or after the write was applied (row 6).
+   */
   #commitWrite(write: Write, reliable: boolean): void {
     const { leader, proposal } = write;
     const broker = this.#broker(leader.brokerId);
@@ -464,7 +466,7 @@ export class ClusterModel {
     broker.log.length = broker.flushed + this.#random.nextInt(broker.log.length - broker.flushed + 1);
     broker.pendingStates = [];
     for (const [key, stream] of this.#streams) if (key.split('>').includes(String(broker.id))) stream.length = 0;
-    // Its session expires at once, or it restarts before that is noticed (row 10).
+    // The broker's session expires immediately, or the broker restarts before the failure is noticed (row 10).
     if (this.#random.nextInt(2) === 0) {
       this.#registrations.delete(broker.id);
       this.#publish();
@@ -514,8 +516,8 @@ export class ClusterModel {
   }
 
   /**
-   * There is no write of the controller between the leader's view and the committed state. Only with such a write may
-   * R3 not hold, and those writes only remove members.
+   * Whether the controller has made no write between the leader's view and the committed state. R3 may be violated only
+   * after such a write, and these writes only remove members.
    */
   #writtenByLeader(version: number): boolean {
     return this.#version - version <= 1;
