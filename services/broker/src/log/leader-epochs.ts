@@ -99,7 +99,7 @@ export class LeaderEpochs {
   assertReached(epoch: number, logEndOffset: number): void {
     if (this.latest <= epoch || this.epochOf(logEndOffset - 1) <= epoch) return;
     const cause =
-      'the coordinators were restored to an older state; restart this broker, if necessary several times: each start raises the epoch';
+      'the coordinators were restored to an older state; restart this broker, several times if necessary, because each restart increases the epoch';
     throw new StorageError(
       'failed',
       `${this.#directory} has records of leader epoch ${this.latest}, but the new leader epoch is ${epoch}: ${cause}`,

@@ -1,5 +1,5 @@
 import { type ConfigValues, defineConfig, type Settings } from '@naru/config';
-import { keptTopicSettings, replicaListError } from './unused-topic-settings.ts';
+import { replicaListError, unusedTopicSettings } from './unused-topic-settings.ts';
 
 /**
  * The topic settings that have an effect, with Kafka's names and the defaults of Kafka 4. `check.records` and
@@ -12,43 +12,43 @@ const logSettings = {
     type: 'int',
     default: 1024 * 1024 * 1024,
     min: 1024 * 1024,
-    doc: 'Largest segment file, bytes. Retention works by whole segments.',
+    doc: 'The maximum size of a segment file, in bytes. Retention deletes whole segments.',
   },
   'segment.ms': {
     type: 'long',
     default: 7 * 24 * 60 * 60 * 1000,
     min: 1,
-    doc: 'A segment that is this old is closed even when it is not full, milliseconds.',
+    doc: 'The age at which a segment is rolled even if it is not full, in milliseconds.',
   },
   'segment.index.bytes': {
     type: 'int',
     default: 10 * 1024 * 1024,
     min: 4,
-    doc: 'Largest index file, bytes; a full index closes its segment.',
+    doc: 'The maximum size of an index file, in bytes. A segment is rolled when its index is full.',
   },
   'index.interval.bytes': {
     type: 'int',
     default: 4096,
     min: 0,
-    doc: 'Bytes of log between two entries of the offset index.',
+    doc: 'The number of log bytes between two entries of the offset index.',
   },
   'retention.ms': {
     type: 'long',
     default: 7 * 24 * 60 * 60 * 1000,
     min: -1,
-    doc: 'Segments whose newest record is older than this are deleted, milliseconds; -1: never.',
+    doc: 'A segment is deleted once its newest record is older than this, in milliseconds. -1 means no limit.',
   },
   'retention.bytes': {
     type: 'long',
     default: -1,
     min: -1,
-    doc: 'The oldest segments are deleted while a partition is larger than this, bytes; -1: no limit.',
+    doc: 'The oldest segments are deleted while a partition is larger than this, in bytes. -1 means no limit.',
   },
   'max.message.bytes': {
     type: 'int',
     default: 1024 * 1024 + 12,
     min: 0,
-    doc: 'Largest record batch (after compression), bytes.',
+    doc: 'The maximum size of a record batch after compression, in bytes.',
   },
   'flush.before.ack': {
     type: 'boolean',
@@ -58,13 +58,13 @@ const logSettings = {
   'check.records': {
     type: 'boolean',
     default: false,
-    doc: 'Whether every record of a batch is read before the append; a malformed batch is refused. Always so for compacted topics. Costs the decompression.',
+    doc: 'Whether the broker parses every record before it appends a batch, and rejects malformed batches. This requires decompressing the batch. Batches for compacted topics are always checked.',
   },
   'message.timestamp.type': {
     type: 'string',
     default: 'CreateTime',
     oneOf: ['CreateTime', 'LogAppendTime'],
-    doc: "Whether the timestamp of a record is the producer's or the time of its append.",
+    doc: 'Whether the timestamp of a record is set by the producer or is the time at which the broker appended it.',
   },
   'cleanup.policy': {
     type: 'list',
@@ -77,71 +77,71 @@ const logSettings = {
     default: 0.5,
     min: 0,
     max: 1,
-    doc: 'A compacted log is cleaned when more than this share of its bytes was not cleaned yet.',
+    doc: 'A compacted log is cleaned when more than this fraction of its bytes has not been cleaned yet.',
   },
   'min.compaction.lag.ms': {
     type: 'long',
     default: 0,
     min: 0,
-    doc: 'Records newer than this are not compacted, milliseconds.',
+    doc: 'Records newer than this are not compacted, in milliseconds.',
   },
   'max.compaction.lag.ms': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,
     min: 1,
-    doc: 'Records older than this are compacted regardless of the dirty ratio, milliseconds.',
+    doc: 'Records older than this are compacted regardless of the dirty ratio, in milliseconds.',
   },
   'delete.retention.ms': {
     type: 'long',
     default: 24 * 60 * 60 * 1000,
     min: 0,
-    doc: 'How long a compacted log keeps a tombstone (a record without a value) after its first cleaning, milliseconds.',
+    doc: 'How long a compacted log retains a tombstone (a record without a value) after it is first cleaned, in milliseconds.',
   },
   'file.delete.delay.ms': {
     type: 'long',
     default: 60_000,
     min: 0,
-    doc: 'How long a deleted segment stays on disk for readers that have it open, milliseconds.',
+    doc: 'How long a deleted segment stays on disk for readers that have it open, in milliseconds.',
   },
   'min.insync.replicas': {
     type: 'int',
     default: 1,
     min: 1,
-    doc: 'Fewest in-sync replicas with which acks=all writes are accepted.',
+    doc: 'The minimum number of in-sync replicas that is required to accept a write with acks=all.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',
     default: false,
-    doc: 'Whether a replica outside the ISR can become leader when no other replica can. Loses acknowledged records.',
+    doc: 'Whether a replica outside the ISR can become leader when no other replica can. Such an election can lose acknowledged records.',
   },
   'message.timestamp.before.max.ms': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,
     min: 0,
-    doc: "How far the timestamp of a record may be behind the broker's clock, milliseconds; beyond it the batch is refused. Not for LogAppendTime.",
+    doc: "How much earlier than the broker's clock the timestamp of a record may be, in milliseconds. A batch that exceeds the limit is rejected. Ignored with LogAppendTime.",
   },
   'message.timestamp.after.max.ms': {
     type: 'long',
     default: 60 * 60 * 1000,
     min: 0,
-    doc: "How far the timestamp of a record may be ahead of the broker's clock, milliseconds; beyond it the batch is refused. Not for LogAppendTime.",
+    doc: "How much later than the broker's clock the timestamp of a record may be, in milliseconds. A batch that exceeds the limit is rejected. Ignored with LogAppendTime.",
   },
   'follower.replication.throttled.replicas': {
     type: 'list',
     default: [],
     refuse: replicaListError,
-    doc: "Replicas that fetch at follower.replication.throttled.rate of their brokers while they are not in the ISR, as partition:broker; '*': all.",
+    doc: "The replicas that are throttled to their broker's follower.replication.throttled.rate while they are not in the ISR, as a list of partition:broker. '*' means all replicas.",
   },
   'message.timestamp.difference.max.ms': {
     type: 'long',
     min: 0,
     isOutdated: true,
-    doc: 'Older name of message.timestamp.before.max.ms and message.timestamp.after.max.ms; used where these are not set.',
+    doc: 'The former name of message.timestamp.before.max.ms and message.timestamp.after.max.ms. It applies where those settings are not set.',
   },
 } as const satisfies Settings;
 
 /** All settings that a topic accepts, including those that have no effect. */
-export const logConfigDefinition = defineConfig({ ...logSettings, ...keptTopicSettings });
+export const logConfigDefinition = defineConfig({ ...logSettings, ...unusedTopicSettings });
 
 export type LogConfig = ConfigValues<typeof logSettings>;
 

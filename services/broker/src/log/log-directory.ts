@@ -325,9 +325,9 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       const checkpointed = await file.read();
       // The next write would preserve the names in this file. An invalid partition name shows that the file is corrupt,
       // so the other entries may be wrong too.
-      const strange = [...checkpointed.offsets.keys()].find((name) => classifyName(name).kind !== 'partition');
-      if (strange !== undefined) {
-        throw new StorageError('unreadable', `${JSON.stringify(strange)} in the checkpoint is not a partition`);
+      const invalid = [...checkpointed.offsets.keys()].find((name) => classifyName(name).kind !== 'partition');
+      if (invalid !== undefined) {
+        throw new StorageError('unreadable', `${JSON.stringify(invalid)} in the checkpoint is not a partition`);
       }
       if (checkpointed.checksum === 'wrong') {
         this.#options.logger.warn({ file: file.path }, 'ignored a checkpoint file with a wrong checksum');

@@ -70,7 +70,7 @@ export class LogHealth {
   appendFailed(cause: unknown): Error {
     if (isDiskError(cause, 'too-many-files')) return new StorageError('full', cause.message, { cause });
     if (!isDiskError(cause, 'full')) return this.failed(cause);
-    return new StorageError('full', `the disk is full: no room in ${this.#options.directory}`, { cause });
+    return new StorageError('full', `the disk is full: no space left in ${this.#options.directory}`, { cause });
   }
 
   /**

@@ -6,7 +6,7 @@ import type { LogDirectory } from './log-directory.ts';
 import type { NewLog } from './log-manager.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { assertRoom, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';
+import { assertFreeSpace, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';
 
 /**
  * Creates, quarantines and detaches partition directories, and keeps the checkpoints and the manifest consistent with
@@ -80,7 +80,7 @@ export class LogLifecycle {
   }
 
   async quarantine(log: PartitionLog): Promise<void> {
-    await assertRoom(this.#disk, (this.#registry.dataDirectoryOf(log) as LogDirectory).path);
+    await assertFreeSpace(this.#disk, (this.#registry.dataDirectoryOf(log) as LogDirectory).path);
     const path = await this.detach(log, 'stray');
     this.#logger.warn({ path, topicId: log.topicId }, 'quarantined the log of a partition');
   }

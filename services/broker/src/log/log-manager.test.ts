@@ -8,7 +8,7 @@ const manifestPath = `${dataDirectory}/log-manifest`;
 const otherId = 'DDDDDDDDDDDDDDDDDDDDDD';
 
 describe('a data directory', () => {
-  test('keeps its identity, and refuses another broker or cluster with a one-line message', async () => {
+  test('keeps its identity, and rejects another broker or cluster with a one-line message', async () => {
     const world = new LogWorld('identity');
     const manager = await world.start();
     const identity = await world.complete(readIdentity(world.node.runtime.disk, dataDirectory));
@@ -37,7 +37,7 @@ describe('a data directory', () => {
     await expect(world.start()).rejects.toMatchObject({ code: 'foreign-directory' });
   });
 
-  test('with an unreadable meta.properties is refused', async () => {
+  test('with an unreadable meta.properties is rejected', async () => {
     const world = new LogWorld('unreadable');
     await world.complete(world.node.runtime.disk.makeDirectory(dataDirectory));
     const path = `${dataDirectory}/meta.properties`;
@@ -45,7 +45,7 @@ describe('a data directory', () => {
     await expect(world.start()).rejects.toMatchObject({ code: 'unreadable' });
   });
 
-  test('row 64: without a manifest, a corrupt meta.properties is corrected from the marker; an unreadable one is refused with the id of the marker', async () => {
+  test('row 64: without a manifest, a corrupt meta.properties is corrected from the marker; an unreadable one is rejected with the id of the marker', async () => {
     const world = new LogWorld('bad directory id');
     const { directoryId } = await world.start();
     const path = `${dataDirectory}/meta.properties`;
@@ -105,13 +105,13 @@ describe('a data directory', () => {
   test.each([
     ['with ZooKeeper', 'version=0\nbroker.id=1\ncluster.id=QJx4M2ZPRfyKSO7H5LmZrQ\n'],
     ['with KRaft', 'version=1\nnode.id=1\ncluster.id=QJx4M2ZPRfyKSO7H5LmZrQ\ndirectory.id=MkVcSuJyQJaK0FOSWvYd2w\n'],
-  ])('of Apache Kafka %s is refused with a message that says so', async (_, text) => {
+  ])('of Apache Kafka %s is rejected with a message that says so', async (_, text) => {
     const world = new LogWorld('kafka');
     await world.complete(world.node.runtime.disk.makeDirectory(dataDirectory));
     await world.complete(world.node.runtime.disk.replaceFile(`${dataDirectory}/meta.properties`, Buffer.from(text)));
     await expect(world.start()).rejects.toMatchObject({
       code: 'foreign-directory',
-      message: `${dataDirectory} belongs to a broker of Apache Kafka; name another directory with 'log.dirs'`,
+      message: `${dataDirectory} belongs to an Apache Kafka broker; specify another directory in 'log.dirs'`,
     });
   });
 });

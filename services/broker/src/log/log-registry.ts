@@ -6,7 +6,7 @@ import { PartitionLog } from './partition-log.ts';
 
 type LogRegistryOptions = Pick<LogManagerOptions, 'runtime' | 'logger' | 'tailBytesMax' | 'onFailure' | 'onDamage'>;
 
-/** The open logs of a broker. A log is either in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
+/** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
 export class LogRegistry {
   readonly #options: LogRegistryOptions;
   readonly #onCheckpointDue: () => void;

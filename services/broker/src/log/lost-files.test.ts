@@ -222,7 +222,7 @@ describe('a missing log', () => {
     expect((await world.open()).state.kind).toBe('open');
   });
 
-  test('is noticed behind the directory of an earlier topic with the same name', async () => {
+  test('is detected despite the directory of an earlier topic with the same name', async () => {
     const { world } = await plainLog('earlier topic', 3);
     const earlier = [...filesOf(world)].filter(([path]) => path.includes('/topic-0/'));
     await world.log('topic', otherId);

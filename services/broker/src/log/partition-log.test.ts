@@ -31,7 +31,7 @@ describe('append', () => {
     });
   });
 
-  test('row 21: a follower refuses a batch with a wrong CRC and appends nothing of the response', async () => {
+  test('row 21: a follower rejects a batch with a wrong CRC and appends nothing of the response', async () => {
     const { world, log, bytes } = await twoLogs('crc');
     const bad = Buffer.from(bytes);
     bad[bad.length - 1] = (bad[bad.length - 1] as number) ^ 1;
@@ -45,14 +45,14 @@ describe('append', () => {
     ]);
   });
 
-  test('L1, L2: a follower refuses an offset or an epoch that does not continue the log', async () => {
+  test('L1, L2: a follower rejects an offset or an epoch that does not continue the log', async () => {
     const { log, bytes, second } = await twoLogs('order');
     expect(log.followerAppender.append(second)).toEqual({ kind: 'unexpected-offset', expected: 0, found: 2 });
     log.followerAppender.append(bytes);
     expect(log.followerAppender.append(bytes)).toEqual({ kind: 'unexpected-offset', expected: 5, found: 0 });
   });
 
-  test('a full disk refuses the append, leaves the log unchanged and is not final', async () => {
+  test('a full disk rejects the append, leaves the log unchanged and is not a permanent failure', async () => {
     const world = new LogWorld('full');
     const log = await world.open();
     await world.complete(log.leaderEpochs.assign(0, 0));
@@ -69,7 +69,7 @@ describe('append', () => {
 });
 
 describe('a new leader epoch', () => {
-  test('is refused while the disk is full: a leader needs it on disk (rows 62, 74)', async () => {
+  test('is rejected while the disk is full: a leader needs it on disk (rows 62, 74)', async () => {
     const world = new LogWorld('epoch without room');
     const log = await world.open();
     world.node.disk.fillUpAfter(0);
@@ -94,7 +94,7 @@ describe('the leader epoch of a stored batch, which the CRC does not cover', () 
     expect(log.damage?.reason).toContain('leader epoch 524291 instead of 3');
   });
 
-  test('is refused by a follower when it is later than the epoch of the leader', async () => {
+  test('is rejected by a follower when it is later than the epoch of the leader', async () => {
     const world = new LogWorld('epoch from the future');
     const log = await world.open();
     const records = batch(2);
@@ -106,7 +106,7 @@ describe('the leader epoch of a stored batch, which the CRC does not cover', () 
 });
 
 describe('a truncation', () => {
-  test('that finds damage below it is refused and the damage reported: a log that lost records must not count as complete (R8, row 57)', async () => {
+  test('that finds damage below it is rejected and the damage reported: a log that lost records must not count as complete (R8, row 57)', async () => {
     const world = new LogWorld('cut over damage', { ...smallConfig, 'segment.bytes': 1_000_000 });
     const log = await world.open();
     await world.complete(log.assignEpoch(0, 0));
@@ -190,7 +190,7 @@ describe('read', () => {
     expect(atBound).toEqual({ kind: 'batches', records: [], sizeBytes: 0, firstOffset: 10, nextOffset: 10 });
   });
 
-  test('an offset outside the log is answered with the start and end offset of the log', async () => {
+  test('an offset outside the log returns the start and end offset of the log', async () => {
     const { world, log } = await filled('range', 3);
     await world.complete(log.lifecycle.deleteRecordsBefore(2));
     const expected = { kind: 'out-of-range', logStartOffset: 2, logEndOffset: log.logEndOffset };
@@ -281,7 +281,7 @@ describe('time', () => {
   });
 });
 
-test('an epoch older than the records of the log is refused with the cause; a later epoch without records is corrupt and removed', async () => {
+test('an epoch older than the records of the log is rejected with the cause; a later epoch without records is corrupt and removed', async () => {
   const { world, log } = await filled('older coordinators', 10);
   const epoch = log.latestEpoch;
   await world.complete(log.assignEpoch(epoch + 7, log.logEndOffset));

@@ -12,7 +12,7 @@ import { findChangedSegment } from './lost-files.ts';
 import type { Segment } from './segment/segment.ts';
 import type { SegmentList } from './segment/segment-list.ts';
 import type { CleanedSegment } from './segment/segment-swap.ts';
-import { assertRoom } from './shortage.ts';
+import { assertFreeSpace } from './shortage.ts';
 
 export interface SegmentLifecycleOptions {
   readonly disk: Disk;
@@ -177,7 +177,9 @@ export class SegmentLifecycle {
     assert(!this.#isTruncating, 'one truncation at a time');
     this.#isTruncating = true;
     try {
-      await this.#exclusive(() => assertRoom(this.#options.disk, posix.dirname(this.#options.directory)).then(work));
+      await this.#exclusive(() =>
+        assertFreeSpace(this.#options.disk, posix.dirname(this.#options.directory)).then(work),
+      );
       this.#parts.compactionMark.fitTo(this.#segments.snapshot(), this.#bounds.logEndOffset);
     } finally {
       this.#isTruncating = false;

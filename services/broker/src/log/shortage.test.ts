@@ -15,7 +15,7 @@ async function stage() {
 }
 
 describe('on a full disk (row 74)', () => {
-  test('the creation of a log leaves nothing behind, and can be repeated', async () => {
+  test('the creation of a log leaves no files, and can be retried', async () => {
     const { world, makeRoom } = await stage();
     const create = () => world.log('another', 'AAAAAAAAAAAAAAAAAAAAAQ');
     await expect(create()).rejects.toMatchObject(full);

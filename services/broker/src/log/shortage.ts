@@ -2,7 +2,7 @@ import { type Disk, isDiskError, isDiskShortage } from '@naru/runtime';
 import { StorageError } from './log-errors.ts';
 
 /** Space for the checkpoints and markers that a truncation or a quarantine writes. */
-const roomBytes = 65_536;
+const freeBytesMin = 65_536;
 
 /**
  * Converts the error of a retriable step. A lack of disk space or file descriptors is transient (`full`), and any other
@@ -27,7 +27,7 @@ export async function ignoreShortage(step: Promise<void>): Promise<void> {
 }
 
 /** Throws if the disk is nearly full. Call this before a change that cannot be retried after it has failed halfway. */
-export async function assertRoom(disk: Disk, directory: string): Promise<void> {
-  if ((await disk.freeBytes(directory)) >= roomBytes) return;
-  throw new StorageError('full', `the disk is full: no room in ${directory}`);
+export async function assertFreeSpace(disk: Disk, directory: string): Promise<void> {
+  if ((await disk.freeBytes(directory)) >= freeBytesMin) return;
+  throw new StorageError('full', `the disk is full: no space left in ${directory}`);
 }

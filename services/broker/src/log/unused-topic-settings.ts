@@ -4,21 +4,21 @@ const replicaListFormat = "it must be a comma-separated list of partition:broker
 const oneFormat = 'there is only one record format, v2';
 const asProduced = 'batches are stored as the producer compressed them';
 const notTiered = 'there is no tiered storage, so all segments are local';
-const decidedByBroker = 'the broker decides this itself';
-const flushed = 'flush.before.ack decides what a response waits for';
+const decidedByBroker = 'the broker manages this automatically';
+const flushed = 'flush.before.ack controls whether a response waits for a flush';
 
 /**
  * Kafka's topic settings that have no effect in Naru. MirrorMaker, Terraform, Strimzi and other tools write them and
  * read them back, so they are validated, stored and returned. Only values that require an unsupported feature are
  * rejected.
  */
-export const keptTopicSettings = {
+export const unusedTopicSettings = {
   'compression.type': {
     type: 'string',
     default: 'producer',
     oneOf: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
     withoutEffect: asProduced,
-    doc: 'Codec of the stored batches.',
+    doc: 'The compression codec of the stored batches.',
   },
   'compression.gzip.level': {
     type: 'int',
@@ -27,7 +27,7 @@ export const keptTopicSettings = {
     max: 9,
     refuse: (level) => (level === 0 ? 'it must be -1 or from 1 to 9' : undefined),
     withoutEffect: asProduced,
-    doc: 'Level of gzip.',
+    doc: 'The gzip compression level.',
   },
   'compression.lz4.level': {
     type: 'int',
@@ -35,7 +35,7 @@ export const keptTopicSettings = {
     min: 1,
     max: 17,
     withoutEffect: asProduced,
-    doc: 'Level of lz4.',
+    doc: 'The lz4 compression level.',
   },
   'compression.zstd.level': {
     type: 'int',
@@ -43,7 +43,7 @@ export const keptTopicSettings = {
     min: -131_072,
     max: 22,
     withoutEffect: asProduced,
-    doc: 'Level of zstd.',
+    doc: 'The zstd compression level.',
   },
   'max.decompressed.message.bytes': {
     type: 'int',
@@ -51,21 +51,21 @@ export const keptTopicSettings = {
     min: 1,
     max: 2_147_483_639,
     withoutEffect: 'max.message.bytes limits the compressed batches',
-    doc: 'Largest batch after decompression, bytes.',
+    doc: 'The maximum size of a batch after decompression, in bytes.',
   },
   'flush.messages': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,
     min: 1,
     withoutEffect: flushed,
-    doc: 'Records after which a log is synced.',
+    doc: 'The number of records after which a log is flushed.',
   },
   'flush.ms': {
     type: 'long',
     default: Number.MAX_SAFE_INTEGER,
     min: 0,
     withoutEffect: flushed,
-    doc: 'Time after which a log is synced, milliseconds.',
+    doc: 'The time after which a log is flushed, in milliseconds.',
   },
   preallocate: {
     type: 'boolean',
@@ -78,14 +78,14 @@ export const keptTopicSettings = {
     default: 0,
     min: 0,
     withoutEffect: decidedByBroker,
-    doc: 'Largest random time by which a segment is closed earlier than segment.ms, milliseconds.',
+    doc: 'The maximum random jitter that is subtracted from segment.ms, in milliseconds.',
   },
   'leader.replication.throttled.replicas': {
     type: 'list',
     default: [],
     refuse: replicaListError,
     withoutEffect: 'the followers limit the rate, with follower.replication.throttled.replicas',
-    doc: 'Replicas whose leaders send at the throttled rate.',
+    doc: 'The replicas whose replication is throttled on the leader.',
   },
   'remote.storage.enable': {
     type: 'boolean',
@@ -111,28 +111,28 @@ export const keptTopicSettings = {
     default: 0,
     min: -1,
     withoutEffect: notTiered,
-    doc: 'Age at which a segment is copied to remote storage, milliseconds.',
+    doc: 'The age at which a segment is copied to remote storage, in milliseconds.',
   },
   'remote.copy.lag.bytes': {
     type: 'long',
     default: -1,
     min: -1,
     withoutEffect: notTiered,
-    doc: 'Bytes behind the end of the log at which a segment is copied to remote storage.',
+    doc: 'The distance from the log end at which a segment is copied to remote storage, in bytes.',
   },
   'local.retention.ms': {
     type: 'long',
     default: -2,
     min: -2,
     withoutEffect: notTiered,
-    doc: 'retention.ms of the local part of a log; -2: the same.',
+    doc: 'The retention time of the local part of a log. -2 means the value of retention.ms.',
   },
   'local.retention.bytes': {
     type: 'long',
     default: -2,
     min: -2,
     withoutEffect: notTiered,
-    doc: 'retention.bytes of the local part of a log; -2: the same.',
+    doc: 'The retention size of the local part of a log. -2 means the value of retention.bytes.',
   },
   'errors.deadletterqueue.group.enable': {
     type: 'boolean',
@@ -141,18 +141,23 @@ export const keptTopicSettings = {
     withoutEffect: 'there are no share groups',
     doc: 'Whether share groups may write rejected records to this topic.',
   },
-  'message.format.version': { type: 'string', isOutdated: true, withoutEffect: oneFormat, doc: 'Format of records.' },
+  'message.format.version': {
+    type: 'string',
+    isOutdated: true,
+    withoutEffect: oneFormat,
+    doc: 'The record format version.',
+  },
   'message.downconversion.enable': {
     type: 'boolean',
     isOutdated: true,
     withoutEffect: oneFormat,
-    doc: 'Whether old consumers get records in an older format.',
+    doc: 'Whether records are converted to an older format for old consumers.',
   },
   'internal.segment.bytes': {
     type: 'int',
     isOutdated: true,
     refuse: () => "it is only for Kafka's own tests; use segment.bytes",
-    doc: 'Size of a segment in tests.',
+    doc: 'The segment size for tests.',
   },
 } as const satisfies Settings;
 

@@ -266,7 +266,7 @@ export class HostedPartition {
     // A damaged log has reported itself through `logDamaged`, and the other replicas of this broker are not affected.
     if (error.code === 'closed' || (error.code === 'damaged' && this.isDamaged)) return;
     if (error.code === 'full') {
-      this.#waitForRoom(error);
+      this.#waitForDiskSpace(error);
       return;
     }
     this.#options.logger.error({ ...this.identity, err: error }, 'the log of a replica failed');
@@ -281,10 +281,13 @@ export class HostedPartition {
    * Retries later. The replica has no role in the meantime, because every change gives up the old role before it writes
    * (row 74).
    */
-  #waitForRoom(error: StorageError): void {
+  #waitForDiskSpace(error: StorageError): void {
     const { logger, timers } = this.#options;
     if (this.#retry === undefined) {
-      logger.warn({ ...this.identity, cause: error.message }, 'a replica cannot take its role until the disk has room');
+      logger.warn(
+        { ...this.identity, cause: error.message },
+        'a replica cannot change its role until the disk has free space',
+      );
     }
     this.#retry = timers.after(retryMs, () => this.setTarget({ ...this.#target }));
   }

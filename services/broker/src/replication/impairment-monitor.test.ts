@@ -86,7 +86,7 @@ describe('the disk (row 73)', () => {
     expect(world.diskStages()).toEqual(['suspected', 'failed', 'recovering', undefined]);
   });
 
-  test('the sync of a whole segment gets more time', async () => {
+  test('the sync of a whole segment is allowed more time', async () => {
     const world = monitored();
     world.disk.oldestSync = { bytes: 2 ** 30 };
     await world.run(30_000);

@@ -49,7 +49,7 @@ function proposalOutcome(result: IsrChangeResult): ProposalOutcome {
     case 'not-registered':
       return { kind: result.reason };
     case 'added-member-gone':
-      return { kind: 'refused', member: result.member };
+      return { kind: 'rejected', member: result.member };
     case 'topic-gone':
       // As after a conflict: the metadata will show that the topic was deleted.
       return { kind: 'conflict' };

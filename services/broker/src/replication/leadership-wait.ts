@@ -14,15 +14,15 @@ export const unknownPartitionWaitMsMax = 300;
 /** One request that waits for one partition. */
 class Waiting implements Expiring {
   /** The client receives no response (acks=0), and therefore no error. */
-  readonly isUnanswered: boolean;
+  readonly isAcksZero: boolean;
   /** Called once, when this broker leads the partition or the wait is over. */
   readonly resume: () => void;
   readonly #onExpired: (waiting: Waiting) => void;
   #slot = 0;
 
-  constructor(resume: () => void, isUnanswered: boolean, onExpired: (waiting: Waiting) => void) {
+  constructor(resume: () => void, isAcksZero: boolean, onExpired: (waiting: Waiting) => void) {
     this.resume = resume;
-    this.isUnanswered = isUnanswered;
+    this.isAcksZero = isAcksZero;
     this.#onExpired = onExpired;
   }
 
@@ -78,18 +78,18 @@ export class LeadershipWait {
    * Whether a request for the partition must wait. It must wait if this broker does not lead the partition in the
    * latest known epoch but may do so soon, or if other requests are already waiting.
    */
-  isDue(topic: string, partition: number, isUnanswered = false): boolean {
+  isDue(topic: string, partition: number, isAcksZero = false): boolean {
     if (this.#queues.size > 0 && this.#queues.has(keyOf(topic, partition))) return true;
-    return !this.#isLed(topic, partition) && this.#mayBeLed(topic, partition, isUnanswered);
+    return !this.#isLed(topic, partition) && this.#mayBeLed(topic, partition, isAcksZero);
   }
 
   /** Calls `resume` once, unless the returned function cancels the wait first. */
-  add(topic: string, partition: number, resume: () => void, isUnanswered = false): () => void {
+  add(topic: string, partition: number, resume: () => void, isAcksZero = false): () => void {
     const key = keyOf(topic, partition);
     const queue = this.#queues.get(key) ?? [];
     this.#queues.set(key, queue);
-    let isShort = !isUnanswered && this.#isUnknown(topic, partition);
-    const waiting = new Waiting(resume, isUnanswered, (expired) => {
+    let isShort = !isAcksZero && this.#isUnknown(topic, partition);
+    const waiting = new Waiting(resume, isAcksZero, (expired) => {
       if (isShort && !this.#isUnknown(topic, partition)) {
         isShort = false;
         expired.start(this.#deadlines, leadershipWaitMsMax - unknownPartitionWaitMsMax);
@@ -122,12 +122,12 @@ export class LeadershipWait {
     return found.partition.leaderEpoch >= this.#replicas.leaderOf(topic, partition).leaderEpoch;
   }
 
-  #mayBeLed(topic: string, partition: number, isUnanswered: boolean): boolean {
+  #mayBeLed(topic: string, partition: number, isAcksZero: boolean): boolean {
     if (this.#replicas.isElected(topic, partition)) return true;
     const { leaderId, leaderEpoch } = this.#replicas.leaderOf(topic, partition);
     if (leaderId >= 0) return false;
     // The partition is new: at most its replica assignment is known.
-    return leaderEpoch < 0 || isUnanswered;
+    return leaderEpoch < 0 || isAcksZero;
   }
 
   #isUnknown(topic: string, partition: number): boolean {
@@ -141,7 +141,7 @@ export class LeadershipWait {
     if (queue === undefined) return;
     const isLed = this.#isLed(topic, partition);
     for (let first = queue[0]; first !== undefined; first = queue[0]) {
-      if (!isLed && this.#mayBeLed(topic, partition, first.isUnanswered)) return;
+      if (!isLed && this.#mayBeLed(topic, partition, first.isAcksZero)) return;
       this.#remove(key, queue, first);
       first.resume();
     }

@@ -78,7 +78,7 @@ export class LocalReplica {
     this.#sync = new LogSync({
       log,
       turnEnd: options.turnEnd,
-      isWanted: () => this.#rules.flushBeforeAck && log.logEndOffset > this.#machine.flushedOffset,
+      isNeeded: () => this.#rules.flushBeforeAck && log.logEndOffset > this.#machine.flushedOffset,
       onFlushed: () => this.#flushed(),
     });
   }
@@ -106,7 +106,7 @@ export class LocalReplica {
     this.#log.producers.forgetVerifications();
     this.#apply(this.#machine.lead({ ...leadership, epochStartOffset }, this.#options.clock.monotonicMs()));
     this.#inSyncCount = leadership.state.isr.length;
-    this.#sync.want();
+    this.#sync.request();
     this.#options.logger.info(
       { ...this.label, leaderEpoch: this.#machine.leaderEpoch, epochStartOffset },
       'became leader',
@@ -116,7 +116,7 @@ export class LocalReplica {
   follow(followed: FollowedLeader): void {
     this.#failWaiters('leadership-lost');
     this.#machine.follow(followed);
-    this.#sync.want();
+    this.#sync.request();
     this.#options.logger.info({ ...this.label, ...followed }, 'became follower');
   }
 
@@ -145,7 +145,7 @@ export class LocalReplica {
   rulesChanged(rules: ReplicationRules): void {
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
-    this.#sync.want();
+    this.#sync.request();
   }
 
   tick(): void {
@@ -154,14 +154,14 @@ export class LocalReplica {
     // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);
     // Retries a sync that failed because the disk was full.
-    this.#sync.want();
+    this.#sync.request();
     this.#apply(this.#machine.tick(this.#options.clock.monotonicMs()));
   }
 
   appendedAsLeader(): void {
     this.#apply(this.#machine.appended(this.#log.logEndOffset));
     this.logEndWatchers.wakeAll();
-    this.#sync.want();
+    this.#sync.request();
   }
 
   /**
@@ -181,7 +181,7 @@ export class LocalReplica {
 
   appendedAsFollower(): void {
     this.#apply(this.#machine.appended(this.#log.logEndOffset));
-    this.#sync.want();
+    this.#sync.request();
   }
 
   leaderResponded(highWatermark: number): void {

@@ -5,7 +5,7 @@ export interface LogSyncOptions {
   readonly log: PartitionLog;
   readonly turnEnd: TurnEnd;
   /** Whether there are records that must be synced. */
-  readonly isWanted: () => boolean;
+  readonly isNeeded: () => boolean;
   /** Called when the `flushedOffset` of the log may have increased. */
   readonly onFlushed: () => void;
 }
@@ -24,8 +24,8 @@ export class LogSync {
     this.#options = options;
   }
 
-  want(): void {
-    if (!this.#isRunning && this.#options.isWanted()) this.#options.turnEnd.schedule(this.#run);
+  request(): void {
+    if (!this.#isRunning && this.#options.isNeeded()) this.#options.turnEnd.schedule(this.#run);
   }
 
   readonly #run = (): void => {
@@ -38,7 +38,7 @@ export class LogSync {
   readonly #done = (): void => {
     this.#isRunning = false;
     this.#options.onFlushed();
-    this.want();
+    this.request();
   };
 
   readonly #failed = (): void => {

@@ -14,11 +14,11 @@ let sync: MetadataSync;
 /** Each function completes one read from the coordinators. */
 let reads: ((hasSession: boolean) => void)[];
 let asked: number[];
-let answers: Record<string, boolean>;
+let results: Record<string, boolean>;
 
 beforeEach(() => {
   world = new ReplicaWorld(1);
-  [reads, asked, answers] = [[], [], {}];
+  [reads, asked, results] = [[], [], {}];
   const call = async (brokerId: number) => {
     asked.push(brokerId);
     if (brokerId === dead) throw new RpcError('unavailable', 'dead');
@@ -26,7 +26,7 @@ beforeEach(() => {
     return { zxid: 1 };
   };
   sync = new MetadataSync({
-    membership: { isConnected: true, catchUp: () => new Promise((answer) => reads.push(answer)) },
+    membership: { isConnected: true, catchUp: () => new Promise((resolve) => reads.push(resolve)) },
     publisher: { waitFor: async () => {} } as unknown as MetadataPublisher,
     peers: { call } as unknown as PeerChannels,
     timers: world.node.runtime.timers,
@@ -35,36 +35,36 @@ beforeEach(() => {
 });
 
 function call(name: string, brokerIds: number[]): void {
-  void sync.catchUpWith(brokerIds).then((answer) => {
-    answers[name] = answer;
+  void sync.catchUpWith(brokerIds).then((result) => {
+    results[name] = result;
   });
 }
 
-async function answerRead(index: number, hasSession = true): Promise<void> {
+async function completeRead(index: number, hasSession = true): Promise<void> {
   reads[index]?.(hasSession);
   await world.simulation.runFor(1);
 }
 
-test('callers of one turn share a read, and a later one gets the next', async () => {
+test('callers of one turn share a read, and a later one receives the next', async () => {
   call('a', [running]);
   call('b', [dead]);
   await world.simulation.runFor(1);
   call('late', [running]);
-  await answerRead(0);
-  expect(answers).toEqual({ a: true, b: true });
-  await answerRead(1);
-  expect([answers.late, reads.length, asked]).toEqual([true, 2, []]);
+  await completeRead(0);
+  expect(results).toEqual({ a: true, b: true });
+  await completeRead(1);
+  expect([results.late, reads.length, asked]).toEqual([true, 2, []]);
 });
 
 test('without the coordinators a caller depends only on its own brokers, and reads do not pile up', async () => {
   call('a', [running]);
   call('b', [running, dead]);
   await world.simulation.runFor(100);
-  expect(answers).toEqual({ a: true });
+  expect(results).toEqual({ a: true });
   await world.simulation.runFor(1_000);
   call('c', [running]);
   await world.simulation.runFor(5);
-  expect(answers).toEqual({ a: true, b: false, c: true });
+  expect(results).toEqual({ a: true, b: false, c: true });
   expect([reads.length, asked]).toEqual([1, [running, dead, running]]);
 });
 
@@ -73,36 +73,36 @@ test('a slow read does not count for a round that started after it', async () =>
   await world.simulation.runFor(100);
   call('late', [dead]);
   await world.simulation.runFor(1);
-  await answerRead(0);
-  expect(answers).toEqual({ a: true });
-  await answerRead(1);
-  expect(answers.late).toBe(true);
+  await completeRead(0);
+  expect(results).toEqual({ a: true });
+  await completeRead(1);
+  expect(results.late).toBe(true);
 });
 
 test('beside a broker of a release that cannot be asked, only the coordinators confirm', async () => {
   call('without them', [running, older]);
   await world.simulation.runFor(1_100);
-  await answerRead(0);
+  await completeRead(0);
   call('with them', [running, older]);
   await world.simulation.runFor(100);
-  await answerRead(1);
-  expect(answers).toEqual({ 'without them': false, 'with them': true });
+  await completeRead(1);
+  expect(results).toEqual({ 'without them': false, 'with them': true });
 });
 
 test('an expired session confirms nothing', async () => {
   call('a', [dead]);
   await world.simulation.runFor(1);
-  await answerRead(0, false);
+  await completeRead(0, false);
   await world.simulation.runFor(1_000);
-  expect(answers).toEqual({ a: false });
+  expect(results).toEqual({ a: false });
 });
 
-test('close answers all callers and sends no request', async () => {
+test('close completes all callers and sends no request', async () => {
   call('asking', [running]);
   await world.simulation.runFor(1);
   call('waiting', [running]);
   sync.close();
   call('after', [running]);
   await world.simulation.runFor(100);
-  expect([answers, asked]).toEqual([{ asking: false, waiting: false, after: false }, []]);
+  expect([results, asked]).toEqual([{ asking: false, waiting: false, after: false }, []]);
 });

@@ -75,26 +75,26 @@ export class MetadataSync {
     const round: Round = {
       callers: new Set(this.#nextCallers.splice(0)),
       timers: [
-        timers.after(this.#isReading ? 0 : coordinatorsMsMax, () => this.#askBrokers(round)),
+        timers.after(this.#isReading ? 0 : coordinatorsMsMax, () => this.#queryBrokers(round)),
         timers.after(roundMsMax, () => this.#settleAll(round, false)),
       ],
     };
     this.#round = round;
-    if (!this.#isReading) void this.#askCoordinators(round);
+    if (!this.#isReading) void this.#queryCoordinators(round);
   };
 
-  async #askCoordinators(round: Round): Promise<void> {
+  async #queryCoordinators(round: Round): Promise<void> {
     this.#isReading = true;
     if (await this.#options.membership.catchUp()) this.#settleAll(round, true);
     this.#isReading = false;
     // A round that started during the read needs its own read (row 28).
-    if (this.#round !== undefined && this.#round !== round) void this.#askCoordinators(this.#round);
+    if (this.#round !== undefined && this.#round !== round) void this.#queryCoordinators(this.#round);
   }
 
-  #askBrokers(round: Round): void {
+  #queryBrokers(round: Round): void {
     const missing = new Set([...round.callers].flatMap(({ brokerIds }) => brokerIds));
     for (const brokerId of missing) {
-      void this.#askBroker(brokerId).then((hasCaughtUp) => {
+      void this.#queryBroker(brokerId).then((hasCaughtUp) => {
         if (hasCaughtUp) missing.delete(brokerId);
         for (const caller of round.callers) {
           if (!caller.brokerIds.some((id) => missing.has(id))) this.#settle(round, caller, true);
@@ -103,7 +103,7 @@ export class MetadataSync {
     }
   }
 
-  async #askBroker(brokerId: number): Promise<boolean> {
+  async #queryBroker(brokerId: number): Promise<boolean> {
     const { peers, publisher } = this.#options;
     try {
       const { zxid } = await peers.call(brokerId, peerMethods.awaitMetadata, { zxid: 0, timeoutMs: 0 }, roundMsMax);

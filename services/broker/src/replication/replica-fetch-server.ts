@@ -120,7 +120,7 @@ class FollowerStream implements StreamEvents<Request> {
     if (this.#options.source.registrations.get(replicaId) !== brokerEpoch) {
       this.fail(
         'failed-precondition',
-        `broker ${replicaId} is not registered with epoch ${brokerEpoch}, as far as this broker knows`,
+        `broker ${replicaId} is not registered with epoch ${brokerEpoch} in this broker's metadata`,
       );
     } else {
       this.#follower ??= this.#identified(request);

@@ -21,7 +21,7 @@ class Leader {
   readonly world: ReplicaWorld;
   readonly partitions: readonly Partition[];
   readonly session: ReplicaFetchSession;
-  readonly answers: replication.ReplicaPartitionFetched[][] = [];
+  readonly responses: replication.ReplicaPartitionFetched[][] = [];
 
   private constructor(world: ReplicaWorld, partitions: readonly Partition[]) {
     this.world = world;
@@ -32,7 +32,7 @@ class Leader {
       deadlines,
       turnEnd,
       clock: node.runtime.clock,
-      send: (answers) => this.answers.push(answers),
+      send: (responses) => this.responses.push(responses),
     });
   }
 
@@ -82,14 +82,14 @@ class Leader {
 
   /** The partitions and fields of the last response. */
   get last(): string[] {
-    return (this.answers.at(-1) ?? []).map((answer) => {
+    return (this.responses.at(-1) ?? []).map((response) => {
       const what =
-        answer.errorCode !== 0
-          ? `error ${answer.errorCode}`
-          : answer.diverging
+        response.errorCode !== 0
+          ? `error ${response.errorCode}`
+          : response.diverging
             ? 'diverging'
-            : `${answer.records.length} chunks`;
-      return `${answer.partition}@${answer.fetchOffset} ${what}`;
+            : `${response.records.length} chunks`;
+      return `${response.partition}@${response.fetchOffset} ${what}`;
     });
   }
 }
@@ -97,7 +97,7 @@ class Leader {
 const all = (count: number, fetchOffset = 0): ReportedPosition[] =>
   Array.from({ length: count }, (_, partition) => ({ partition, fetchOffset }));
 
-describe('requests and responses only have what has changed', () => {
+describe('requests and responses contain only the changes', () => {
   test('without changes, the request and the response are empty', async () => {
     const leader = await Leader.start(20);
     leader.request(all(20));
@@ -105,7 +105,7 @@ describe('requests and responses only have what has changed', () => {
     expect(leader.last).toHaveLength(20);
     leader.request([]);
     await leader.run(600);
-    expect(leader.answers).toHaveLength(2);
+    expect(leader.responses).toHaveLength(2);
     expect(leader.last).toEqual([]);
   });
 
@@ -122,7 +122,7 @@ describe('requests and responses only have what has changed', () => {
     // records.
     leader.request([{ partition: 7, fetchOffset: 1 }]);
     await leader.run();
-    expect(leader.answers).toHaveLength(2);
+    expect(leader.responses).toHaveLength(2);
     leader.request([{ partition: 3, fetchOffset: 2 }], { wantData: false });
     leader.append(3);
     await leader.run();
@@ -135,7 +135,7 @@ describe('requests and responses only have what has changed', () => {
     await leader.run(100);
     leader.request([{ partition: 0, fetchOffset: 0 }]);
     await leader.run();
-    expect(leader.answers).toHaveLength(0);
+    expect(leader.responses).toHaveLength(0);
     leader.request([{ partition: 1, fetchOffset: 1, flushedOffset: 0 }], { wantData: false });
     expect(leader.partitions[1]?.highWatermark).toBe(0);
     leader.request([{ partition: 1, fetchOffset: 1 }], { wantData: false });
@@ -153,12 +153,14 @@ describe('requests and responses only have what has changed', () => {
     leader.request([]);
     leader.request([{ partition: 0, fetchOffset: 1 }], { wantData: false });
     await leader.run(100);
-    expect(leader.answers).toHaveLength(2);
+    expect(leader.responses).toHaveLength(2);
     leader.request([]);
     await leader.run(100);
-    expect(leader.answers).toHaveLength(2);
+    expect(leader.responses).toHaveLength(2);
     await leader.run(500);
-    expect(leader.answers.at(-1)?.map(({ partition, highWatermark }) => [partition, highWatermark])).toEqual([[0, 1]]);
+    expect(leader.responses.at(-1)?.map(({ partition, highWatermark }) => [partition, highWatermark])).toEqual([
+      [0, 1],
+    ]);
   });
 
   test('a new log start offset is sent at the end of the wait at the latest', async () => {
@@ -171,7 +173,7 @@ describe('requests and responses only have what has changed', () => {
     leader.request([]);
     await leader.world.complete((leader.partitions[0] as Partition).deleteRecordsBefore(3));
     await leader.run(600);
-    expect(leader.answers.at(-1)).toMatchObject([{ partition: 0, logStartOffset: 3 }]);
+    expect(leader.responses.at(-1)).toMatchObject([{ partition: 0, logStartOffset: 3 }]);
   });
 
   test('a partition that did not fit into a response comes first in the next one', async () => {
@@ -181,11 +183,11 @@ describe('requests and responses only have what has changed', () => {
     leader.append(0);
     leader.request([{ partition: 0, fetchOffset: 1 }], { maxBytes: 1 });
     leader.request([{ partition: 1, fetchOffset: 1 }], { maxBytes: 1 });
-    const served = leader.answers.map((answers) => answers.filter(({ records }) => records.length > 0));
-    expect(served.map((answers) => answers.map(({ partition }) => partition))).toEqual([[0], [1], [2]]);
+    const served = leader.responses.map((responses) => responses.filter(({ records }) => records.length > 0));
+    expect(served.map((responses) => responses.map(({ partition }) => partition))).toEqual([[0], [1], [2]]);
   });
 
-  test('a second fetch while one is waiting is refused', async () => {
+  test('a second fetch while one is waiting is rejected', async () => {
     const leader = await Leader.start(1);
     expect(leader.request(all(1))).toBe(true);
     expect(leader.request([])).toBe(false);
@@ -193,7 +195,7 @@ describe('requests and responses only have what has changed', () => {
 });
 
 describe('partitions that leave the session', () => {
-  test('row 4: a fetch of another epoch is not counted, is refused once and then named again', async () => {
+  test('row 4: a fetch of another epoch is not counted, is rejected once and then named again', async () => {
     const leader = await Leader.start(1);
     leader.append(0);
     await leader.run(100);
@@ -212,13 +214,13 @@ describe('partitions that leave the session', () => {
     leader.append(0, 2);
     await leader.run(100);
     leader.request([{ partition: 0, fetchOffset: 7, lastFetchedEpoch: 5 }]);
-    expect(leader.answers.at(-1)?.[0]).toMatchObject({ fetchOffset: 7, diverging: { epoch: 5, endOffset: 2 } });
+    expect(leader.responses.at(-1)?.[0]).toMatchObject({ fetchOffset: 7, diverging: { epoch: 5, endOffset: 2 } });
     leader.request([]);
     await leader.run(600);
     expect(leader.partitions[0]?.highWatermark).toBe(0);
   });
 
-  test('a lost leadership completes the waiting fetch at once', async () => {
+  test('a lost leadership completes the waiting fetch immediately', async () => {
     const leader = await Leader.start(2);
     leader.request(all(2));
     await leader.run(600);
@@ -249,9 +251,9 @@ describe('partitions that leave the session', () => {
     leader.session.close();
     leader.append(0);
     await leader.run(600);
-    expect(leader.answers).toEqual([]);
-    for (const { logEndWatchers, highWatermarkWatchers } of leader.partitions) {
-      expect([logEndWatchers.size, highWatermarkWatchers.size]).toEqual([0, 0]);
+    expect(leader.responses).toEqual([]);
+    for (const { replica, highWatermarkWatchers } of leader.partitions) {
+      expect([replica.logEndWatchers.size, highWatermarkWatchers.size]).toEqual([0, 0]);
     }
   });
 });
@@ -293,13 +295,13 @@ describe('records from disk', () => {
     for (let i = 0; i < 30; i++) leader.append(0);
     await leader.run(100);
     leader.request([{ partition: 0, fetchOffset: 0 }]);
-    expect(leader.answers).toEqual([]);
+    expect(leader.responses).toEqual([]);
     leader.request([{ partition: 0, fetchOffset: 30 }], { wantData: false });
     await leader.run(100);
-    expect(leader.answers.at(-1)?.[0]?.highWatermark).toBe(30);
+    expect(leader.responses.at(-1)?.[0]?.highWatermark).toBe(30);
   });
 
-  test('a leader that lost its leadership during the read refuses the fetch', async () => {
+  test('a leader that lost its leadership during the read rejects the fetch', async () => {
     const leader = await Leader.start(1, 1);
     for (let i = 0; i < 30; i++) leader.append(0);
     await leader.run(100);

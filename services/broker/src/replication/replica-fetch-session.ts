@@ -8,14 +8,14 @@ import type { FollowerRequest } from './partition-outcomes.ts';
 import type { Watcher } from './watchers.ts';
 
 type Request = replication.ReplicaFetchRequest;
-type Answer = replication.ReplicaPartitionFetched;
+type PartitionResponse = replication.ReplicaPartitionFetched;
 
 export interface ReplicaFetchSessionOptions {
   readonly partitionById: (topicId: string, partition: number) => Partition | undefined;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
   readonly clock: Clock;
-  readonly send: (answers: Answer[]) => void;
+  readonly send: (responses: PartitionResponse[]) => void;
 }
 
 /**
@@ -126,7 +126,7 @@ export class ReplicaFetchSession implements Expiring {
    */
   readonly #moved = new Set<FollowedPartition>();
   /** The positions that were rejected since the last response. */
-  #refusals: Answer[] = [];
+  #rejections: PartitionResponse[] = [];
   #pending: PendingFetch | undefined;
   #slot: number | undefined;
   #countedAtMs = Number.NEGATIVE_INFINITY;
@@ -148,7 +148,7 @@ export class ReplicaFetchSession implements Expiring {
       this.#countAll();
       this.#pending = request;
     }
-    this.#answerIfAny();
+    this.#respondIfReady();
     if (request.wantData && this.#pending !== undefined) {
       this.#slot = this.#options.deadlines.set(this, request.maxWaitMs);
     }
@@ -163,7 +163,7 @@ export class ReplicaFetchSession implements Expiring {
     if (this.#pending === undefined) return;
     // A change of the log start offset wakes no watcher.
     for (const followed of this.#followed.values()) if (followed.hasUnsentOffsets) this.#moved.add(followed);
-    this.#answer(this.#pending);
+    this.#respond(this.#pending);
   }
 
   close(): void {
@@ -180,7 +180,7 @@ export class ReplicaFetchSession implements Expiring {
     const position = { ...asked, brokerId, brokerEpoch };
     const partition = this.#options.partitionById(asked.topicId, asked.partition);
     if (partition === undefined) {
-      this.#refusals.push(answerTo(position, codeOf['unknown-topic-id']));
+      this.#rejections.push(responseTo(position, codeOf['unknown-topic-id']));
       return;
     }
     let followed = this.#followed.get(partition);
@@ -197,7 +197,7 @@ export class ReplicaFetchSession implements Expiring {
   readonly #events = {
     onLogEnd: (followed: FollowedPartition): void => {
       this.#ready.add(followed);
-      if (this.#pending !== undefined) this.#options.turnEnd.schedule(this.#answerIfAny);
+      if (this.#pending !== undefined) this.#options.turnEnd.schedule(this.#respondIfReady);
     },
     onHighWatermark: (followed: FollowedPartition): void => {
       this.#moved.add(followed);
@@ -229,7 +229,7 @@ export class ReplicaFetchSession implements Expiring {
     this.#drop(followed);
     const { logStartOffset } = partition;
     const superseded = partition.state.supersedes(diverging?.endOffset);
-    this.#refusals.push({ ...answerTo(position, errorCode), logStartOffset, diverging, superseded });
+    this.#rejections.push({ ...responseTo(position, errorCode), logStartOffset, diverging, superseded });
   }
 
   #drop(followed: FollowedPartition | undefined): void {
@@ -240,17 +240,17 @@ export class ReplicaFetchSession implements Expiring {
     this.#moved.delete(followed);
   }
 
-  readonly #answerIfAny = (): void => {
+  readonly #respondIfReady = (): void => {
     if (this.#pending === undefined) return;
     for (const followed of this.#ready) {
       const check = followed.partition.checkLeader(followed.position.leaderEpoch);
       if (check !== 'leader') this.#refuse(followed, codeOf[check]);
       else if (!followed.hasRecords) this.#ready.delete(followed);
     }
-    if (this.#ready.size > 0 || this.#refusals.length > 0) this.#answer(this.#pending);
+    if (this.#ready.size > 0 || this.#rejections.length > 0) this.#respond(this.#pending);
   };
 
-  #answer({ maxBytes, partitionMaxBytes }: PendingFetch): void {
+  #respond({ maxBytes, partitionMaxBytes }: PendingFetch): void {
     this.#pending = undefined;
     this.#stopWaiting();
     const read: Read = new Map();
@@ -289,13 +289,13 @@ export class ReplicaFetchSession implements Expiring {
    */
   #send(read: Read): void {
     if (this.#isClosed) return;
-    const answers: Answer[] = [];
+    const responses: PartitionResponse[] = [];
     for (const [followed, { position, records }] of read) {
       if (this.#followed.get(followed.partition) !== followed) continue;
       const check = followed.partition.checkLeader(position.leaderEpoch);
       if (check !== 'leader') this.#refuse(followed, codeOf[check]);
       else {
-        answers.push(answerWith(followed, position, records));
+        responses.push(responseWith(followed, position, records));
         followed.partition.sentToFollower(records);
       }
       // Without records, the follower will not name the partition again.
@@ -303,12 +303,12 @@ export class ReplicaFetchSession implements Expiring {
     }
     for (const followed of this.#moved) {
       const isLeader = followed.partition.checkLeader(followed.position.leaderEpoch) === 'leader';
-      if (isLeader && followed.hasUnsentOffsets) answers.push(answerWith(followed, followed.position, noRecords));
+      if (isLeader && followed.hasUnsentOffsets) responses.push(responseWith(followed, followed.position, noRecords));
     }
     this.#moved.clear();
-    answers.push(...this.#refusals);
-    this.#refusals = [];
-    this.#options.send(answers);
+    responses.push(...this.#rejections);
+    this.#rejections = [];
+    this.#options.send(responses);
   }
 
   #stopWaiting(): void {
@@ -319,13 +319,17 @@ export class ReplicaFetchSession implements Expiring {
 
 const noRecords: readonly Uint8Array[] = [];
 
-function answerWith(followed: FollowedPartition, position: Position, records: readonly Uint8Array[]): Answer {
+function responseWith(
+  followed: FollowedPartition,
+  position: Position,
+  records: readonly Uint8Array[],
+): PartitionResponse {
   const { highWatermark, logStartOffset } = followed.partition;
   followed.sentHighWatermark = highWatermark;
   followed.sentLogStartOffset = logStartOffset;
   const { removedBelow } = followed.partition.log;
   return {
-    ...answerTo(position, errorCodes.NONE),
+    ...responseTo(position, errorCodes.NONE),
     highWatermark,
     logStartOffset,
     removedBelow,
@@ -333,7 +337,7 @@ function answerWith(followed: FollowedPartition, position: Position, records: re
   };
 }
 
-function answerTo({ topicId, partition, leaderEpoch, fetchOffset }: Position, errorCode: number): Answer {
+function responseTo({ topicId, partition, leaderEpoch, fetchOffset }: Position, errorCode: number): PartitionResponse {
   return {
     topicId,
     partition,

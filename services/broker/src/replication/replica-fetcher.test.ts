@@ -8,7 +8,7 @@ import type { Partition } from './partition.ts';
 import { ReplicaFetcher, type ReplicaFetcherConfig } from './replica-fetcher.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
-type Answer = replication.ReplicaPartitionFetched;
+type PartitionResponse = replication.ReplicaPartitionFetched;
 
 const followed = { leader: 2, leaderEpoch: 5 };
 
@@ -75,7 +75,9 @@ class Follower {
     });
   }
 
-  async answer(...partitions: (Partial<Answer> & { partition: number; fetchOffset: number })[]): Promise<void> {
+  async respond(
+    ...partitions: (Partial<PartitionResponse> & { partition: number; fetchOffset: number })[]
+  ): Promise<void> {
     this.#stream?.send({
       partitions: partitions.map((one) => ({
         topicId,
@@ -104,22 +106,22 @@ function records(baseOffset: number, count = 1, leaderEpoch = followed.leaderEpo
   return bytes;
 }
 
-describe('a follower sends its leader what has changed', () => {
+describe('a follower sends the changes to its leader', () => {
   test('all positions once, then only the changed ones; a sync is reported without a fetch', async () => {
     const follower = await Follower.start(3);
     expect(follower.takeRequests()).toEqual(['fetch 0@0/0 1@0/0 2@0/0']);
-    await follower.answer();
+    await follower.respond();
     expect(follower.takeRequests()).toEqual(['fetch']);
-    await follower.answer({ partition: 1, fetchOffset: 0, records: [records(0, 2)] });
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0, 2)] });
     expect(follower.takeRequests()).toEqual(['fetch 1@2/0', 'report 1@2/2']);
-    await follower.answer({ partition: 1, fetchOffset: 2, highWatermark: 2 });
+    await follower.respond({ partition: 1, fetchOffset: 2, highWatermark: 2 });
     expect(follower.partitions[1]?.highWatermark).toBe(2);
     expect(follower.takeRequests()).toEqual(['fetch']);
   });
 
   test('the session ends with its stream: the next one starts with all positions', async () => {
     const follower = await Follower.start(2);
-    await follower.answer({ partition: 1, fetchOffset: 0, records: [records(0)] });
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
     follower.takeRequests();
     follower.breakStream();
     await follower.run(500);
@@ -143,7 +145,7 @@ describe('a follower sends its leader what has changed', () => {
     follower.takeRequests();
     const [first, second] = follower.partitions as [Partition, Partition];
     follower.fetcher.remove(first);
-    await follower.answer({ partition: 1, fetchOffset: 0, records: [records(0)] });
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
     expect(follower.takeRequests()[0]).toContain('-0');
     expect(second.log.logEndOffset).toBe(1);
   });
@@ -157,21 +159,21 @@ describe('a response that crosses a change', () => {
     follower.fetcher.remove(partition);
     partition.replica.follow(next);
     follower.fetcher.add(partition, next);
-    await follower.answer({ partition: 0, fetchOffset: 0, diverging: { epoch: 3, endOffset: 0 } });
+    await follower.respond({ partition: 0, fetchOffset: 0, diverging: { epoch: 3, endOffset: 0 } });
     expect(partition.log.logEndOffset).toBe(0);
     follower.takeRequests();
-    await follower.answer({ partition: 0, fetchOffset: 0, leaderEpoch: 6, records: [records(0, 1, 6)] });
+    await follower.respond({ partition: 0, fetchOffset: 0, leaderEpoch: 6, records: [records(0, 1, 6)] });
     expect(follower.takeRequests()[0]).toBe('fetch 0@1/0');
   });
 
-  test('for another offset neither appends nor truncates, and the leader gets the current offset', async () => {
+  test('for another offset neither appends nor truncates, and the leader receives the current offset', async () => {
     const follower = await Follower.start(1);
     const [partition] = follower.partitions as [Partition];
-    await follower.answer({ partition: 0, fetchOffset: 0, records: [records(0, 3)] });
+    await follower.respond({ partition: 0, fetchOffset: 0, records: [records(0, 3)] });
     follower.takeRequests();
-    await follower.answer({ partition: 0, fetchOffset: 2, records: [records(2)] });
+    await follower.respond({ partition: 0, fetchOffset: 2, records: [records(2)] });
     expect(follower.takeRequests()).toEqual(['fetch 0@3/3']);
-    await follower.answer({ partition: 0, fetchOffset: 7, diverging: { epoch: 5, endOffset: 1 } });
+    await follower.respond({ partition: 0, fetchOffset: 7, diverging: { epoch: 5, endOffset: 1 } });
     expect(follower.takeRequests()).toEqual(['fetch 0@3/3']);
     expect(partition.log.logEndOffset).toBe(3);
   });
@@ -181,19 +183,19 @@ describe('a partition that has left the session', () => {
   test('KIP-279: after a divergence, the log is truncated and the partition named again', async () => {
     const follower = await Follower.start(1);
     const [partition] = follower.partitions as [Partition];
-    await follower.answer({ partition: 0, fetchOffset: 0, records: [records(0, 5)] });
-    await follower.answer({ partition: 0, fetchOffset: 5, records: [records(5, 2)] });
+    await follower.respond({ partition: 0, fetchOffset: 0, records: [records(0, 5)] });
+    await follower.respond({ partition: 0, fetchOffset: 5, records: [records(5, 2)] });
     follower.takeRequests();
-    await follower.answer({ partition: 0, fetchOffset: 7, diverging: { epoch: 5, endOffset: 5 } });
+    await follower.respond({ partition: 0, fetchOffset: 7, diverging: { epoch: 5, endOffset: 5 } });
     await follower.run(100);
     expect(partition.log.logEndOffset).toBe(5);
     expect(follower.takeRequests()).toEqual(['fetch', 'report 0@5/5']);
   });
 
-  test('a log that restarts within a batch of the leader gets the whole batch, and the same log start', async () => {
+  test('a log that restarts within a batch of the leader receives the whole batch, and the same log start', async () => {
     const follower = await Follower.start(1);
     const [partition] = follower.partitions as [Partition];
-    await follower.answer({
+    await follower.respond({
       partition: 0,
       fetchOffset: 0,
       errorCode: errorCodes.OFFSET_OUT_OF_RANGE,
@@ -201,8 +203,8 @@ describe('a partition that has left the session', () => {
     });
     await follower.run(100);
     expect(follower.takeRequests().at(-1)).toContain('0@103/103');
-    const answer = { highWatermark: 105, logStartOffset: 103, records: [records(100, 5)] };
-    await follower.answer({ partition: 0, fetchOffset: 103, ...answer });
+    const response = { highWatermark: 105, logStartOffset: 103, records: [records(100, 5)] };
+    await follower.respond({ partition: 0, fetchOffset: 103, ...response });
     await follower.run(100);
     expect([partition.log.logStartOffset, partition.log.logEndOffset, partition.highWatermark]).toEqual([
       103, 105, 105,
@@ -215,7 +217,7 @@ describe('a partition that has left the session', () => {
     follower.takeRequests();
     const bad = records(0);
     bad[70] = (bad[70] as number) ^ 1;
-    await follower.answer({ partition: 0, fetchOffset: 0, records: [bad] });
+    await follower.respond({ partition: 0, fetchOffset: 0, records: [bad] });
     await follower.run(300);
     expect(follower.takeRequests()).toEqual(['fetch -0', 'report 0@0/0']);
   });
@@ -229,7 +231,7 @@ describe('a partition that has left the session', () => {
     });
     follower.takeRequests();
     const bytes = records(0);
-    await follower.answer(
+    await follower.respond(
       { partition: 0, fetchOffset: 0, records: [bytes] },
       { partition: 1, fetchOffset: 0, records: [bytes] },
     );
@@ -246,11 +248,11 @@ describe('a partition that has left the session', () => {
     expect(follower.takeRequests()).toEqual(['report 0@1/1']);
   });
 
-  test('a refused partition is named again after a pause, and does not delay the others', async () => {
+  test('a rejected partition is named again after a pause, and does not delay the others', async () => {
     const follower = await Follower.start(2);
     follower.takeRequests();
-    await follower.answer({ partition: 0, fetchOffset: 0, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER });
-    await follower.answer({ partition: 1, fetchOffset: 0, records: [records(0)] });
+    await follower.respond({ partition: 0, fetchOffset: 0, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER });
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
     await follower.run(300);
     expect(follower.takeRequests().sort()).toEqual(['fetch', 'fetch 1@1/0', 'report 0@0/0', 'report 1@1/1']);
   });

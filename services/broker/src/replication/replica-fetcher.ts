@@ -211,47 +211,47 @@ export class ReplicaFetcher {
 
   // Responses.
 
-  #answered({ partitions }: replication.ReplicaFetchResponse): void {
+  #handleResponse({ partitions }: replication.ReplicaFetchResponse): void {
     this.#isWaiting = false;
     this.#hasResponded = true;
     this.#failures = 0;
     this.#lastFailure = undefined;
-    for (const answer of partitions) {
-      const assignment = this.#byTopicId.get(answer.topicId)?.get(answer.partition);
+    for (const fetched of partitions) {
+      const assignment = this.#byTopicId.get(fetched.topicId)?.get(fetched.partition);
       // A response for another epoch is ignored. The leader either does not know the current epoch yet, or receives it
       // with the next request.
-      if (assignment?.followed.leaderEpoch === answer.leaderEpoch) this.#handleAnswer(assignment, answer);
+      if (assignment?.followed.leaderEpoch === fetched.leaderEpoch) this.#handlePartition(assignment, fetched);
     }
     this.#sendChanges();
   }
 
-  #handleAnswer(assignment: Assignment, answer: replication.ReplicaPartitionFetched): void {
+  #handlePartition(assignment: Assignment, fetched: replication.ReplicaPartitionFetched): void {
     const { partition, followed } = assignment;
-    const { errorCode, diverging } = answer;
+    const { errorCode, diverging } = fetched;
     if (errorCode !== errorCodes.NONE || diverging !== undefined) assignment.isInSession = false;
-    if (partition.log.logEndOffset !== answer.fetchOffset || assignment.isBusy) {
+    if (partition.log.logEndOffset !== fetched.fetchOffset || assignment.isBusy) {
       // The log end has changed since the request. Send the new position.
       this.#changed.add(assignment);
     } else if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-      this.#truncate(assignment, partition.follower.restartAt(followed, answer.logStartOffset, answer.superseded));
+      this.#truncate(assignment, partition.follower.restartAt(followed, fetched.logStartOffset, fetched.superseded));
     } else if (errorCode !== errorCodes.NONE) {
       this.#backOff(assignment, errorCode);
     } else if (diverging !== undefined) {
-      this.#truncate(assignment, partition.follower.truncateAtDivergence(followed, diverging, answer.superseded));
-    } else this.#replicate(assignment, answer);
+      this.#truncate(assignment, partition.follower.truncateAtDivergence(followed, diverging, fetched.superseded));
+    } else this.#replicate(assignment, fetched);
   }
 
-  #replicate(assignment: Assignment, answer: replication.ReplicaPartitionFetched): void {
+  #replicate(assignment: Assignment, fetched: replication.ReplicaPartitionFetched): void {
     const { partition, followed } = assignment;
-    const outcome = partition.follower.replicate(followed, answer.fetchOffset, answer);
+    const outcome = partition.follower.replicate(followed, fetched.fetchOffset, fetched);
     if (outcome === 'starts-earlier') {
-      this.#truncate(assignment, partition.follower.restartWithBatch(followed, answer));
+      this.#truncate(assignment, partition.follower.restartWithBatch(followed, fetched));
     } else if (outcome !== 'appended') {
       this.#backOff(assignment, undefined);
     } else {
       assignment.failures = 0;
       // A response that only updates the high watermark needs no further request.
-      if (answer.records.length > 0) this.#continue(assignment, answer.records);
+      if (fetched.records.length > 0) this.#continue(assignment, fetched.records);
     }
   }
 
@@ -331,7 +331,7 @@ export class ReplicaFetcher {
     const stream = channel.open(replicationMethods.fetch);
     stream.handle({
       onMessage: (response) => {
-        if (attempt === this.#attempt) this.#answered(response);
+        if (attempt === this.#attempt) this.#handleResponse(response);
       },
       onClose: (error) => {
         if (attempt !== this.#attempt) return;

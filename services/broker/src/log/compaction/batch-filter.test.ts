@@ -78,7 +78,7 @@ test('KIP-534: the first cleaning sets the delete horizon of tombstones, and onl
   expect(recordsIn(second)[0]?.timestampMs).toBe(99_999_999_999);
 });
 
-test('a tombstone beyond the offset map gets no delete horizon: older records of its key may still exist', () => {
+test('a tombstone beyond the offset map is given no delete horizon: older records of its key may still exist', () => {
   const batch = at(10, keyedBatch([{ key: 'a', value: null }]));
   expect(filterBatch(batch, readBatchHeader(batch), { ...rules, latestOffset: 9 }, false)).toBe(batch);
 });

@@ -287,7 +287,7 @@ async function expectScans(
 }
 
 describe('concurrent operations', () => {
-  test('a reader that started before the swap continues, and one at a removed offset gets the next batch', async () => {
+  test('a reader that started before the swap continues, and one at a removed offset receives the next batch', async () => {
     const world = new LogWorld('readers', compactConfig);
     const log = await openLeader(world);
     await fill(world, log, 200, 5);

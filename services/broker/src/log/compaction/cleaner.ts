@@ -183,12 +183,15 @@ export class LogCleaner {
         // Cleaning the other batches could resurrect a record that this batch replaces or deletes.
         logger.error(
           { err: error, directory },
-          'could not read the records of a batch; the log is not compacted until the next start',
+          'could not read the records of a batch; the log is not compacted until the broker restarts',
         );
         this.#uncleanable.add(log);
         this.counts.uncleanable++;
       } else if (isDiskShortage(error)) {
-        logger.warn({ err: error, directory }, 'disk is full or no file descriptor is free; log not cleaned');
+        logger.warn(
+          { err: error, directory },
+          'could not clean the log, because the disk is full or no file descriptor is available',
+        );
       } else if (isDiskError(error)) {
         log.cleaningFailed(error);
       } else throw error;

@@ -34,7 +34,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Direc
   if (values.get('version') === '0' || values.has('node.id')) {
     throw new StorageError(
       'foreign-directory',
-      `${directory} belongs to a broker of Apache Kafka; name another directory with 'log.dirs'`,
+      `${directory} belongs to an Apache Kafka broker; specify another directory in 'log.dirs'`,
     );
   }
   const brokerId = Number(values.get('broker.id') ?? Number.NaN);
@@ -43,9 +43,8 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Direc
   const marked = markedIn(await disk.list(directory));
   const isIdKnown = marked !== undefined || idPattern.test(directoryId);
   if (values.get('version') !== '1' || !Number.isSafeInteger(brokerId) || !clusterId || !isIdKnown) {
-    const cure =
-      marked && `; write version=1, broker.id, cluster.id and directory.id=${marked} into it, each on a line`;
-    throw new StorageError('unreadable', `${path} is not the meta.properties of a broker${cure ?? ''}`);
+    const fix = marked && `; write version=1, broker.id, cluster.id and directory.id=${marked} into it, each on a line`;
+    throw new StorageError('unreadable', `${path} is not the meta.properties of a broker${fix ?? ''}`);
   }
   return { brokerId, clusterId, directoryId };
 }

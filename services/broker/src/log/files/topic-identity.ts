@@ -46,7 +46,7 @@ export async function findTopicId(
     if (said !== undefined) await markTopicId(disk, directory, said);
   } else if (said !== marked) {
     const file = `${directory}/${partitionMetadataFile}`;
-    logger.warn({ file, said, used: marked }, 'partition.metadata had no or a wrong topic id; rewriting it');
+    logger.warn({ file, said, used: marked }, 'the topic id in partition.metadata was missing or wrong; rewriting it');
     await ignoreFullDisk(writeTopicId(disk, directory, marked));
   }
   return marked ?? said ?? (await readCorruptTopicId(disk, directory));

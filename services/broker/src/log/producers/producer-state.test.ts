@@ -42,7 +42,7 @@ const of = (sequence: number, count = 1, epoch = 0, producerId = 7): ProducerBat
 const plain = (count = 1): ProducerBatchFields => ({ producerId: -1, epoch: -1, sequence: -1, count });
 
 describe('KIP-98: how a leader handles a batch of an idempotent producer', () => {
-  test('row 39: a duplicate is answered with its original offset, even after five and more batches', () => {
+  test('row 39: a duplicate is acknowledged with its original offset, even after five and more batches', () => {
     const partition = new Partition();
     for (let i = 0; i < 5; i++) {
       expect(partition.send(of(i * 3, 3))).toEqual([i * 4]);
@@ -73,7 +73,7 @@ describe('KIP-98: how a leader handles a batch of an idempotent producer', () =>
     expect(partition.send(of(1))).toEqual([2]);
   });
 
-  test('a gap is refused, and no batch of a request with a gap is appended', () => {
+  test('a gap is rejected, and no batch of a request with a gap is appended', () => {
     const partition = new Partition();
     partition.send(of(0, 3));
     expect(partition.send(of(4))).toBe('out-of-order-sequence');
@@ -152,7 +152,7 @@ describe('KIP-98: how a leader handles a batch of an idempotent producer', () =>
     expect(partition.send(of(4))).toBe('out-of-order-sequence');
   });
 
-  test('batches of several producers in one request, or without a sequence number, are refused', () => {
+  test('batches of several producers in one request, or without a sequence number, are rejected', () => {
     const partition = new Partition();
     expect(partition.send(of(0), of(0, 1, 0, 8))).toBe('invalid-producer-fields');
     expect(partition.send(of(0), plain())).toBe('invalid-producer-fields');
@@ -194,7 +194,7 @@ const someBatch = fc.record({
 /** Half of the batches continue the existing ones, so that the sequences grow. */
 const step = fc.record({ fields: someBatch, continues: fc.boolean(), restarts: fc.integer({ max: 20, min: 0 }) });
 
-test('C4: the state gives the same answers as a list of all records, even after restarts from snapshots', () => {
+test('C4: the state gives the same results as a list of all records, even after restarts from snapshots', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const partition = new Partition();
@@ -204,15 +204,15 @@ test('C4: the state gives the same answers as a list of all records, even after 
         const sequence = continues ? (naive.written.get(fields.producerId)?.length ?? 0) : fields.sequence;
         const asked = { ...fields, epoch, sequence };
         const expected = naive.check(asked);
-        const answer = partition.send(asked);
+        const result = partition.send(asked);
         if (expected === 'new') {
-          expect(answer).toEqual([partition.endOffset - asked.count]);
+          expect(result).toEqual([partition.endOffset - asked.count]);
           naive.append(asked, partition.endOffset - asked.count);
         } else if (typeof expected === 'number') {
           // A duplicate may be older than the remembered runs, or divided into other batches than the original.
-          expect([expected, -1]).toContain((answer as readonly number[])[0]);
+          expect([expected, -1]).toContain((result as readonly number[])[0]);
         } else {
-          expect(answer).toBe(expected);
+          expect(result).toBe(expected);
         }
         if (restarts === 0) {
           const before = [...partition.state.entries()];

@@ -34,7 +34,7 @@ function request(fields: Partial<MarkerRequest> = {}): MarkerRequest {
 }
 
 describe('KIP-890: the first batch of a transaction needs the word of its coordinator', () => {
-  test('without a guard it is refused; later batches need none', () => {
+  test('without a guard it is rejected; later batches need none', () => {
     const partition = new Partition();
     const first = transactionalBatch({ producerId: 7 });
     expect(partition.state.check(first)).toEqual(refused);
@@ -47,7 +47,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(partition.state.check(second)).toEqual(verified);
   });
 
-  test('X1: a late yes lets no batch into the next transaction', () => {
+  test('a delayed verification admits no batch into the next transaction', () => {
     const partition = new Partition();
     const late = transactionalBatch({ producerId: 7 });
     const guard = partition.state.prepareVerification(late, 0);
@@ -59,7 +59,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(partition.state.check(late, next)).toEqual(verified);
   });
 
-  test('X17: a new leader epoch makes all guards worthless', () => {
+  test('a new leader epoch invalidates all guards', () => {
     const partition = new Partition();
     const first = transactionalBatch({ producerId: 7 });
     const guard = partition.state.prepareVerification(first, 0);
@@ -67,18 +67,18 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(partition.state.check(first, guard)).toEqual(refused);
   });
 
-  test('X18: a transaction of an earlier epoch is not the open one', () => {
+  test('a transaction of an earlier epoch does not count as the open transaction', () => {
     const partition = new Partition();
     partition.send();
     const next = transactionalBatch({ producerId: 7, epoch: 1 });
     const guard = partition.state.prepareVerification(next, 0);
     expect(guard).toBeDefined();
-    expect(partition.state.check(next, guard), 'X24: its marker must come first').toEqual(refused);
+    expect(partition.state.check(next, guard), 'its marker must come first').toEqual(refused);
     partition.end('abort', 1);
     expect(partition.send({ epoch: 1 })).toEqual(verified);
   });
 
-  test('the marker of the transaction before does not make the guard of the next epoch worthless', () => {
+  test('the marker of the previous transaction does not invalidate the guard of the next epoch', () => {
     const partition = new Partition();
     partition.send();
     const next = transactionalBatch({ producerId: 7, epoch: 1 });
@@ -90,7 +90,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(partition.state.check(next, guard)).toEqual({ kind: 'invalid-producer-epoch' });
   });
 
-  test('X21: a stale epoch is the reason of a refusal, not the missing guard', () => {
+  test('a batch with a stale epoch is rejected for its epoch, not for the missing guard', () => {
     const partition = new Partition();
     partition.end('abort', 3);
     const stale = transactionalBatch({ producerId: 7, epoch: 2 });
@@ -98,7 +98,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(partition.state.check(stale)).toEqual({ kind: 'invalid-producer-epoch' });
   });
 
-  test('batches that ask together: the second cannot overtake the first, although the producer is unknown', () => {
+  test('of two batches in verification, the second cannot overtake the first, although the producer is unknown', () => {
     const { state } = new Partition();
     const [first, second] = [4, 5].map((sequence) => transactionalBatch({ producerId: 7, sequence })) as [
       Buffer,
@@ -110,7 +110,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
     expect(state.check(second, guard)).toEqual({ kind: 'out-of-order-sequence' });
   });
 
-  test('a duplicate of an ended transaction is answered without a question', () => {
+  test('a duplicate of an ended transaction is acknowledged without verification', () => {
     const partition = new Partition();
     partition.send();
     partition.end('commit');
@@ -121,7 +121,7 @@ describe('KIP-890: the first batch of a transaction needs the word of its coordi
 });
 
 describe('markers', () => {
-  test('a batch outside of the open transaction is refused until the marker', () => {
+  test('a batch outside of the open transaction is rejected until the marker', () => {
     const partition = new Partition();
     partition.send();
     expect(partition.send({ sequence: 1, isTransactional: false })).toEqual(refused);
@@ -130,7 +130,7 @@ describe('markers', () => {
     expect(partition.send({ sequence: 1, isTransactional: false })).toEqual(verified);
   });
 
-  test('X11: an older coordinator is fenced; an older producer epoch is refused', () => {
+  test('an older coordinator is fenced; an older producer epoch is rejected', () => {
     const partition = new Partition();
     partition.append(marker(7, 'commit', { producerEpoch: 4, coordinatorEpoch: 9 }));
     const verdictOf = (fields: Partial<MarkerRequest>): string => partition.state.checkMarker(request(fields));
@@ -140,7 +140,7 @@ describe('markers', () => {
     expect(verdictOf({ producerId: 8 })).toBe('written');
   });
 
-  test('X10, X13: a marker that raises the epoch can be repeated, but does not end the next transaction', () => {
+  test('a marker that raises the epoch can be repeated, but does not end the next transaction', () => {
     const partition = new Partition();
     partition.send();
     const end = request({ producerEpoch: 1, raisesEpoch: true });
@@ -151,7 +151,7 @@ describe('markers', () => {
     expect(partition.state.checkMarker(end)).toBe('invalid-producer-epoch');
   });
 
-  test('X8: a marker without a transaction changes nothing but epochs', () => {
+  test('a marker without a transaction changes nothing but epochs', () => {
     const partition = new Partition();
     partition.send();
     expect(partition.end('abort')).toEqual([{ producerId: 7, firstOffset: 0, markerOffset: 1, lastStableOffset: 2 }]);

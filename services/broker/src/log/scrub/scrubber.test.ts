@@ -46,7 +46,7 @@ async function filled() {
 
 const fileOf = (log: PartitionLog, index: number): string => (log.segments.at(index) as Segment).path('.log');
 
-describe('what the scrubber finds (row 72)', () => {
+describe('corruption that the scrubber finds (row 72)', () => {
   test('a flipped bit in any byte of any segment, with the offset of its batch', async () => {
     const { world, log, disk } = await filled();
     const options = { epochOf: (offset: number) => log.leaderEpochs.epochOf(offset), pace: async () => {} };

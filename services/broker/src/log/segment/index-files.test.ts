@@ -32,7 +32,7 @@ describe('offset index', () => {
     );
   });
 
-  test("has Kafka's format, and refuses entries out of order or beyond the segment", () => {
+  test("has Kafka's format, and rejects entries out of order or beyond the segment", () => {
     const index = new OffsetIndex(100);
     index.append(107, 4_200);
     index.append(115, 8_400);
@@ -66,7 +66,7 @@ describe('time index', () => {
     );
   });
 
-  test("has Kafka's format, and refuses entries out of order", () => {
+  test("has Kafka's format, and rejects entries out of order", () => {
     const index = new TimeIndex(100);
     index.maybeAppend(1_700_000_000_000, 103);
     index.maybeAppend(1_700_000_000_000, 109);

@@ -179,7 +179,7 @@ async function finishSwap(disk: Disk, swap: FoundSwap, logger: Logger): Promise<
     logger.error({ path }, 'cleaned segment is corrupt');
     const isLost = !names.includes(logName) || names.some((other) => other.endsWith(logSuffix + deletedSuffix));
     if (isLost) {
-      const reason = 'a cleaned segment is corrupt, and some of the segments that it was made from no longer exist';
+      const reason = 'a cleaned segment is corrupt, and some of the segments that it was built from no longer exist';
       await writeDamageMark(disk, directory, { offset: baseOffset, file: path, position: 0, reason });
     }
     if (names.includes(logName)) await disk.remove(path);

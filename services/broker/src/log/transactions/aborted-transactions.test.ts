@@ -143,7 +143,7 @@ describe('row 47: an index is not made from the batches before a corrupt one alo
   });
 });
 
-test('X23: an index from before a truncation is not used, even if the log has the same end again', async () => {
+test('an index from before a truncation is not used, even if the log has the same end again', async () => {
   const writer = await Writer.start('regrown');
   writer.transactions(40);
   await writer.world.complete(writer.log.flush());
@@ -220,7 +220,7 @@ test('truncation brings the transaction back whose marker it removes', async () 
   expect(await writer.world.complete(writer.log.committed.abortedBetween(0, 2))).toEqual([]);
 });
 
-test('retention may take the beginning of an open transaction', async () => {
+test('retention may delete the beginning of an open transaction', async () => {
   const writer = await Writer.start('passed');
   writer.write(9);
   writer.transactions(30);

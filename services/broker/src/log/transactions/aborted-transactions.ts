@@ -167,7 +167,7 @@ export class AbortedTransactions {
     }
     this.#set(segment, aborted);
     if (segment === segments.active) return;
-    logger.warn({ path }, 'made a missing or wrong transaction index again from the batches');
+    logger.warn({ path }, 'rebuilt a missing or invalid transaction index from the batches');
     this.#unwritten.add(segment);
   }
 

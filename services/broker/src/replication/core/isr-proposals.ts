@@ -25,7 +25,7 @@ export interface IsrProposal {
  */
 export type ProposalOutcome =
   | { readonly kind: 'committed'; readonly version: number }
-  | { readonly kind: 'refused'; readonly member: Member }
+  | { readonly kind: 'rejected'; readonly member: Member }
   | { readonly kind: 'conflict' | 'not-registered' | 'unknown' };
 
 /**
@@ -103,7 +103,7 @@ export class IsrWithProposals {
   }
 
   /** The response to a proposal is ignored if a newer state has already resolved the proposal. */
-  answered(proposalId: number, outcome: ProposalOutcome): void {
+  completed(proposalId: number, outcome: ProposalOutcome): void {
     const proposal = this.#unresolved.find((p) => p.id === proposalId);
     if (this.#inFlight?.id === proposalId) this.#inFlight = undefined;
     if (proposal === undefined) return;
@@ -114,7 +114,7 @@ export class IsrWithProposals {
       case 'conflict':
         this.#overtaken = true;
         break;
-      case 'refused':
+      case 'rejected':
       case 'not-registered':
         break;
       case 'unknown':

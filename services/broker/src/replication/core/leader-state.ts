@@ -66,7 +66,7 @@ export class LeaderState {
    * Members whose registration has expired according to the coordinators, although the metadata does not show this yet.
    * They are not proposed again.
    */
-  #refused: readonly Member[] = [];
+  #rejected: readonly Member[] = [];
   #proposeNotBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(leadership: Leadership, rules: ReplicationRules, registrations: Registrations, nowMs: number) {
@@ -117,7 +117,7 @@ export class LeaderState {
 
   setRegistrations(registrations: Registrations): void {
     this.#registrations = registrations;
-    this.#refused = this.#refused.filter((m) => registrations.get(m.brokerId) === m.brokerEpoch);
+    this.#rejected = this.#rejected.filter((m) => registrations.get(m.brokerId) === m.brokerEpoch);
   }
 
   /**
@@ -176,9 +176,9 @@ export class LeaderState {
 
   proposalCompleted(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): void {
     // Only this member is excluded. Others that were proposed with it can still join.
-    if (outcome.kind === 'refused') this.#refused = [...this.#refused, outcome.member];
+    if (outcome.kind === 'rejected') this.#rejected = [...this.#rejected, outcome.member];
     if (outcome.kind === 'unknown') this.#proposeNotBeforeMs = nowMs + proposalRetryMs;
-    this.#inSync.answered(proposal.id, outcome);
+    this.#inSync.completed(proposal.id, outcome);
   }
 
   #progressOf(member: Member): FollowerProgress | undefined {
@@ -231,7 +231,7 @@ export class LeaderState {
     return (
       progress.mayJoin &&
       this.#registrations.get(member.brokerId) === member.brokerEpoch &&
-      !includesMember(this.#refused, member) &&
+      !includesMember(this.#rejected, member) &&
       progress.replicatedOffset >= highWatermark &&
       progress.replicatedOffset >= this.leadership.epochStartOffset
     );

@@ -35,9 +35,9 @@ function ask(follower: Log, leader: Log) {
 function truncations(follower: Log, leader: Log): readonly number[] {
   const made: number[] = [];
   for (let log = follower; made.length < 20; ) {
-    const answer = ask(log, leader);
-    if (answer.kind !== 'diverging') return made;
-    const to = truncationPoint(answer.end, log.endOf(answer.end.epoch), log.start);
+    const response = ask(log, leader);
+    if (response.kind !== 'diverging') return made;
+    const to = truncationPoint(response.end, log.endOf(response.end.epoch), log.start);
     made.push(to);
     log = new Log(log.epochs.slice(0, to - log.start), log.start);
   }

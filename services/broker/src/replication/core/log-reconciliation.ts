@@ -63,6 +63,6 @@ export function reconcile(follower: FollowerLogEnd, leader: LeaderLogView): Reco
  * several elections in quick succession, neither log may contain the other's last epoch, and each step only finds the
  * next older epoch to compare.
  */
-export function truncationPoint(answered: EpochEnd, ownEnd: EpochEnd | undefined, ownLogStartOffset: number): number {
-  return Math.min(answered.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);
+export function truncationPoint(leaderEnd: EpochEnd, ownEnd: EpochEnd | undefined, ownLogStartOffset: number): number {
+  return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);
 }

@@ -31,7 +31,7 @@ function run(seed: number, brokers: number, minInSyncReplicas: number, flushBefo
   return model.counters;
 }
 
-describe('the partition state machine keeps R1–R6, R8 under crashes, restarts, lost connections and lost answers', () => {
+describe('the partition state machine keeps R1–R6, R8 under crashes, restarts, lost connections and lost responses', () => {
   for (const flushBeforeAck of [true, false]) {
     for (const minInSyncReplicas of [1, 2]) {
       it(`with flush.before.ack=${flushBeforeAck}, min.insync.replicas=${minInSyncReplicas}`, () => {

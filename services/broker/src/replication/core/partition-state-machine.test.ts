@@ -55,7 +55,7 @@ class Leader {
     this.#note(this.machine.followerFetched(fetch, this.nowMs));
   }
 
-  answer(outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
+  respond(outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
     this.#note(this.machine.proposalCompleted(this.#leadership, this.proposal as IsrProposal, outcome, this.nowMs));
   }
 
@@ -140,7 +140,7 @@ describe('the high watermark', () => {
     lowered.append(10);
     expect(lowered.machine.highWatermark, 'broker 2 may be elected').toBe(0);
     expect(lowered.proposal).toMatchObject({ isr: [self], elr: [] });
-    lowered.answer({ kind: 'committed', version: 8 });
+    lowered.respond({ kind: 'committed', version: 8 });
     expect(lowered.machine.highWatermark).toBe(20);
   });
 
@@ -210,10 +210,10 @@ describe('joining the ISR', () => {
     expect(leader.machine.leader?.progressOf(2)?.brokerEpoch, 'the old one counts for nothing').toBe(200);
   });
 
-  test('a refused member is not proposed again, but others that were proposed with it are', () => {
+  test('a rejected member is not proposed again, but others that were proposed with it are', () => {
     const leader = new Leader({ isr: [self], highWatermark: 10, end: 10 });
     leader.fetch(2, 10);
-    leader.answer({ kind: 'refused', member: member(2) });
+    leader.respond({ kind: 'rejected', member: member(2) });
     leader.fetch(2, 10);
     expect(leader.proposals).toBe(1);
     leader.fetch(3, 10);
@@ -259,7 +259,7 @@ describe('leaving the ISR', () => {
     leader.append(10);
     leader.after(1_001);
     expect(leader.proposal).toMatchObject({ isr: [self], elr: [member(2), member(3)] });
-    leader.answer({ kind: 'committed', version: 8 });
+    leader.respond({ kind: 'committed', version: 8 });
     expect(leader.machine.leader?.isUnderMinInSync).toBe(true);
     leader.fetch(2, 20);
     expect(leader.proposal).toMatchObject({ isr: [self, member(2)], elr: [], added: [member(2)] });
@@ -270,7 +270,7 @@ describe('leaving the ISR', () => {
     leader.fetch(2, 10);
     leader.append(10);
     leader.after(1_001);
-    leader.answer({ kind: 'committed', version: 8 });
+    leader.respond({ kind: 'committed', version: 8 });
     leader.after(1_001);
     expect(leader.proposals).toBe(1);
     leader.fetch(2, 10);
@@ -283,7 +283,7 @@ describe('leaving the ISR', () => {
     expect(leader.proposal?.isr).toEqual([self, member(2)]);
   });
 
-  test('a follower that has lost a part of its log leaves at once', () => {
+  test('a follower that has lost a part of its log leaves immediately', () => {
     const leader = new Leader();
     leader.append(10);
     leader.fetch(2, 20);
@@ -298,7 +298,7 @@ describe('leaving the ISR', () => {
 describe('an ISR change in flight', () => {
   const isr = [self, member(2)];
 
-  test('row 6: a member that may have been added counts until the change is committed or refused', () => {
+  test('row 6: a member that may have been added counts until the change is committed or rejected', () => {
     const leader = new Leader({ isr, highWatermark: 10 });
     leader.fetch(2, 10);
     leader.fetch(3, 10);
@@ -306,7 +306,7 @@ describe('an ISR change in flight', () => {
     leader.append(10);
     leader.fetch(2, 20);
     expect(leader.machine.highWatermark).toBe(10);
-    leader.answer({ kind: 'refused', member: member(3) });
+    leader.respond({ kind: 'rejected', member: member(3) });
     expect(leader.maximal).toEqual([1, 2]);
     expect(leader.machine.highWatermark).toBe(20);
   });
@@ -320,19 +320,19 @@ describe('an ISR change in flight', () => {
     expect(leader.proposal?.isr).toEqual([self, member(2)]);
     expect(leader.maximal).toEqual([1, 2, 3]);
     expect(leader.machine.highWatermark).toBe(0);
-    leader.answer({ kind: 'committed', version: 8 });
+    leader.respond({ kind: 'committed', version: 8 });
     expect(leader.machine.highWatermark).toBe(20);
   });
 
   test('row 6: with an unknown outcome the maximal ISR stays until the version has moved', () => {
     const leader = new Leader({ isr, highWatermark: 10 });
     leader.fetch(3, 10);
-    leader.answer({ kind: 'unknown' });
+    leader.respond({ kind: 'unknown' });
     expect(leader.maximal).toEqual([1, 2, 3]);
     leader.after(proposalRetryMs);
     expect(leader.proposals, 'the version has to be moved').toBe(2);
     expect(leader.proposal?.baseVersion).toBe(7);
-    leader.answer({ kind: 'unknown' });
+    leader.respond({ kind: 'unknown' });
     leader.observe(stateOf([...isr, member(3)]), 8);
     expect(leader.machine.leader?.inSync.version).toBe(8);
     expect(leader.maximal).toEqual([1, 2, 3]);
@@ -341,7 +341,7 @@ describe('an ISR change in flight', () => {
   test('row 24: after a conflict, nothing is proposed before the new state is seen', () => {
     const leader = new Leader({ isr, highWatermark: 10 });
     leader.fetch(3, 10);
-    leader.answer({ kind: 'conflict' });
+    leader.respond({ kind: 'conflict' });
     leader.fetch(3, 10);
     leader.after(5_000);
     expect(leader.proposals).toBe(1);
@@ -349,11 +349,11 @@ describe('an ISR change in flight', () => {
     expect(leader.proposal).toMatchObject({ baseVersion: 8, isr: [self, member(3)] });
   });
 
-  test('the metadata may show its success before the answer arrives', () => {
+  test('the metadata may show its success before the response arrives', () => {
     const leader = new Leader({ isr, highWatermark: 10 });
     leader.fetch(3, 10);
     leader.observe(stateOf([...isr, member(3)]), 8);
-    leader.answer({ kind: 'committed', version: 8 });
+    leader.respond({ kind: 'committed', version: 8 });
     expect(leader.effects.filter((effect) => effect.kind === 'isr-changed')).toHaveLength(1);
     expect(leader.proposals).toBe(1);
   });
@@ -364,7 +364,7 @@ describe('an ISR change in flight', () => {
     expect(seen.machine.role).toBe('idle');
     const unregistered = new Leader({ isr, highWatermark: 10 });
     unregistered.fetch(3, 10);
-    unregistered.answer({ kind: 'not-registered' });
+    unregistered.respond({ kind: 'not-registered' });
     expect(unregistered.effects.at(-1)).toEqual({ kind: 'leadership-lost' });
   });
 });

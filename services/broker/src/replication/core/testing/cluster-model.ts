@@ -37,8 +37,8 @@ interface Fetch {
   readonly wantData: boolean;
 }
 
-interface Answer {
-  readonly kind: 'answer';
+interface FetchResponse {
+  readonly kind: 'response';
   readonly to: Member;
   readonly leaderEpoch: number;
   readonly fetchOffset: number;
@@ -82,7 +82,7 @@ export class ClusterModel {
   #nowMs = 0;
   #nextValue = 1;
   /** For each ordered pair of brokers, because a stream keeps its order. */
-  #streams = new Map<string, (Fetch | Answer)[]>();
+  #streams = new Map<string, (Fetch | FetchResponse)[]>();
   #writes: Write[] = [];
   /** Everything below the highest high watermark that any leader has had. */
   #committed: Entry[] = [];
@@ -129,7 +129,7 @@ export class ClusterModel {
     else if (dice < 800) this.#deliver();
     else if (dice < 870) this.#deliverState(broker);
     else if (dice < 910) this.#control();
-    else if (dice < 950) this.#answerWrite();
+    else if (dice < 950) this.#completeWrite();
     else if (dice < 975) this.#run(broker, (machine) => machine.tick(this.#nowMs));
     else if (dice < 983) this.#breakConnection();
     else if (dice < 990) this.#crash(broker);
@@ -219,7 +219,7 @@ export class ClusterModel {
     });
   }
 
-  #stream(from: number, to: number): (Fetch | Answer)[] {
+  #stream(from: number, to: number): (Fetch | FetchResponse)[] {
     const key = `${from}>${to}`;
     const stream = this.#streams.get(key) ?? [];
     this.#streams.set(key, stream);
@@ -230,7 +230,7 @@ export class ClusterModel {
     const waiting = [...this.#streams.values()].filter((stream) => stream.length > 0);
     const message = waiting[this.#random.nextInt(Math.max(1, waiting.length))]?.shift();
     if (message?.kind === 'fetch') this.#serve(message);
-    else if (message?.kind === 'answer') this.#receive(message);
+    else if (message?.kind === 'response') this.#receive(message);
   }
 
   /** A connection breaks, and its messages are lost. */
@@ -248,8 +248,8 @@ export class ClusterModel {
       { fetchOffset: fetch.fetchOffset, lastFetchedEpoch: fetch.lastEpoch },
       { logStartOffset: 0, logEndOffset: broker.log.length, endOf: (epoch) => endOf(broker.log, epoch) },
     );
-    const answer: Omit<Answer, 'diverging' | 'entries'> = {
-      kind: 'answer',
+    const response: Omit<FetchResponse, 'diverging' | 'entries'> = {
+      kind: 'response',
       to: fetch.from,
       leaderEpoch: fetch.leaderEpoch,
       fetchOffset: fetch.fetchOffset,
@@ -258,7 +258,7 @@ export class ClusterModel {
     const back = this.#stream(fetch.leader, fetch.from.brokerId);
     if (result.kind !== 'consistent') {
       const diverging = result.kind === 'diverging' ? result.end : { epoch: -1, endOffset: 0 };
-      if (fetch.wantData) back.push({ ...answer, diverging, entries: [] });
+      if (fetch.wantData) back.push({ ...response, diverging, entries: [] });
       return;
     }
     const { brokerId, brokerEpoch } = fetch.from;
@@ -266,22 +266,22 @@ export class ClusterModel {
     this.#run(broker, (machine) =>
       machine.followerFetched({ brokerId, brokerEpoch, fetchOffset, flushedOffset }, this.#nowMs),
     );
-    if (fetch.wantData) back.push({ ...answer, diverging: undefined, entries: broker.log.slice(fetch.fetchOffset) });
+    if (fetch.wantData) back.push({ ...response, diverging: undefined, entries: broker.log.slice(fetch.fetchOffset) });
   }
 
-  #receive(answer: Answer): void {
-    const broker = this.#broker(answer.to.brokerId);
+  #receive(response: FetchResponse): void {
+    const broker = this.#broker(response.to.brokerId);
     const following = broker.machine.following;
-    if (!broker.alive || broker.epoch !== answer.to.brokerEpoch) return;
-    if (following === undefined || following.leaderEpoch !== answer.leaderEpoch) return;
-    if (answer.fetchOffset !== broker.log.length) return;
-    if (answer.diverging !== undefined) {
-      this.#truncate(broker, truncationPoint(answer.diverging, endOf(broker.log, answer.diverging.epoch), 0));
+    if (!broker.alive || broker.epoch !== response.to.brokerEpoch) return;
+    if (following === undefined || following.leaderEpoch !== response.leaderEpoch) return;
+    if (response.fetchOffset !== broker.log.length) return;
+    if (response.diverging !== undefined) {
+      this.#truncate(broker, truncationPoint(response.diverging, endOf(broker.log, response.diverging.epoch), 0));
       return;
     }
-    broker.log.push(...answer.entries);
+    broker.log.push(...response.entries);
     this.#run(broker, (machine) => machine.appended(broker.log.length));
-    this.#run(broker, (machine) => machine.leaderResponded(answer.highWatermark));
+    this.#run(broker, (machine) => machine.leaderResponded(response.highWatermark));
   }
 
   #truncate(broker: Broker, to: number): void {
@@ -359,7 +359,7 @@ export class ClusterModel {
     }
   }
 
-  #answerWrite(): void {
+  #completeWrite(): void {
     if (this.#writes.length === 0) return;
     const [write] = this.#writes.splice(this.#random.nextInt(this.#writes.length), 1) as [Write];
     this.#commitWrite(write, false);
@@ -374,14 +374,14 @@ export class ClusterModel {
     const lost = !reliable && this.#random.nextInt(4) === 0;
     if (lost) {
       this.counts.unknownOutcomes++;
-      this.#answer(broker, write, { kind: 'unknown' });
+      this.#respond(broker, write, { kind: 'unknown' });
       // It is in flight, and may still be applied at any later time.
       if (this.#random.nextInt(3) > 0) return;
     }
     const gone = proposal.added.find((member) => !this.#isLive(member));
-    if (!this.#isLive(leader)) this.#answer(broker, write, { kind: 'not-registered' });
-    else if (gone !== undefined) this.#answer(broker, write, { kind: 'refused', member: gone });
-    else if (proposal.baseVersion !== this.#version) this.#answer(broker, write, { kind: 'conflict' });
+    if (!this.#isLive(leader)) this.#respond(broker, write, { kind: 'not-registered' });
+    else if (gone !== undefined) this.#respond(broker, write, { kind: 'rejected', member: gone });
+    else if (proposal.baseVersion !== this.#version) this.#respond(broker, write, { kind: 'conflict' });
     else this.#apply(broker, write);
   }
 
@@ -390,10 +390,10 @@ export class ClusterModel {
     for (const member of proposal.added) this.#checkJoin(broker, member);
     this.#set({ ...this.#state, isr: proposal.isr, elr: proposal.elr });
     this.counts.isrChanges++;
-    this.#answer(broker, write, { kind: 'committed', version: this.#version });
+    this.#respond(broker, write, { kind: 'committed', version: this.#version });
   }
 
-  #answer(broker: Broker, write: Write, outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
+  #respond(broker: Broker, write: Write, outcome: Parameters<PartitionStateMachine['proposalCompleted']>[2]): void {
     if (!broker.alive || broker.epoch !== write.leader.brokerEpoch) return;
     this.#run(broker, (machine) => machine.proposalCompleted(write.leadership, write.proposal, outcome, this.#nowMs));
   }
