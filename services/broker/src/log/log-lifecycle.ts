@@ -3,7 +3,7 @@ import type { Disk } from '@naru/runtime';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { correctTopicId, writeNewTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { NewLog } from './log-manager.ts';
+import type { NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { assertFreeSpace, ignoreShortage, isShortage, repeatableStepFailed } from './shortage.ts';

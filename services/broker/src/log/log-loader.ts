@@ -3,7 +3,7 @@ import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import { classifyName } from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogManagerOptions, NewLog } from './log-manager.ts';
+import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { ignoreShortage } from './shortage.ts';
 

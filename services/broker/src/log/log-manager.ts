@@ -1,16 +1,15 @@
-import type { Logger } from '@naru/observability';
-import { assert, isDiskError, type Runtime, type Timer } from '@naru/runtime';
-import { type CleanerCounts, type CleanerSettings, LogCleaner } from './compaction/cleaner.ts';
+import { assert, isDiskError, type Timer } from '@naru/runtime';
+import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
 import type { MissingLog } from './expected-logs.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { isCorruptCopy } from './files/topic-identity.ts';
-import type { LogConfig } from './log-config.ts';
 import { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
 import { LogLifecycle, succeeds } from './log-lifecycle.ts';
 import { loadLogs } from './log-loader.ts';
+import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { keyOf, LogRegistry } from './log-registry.ts';
-import type { IntactPart, LogDamage } from './log-types.ts';
+import type { IntactPart } from './log-types.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { ignoreShortage, isShortage } from './shortage.ts';
 
@@ -19,49 +18,6 @@ const earlyCheckpointDelayMs = 1_000;
 const producerIdExpirationDefaultMs = 86_400_000;
 
 const noIntactPart: IntactPart = { endOffset: 0, leaderEpoch: -1, beyondRecoveryPoint: false };
-
-export interface LogManagerOptions {
-  readonly runtime: Pick<Runtime, 'disk' | 'clock' | 'timers' | 'random'>;
-  readonly logger: Logger;
-  /** `log.dirs`, at least one. */
-  readonly directories: readonly string[];
-  readonly brokerId: number;
-  readonly clusterId: string;
-  /** The configuration of logs that are opened before the configuration of their topic is known. */
-  readonly defaultConfig: LogConfig;
-  /** The memory in which all logs together cache their newest batches, in bytes. */
-  readonly tailBytesMax: number;
-  /**
-   * The interval at which logs are flushed and recovery points are written, in milliseconds
-   * (`log.flush.offset.checkpoint.interval.ms`).
-   */
-  readonly checkpointIntervalMs: number;
-  /** `log.retention.check.interval.ms`. */
-  readonly retentionIntervalMs: number;
-  /**
-   * `producer.id.expiration.ms`: how long the state of an inactive idempotent producer is kept. The default is one day.
-   */
-  readonly producerIdExpirationMs?: number;
-  /** Settings of the log cleaner. Without them, compacted logs are never cleaned. */
-  readonly cleaner?: CleanerSettings;
-  /** Returns the high watermark of a log, or undefined if it is unknown. Retention deletes nothing above it. */
-  readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
-  /** Whether all replicas of a log are in the ISR. By default, a log is assumed to be the only replica. */
-  readonly isFullyReplicated?: (log: PartitionLog) => boolean;
-  /**
-   * Called when a log has failed, or a data directory if `log` is undefined. The broker must stop using the directory
-   * (row 56).
-   */
-  readonly onFailure: (log: PartitionLog | undefined, error: StorageError) => void;
-  readonly onDamage?: (log: PartitionLog, damage: LogDamage) => void;
-}
-
-export interface NewLog {
-  readonly topic: string;
-  readonly topicId: string;
-  readonly partition: number;
-  readonly config: LogConfig;
-}
 
 /**
  * Manages the logs in all data directories of a broker: startup and shutdown, the periodic checkpoint, retention and

@@ -1,6 +1,6 @@
 import { type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogManagerOptions, NewLog } from './log-manager.ts';
+import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
 import { PartitionLog } from './partition-log.ts';
 

@@ -4,7 +4,8 @@ import { createSimulation, type SimulatedNode, type Simulation } from '@naru/run
 import type { CleanerSettings } from '../compaction/cleaner.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import type { StorageError } from '../log-errors.ts';
-import { LogManager, type LogManagerOptions } from '../log-manager.ts';
+import { LogManager } from '../log-manager.ts';
+import type { LogManagerOptions } from '../log-manager-options.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
 export const topicId = 'AAAAAAAAAAAAAAAAAAAAAA';
