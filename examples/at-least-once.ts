@@ -1,5 +1,5 @@
-// At least once: processes records first and commits afterwards. Kill it in the middle (kill -9) and run it again:
-// records that were processed but not committed are processed again; none is skipped.
+// At least once: processes records first and commits afterwards. If you kill the program (kill -9) and run it again,
+// records that were processed but not committed are processed again. No record is skipped.
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, serdes } from '@naru/client';
@@ -8,7 +8,7 @@ import { settings } from './settings.ts';
 await using client = new Client({ bootstrapServers: settings.bootstrapServers });
 await using consumer = client.consumer({
   groupId: settings.group ?? 'at-least-once',
-  // A static member: after a kill -9 it gets its partitions back at once instead of after session.timeout.ms.
+  // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: 'one',
   autoOffsetReset: 'earliest',
   enableAutoCommit: false,

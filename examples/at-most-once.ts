@@ -1,5 +1,5 @@
-// At most once: commits first and processes records afterwards. Kill it in the middle (kill -9) and run it again:
-// records that were committed but not processed are lost; none is processed twice.
+// At most once: commits first and processes records afterwards. If you kill the program (kill -9) and run it again,
+// records that were committed but not processed are lost. No record is processed twice.
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, serdes } from '@naru/client';
@@ -8,7 +8,7 @@ import { settings } from './settings.ts';
 await using client = new Client({ bootstrapServers: settings.bootstrapServers });
 await using consumer = client.consumer({
   groupId: settings.group ?? 'at-most-once',
-  // A static member: after a kill -9 it gets its partitions back at once instead of after session.timeout.ms.
+  // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: 'one',
   autoOffsetReset: 'earliest',
   enableAutoCommit: false,

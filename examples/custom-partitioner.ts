@@ -1,5 +1,5 @@
-// A custom partitioner: one large customer has partition 0 to itself; the others are distributed over the rest by the
-// hash of Kafka's clients.
+// A custom partitioner that reserves partition 0 for one large customer. The other customers are distributed over the
+// remaining partitions by the hash function of Kafka's clients.
 import { Client, type PartitionFunction, partitionForKey, serdes } from '@naru/client';
 import { settings } from './settings.ts';
 

@@ -1,6 +1,6 @@
-// Exactly once: stores the offset together with the data, in one SQLite transaction. A member that is assigned a
-// partition continues from that offset. Kill it in the middle (kill -9) and run it again, or run several at once: no
-// record is missing or duplicated.
+// Exactly once: stores the offset together with the data in one SQLite transaction. A member that is assigned a
+// partition continues from the stored offset. No record is lost or duplicated if you kill the program (kill -9) and run
+// it again, or run several instances concurrently.
 import { DatabaseSync } from 'node:sqlite';
 import { Client, serdes } from '@naru/client';
 import { settings } from './settings.ts';

@@ -1,5 +1,5 @@
-// A clean shutdown: on SIGTERM or Ctrl-C it waits for the running handlers, commits their records and leaves the group.
-// Run it again: it continues with the next record; none is processed twice or skipped.
+// A clean shutdown: on SIGTERM or Ctrl-C, the program waits for the running handlers, commits their records and leaves
+// the group. The next run continues with the next record. No record is processed twice or skipped.
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, serdes } from '@naru/client';

@@ -1,10 +1,10 @@
-// Idempotent: every record is in the log exactly once and in order, despite retries. Kill the partition's leader while
-// it runs (kill -9): the producer retries unacknowledged records on the next leader, which recognizes duplicates.
+// Idempotent: every record is in the log exactly once and in order, despite retries. If you kill the partition's leader
+// (kill -9), the producer retries unacknowledged records on the next leader, which detects duplicates.
 //
-// This guarantee ends with the producer: a program that sends the same data again after a crash writes new records. So
-// this one first reads the last record to find out where to continue: kill it, too, and run it again. (A request of the
-// killed program that is still in flight at that moment could be appended later; preventing that requires a
-// transactional.id. And only one such program may write to a partition.)
+// This guarantee lasts only as long as the producer: a program that sends the same data again after a crash writes new
+// records. This program therefore reads the last record first to find where to continue, so you can also kill it and
+// run it again. Two limits remain. A request of the killed program that is still in flight could be appended later,
+// which only a transactional.id prevents. Also, only one such program may write to a partition.
 import { Client, serdes } from '@naru/client';
 import { settings } from './settings.ts';
 

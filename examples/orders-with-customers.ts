@@ -1,4 +1,4 @@
-// Joins each order with the name of its customer, exactly once. `customers` is a table: a key has its last value.
+// Joins each order with the name of its customer, exactly once. `customers` is a table: it stores the last value of each key.
 // Kill this program (kill -9), and run it again: it still knows all customers, and no order is joined twice.
 //
 // customers:  ada:Ada Lovelace
@@ -18,7 +18,7 @@ const builder = new StreamsBuilder();
 const customers = builder.table('customers', { key: text, value: text, store: 'names' });
 builder
   .stream('orders', { key: serdes.nullable(text), value: orders })
-  // With its new key, an order goes through a repartition topic to the task that has its customer.
+  // After the key change, an order passes through a repartition topic to the task that stores its customer.
   .selectKey(({ value }) => value.customer)
   .leftJoin(customers, (order, name) => ({ ...order, name }), { name: 'with-name', key: text })
   .peek(({ value }) => console.log(`${value.name ?? 'an unknown customer'} ordered for ${value.total}`))
@@ -29,7 +29,7 @@ await using app = new Streams(builder.build(), {
   bootstrapServers,
   processingGuarantee: 'exactly_once_v2',
   instanceId: member,
-  // A mistyped order is logged. By default it would stop the application.
+  // A malformed order is logged and skipped. By default it would stop the application.
   onDeserializationError: 'skip',
 });
 process.once('SIGTERM', () => app.close()).once('SIGINT', () => app.close());

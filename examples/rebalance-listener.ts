@@ -1,6 +1,6 @@
-// Commits when partitions are revoked. Start it two or three times, stop some with Ctrl-C, start others: the group
-// reassigns the partitions each time, and no record is processed twice although commits are rare. (After a kill -9
-// nothing is committed: the other members repeat the records since the last commit.)
+// Commits when partitions are revoked. Start two or three instances, stop some with Ctrl-C and start others. The group
+// reassigns the partitions each time, and no record is processed twice although commits are rare. After a kill -9
+// nothing is committed, so the other members reprocess the records since the last commit.
 import { appendFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, type OffsetToCommit, serdes, type TopicPartition, WakeupError } from '@naru/client';
@@ -68,4 +68,4 @@ while (!isStopping) {
   await commit(consumer.assignment());
   sinceCommit = 0;
 }
-// Closing the consumer revokes its partitions and so commits.
+// Closing the consumer revokes its partitions, which commits the offsets.

@@ -1,7 +1,8 @@
-// Adds up the orders of each customer and minute, exactly once, and serves the sums by HTTP. Kill this program
-// (kill -9), and run it again: it goes on with the same sums.
+// Sums the orders per customer and minute, exactly once, and serves the sums over HTTP. If you kill the program (kill
+// -9) and run it again, it continues with the same sums.
 //
-// To share the work, start several, each with its own --member and --port. They redirect queries to each other.
+// To share the work, start several instances, each with its own --member and --port. They redirect queries to each
+// other.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { Client } from '@naru/client';
@@ -21,7 +22,7 @@ const builder = new StreamsBuilder();
 builder
   .stream('orders', { key: serdes.nullable(text), value: orders })
   .groupBy(({ value }) => value.customer, { name: 'by-customer', key: text })
-  // An order counts for the minute of its timestamp, unless it is later than the grace period.
+  // An order counts towards the minute of its timestamp, unless it arrives after the grace period.
   .windowedBy(windows.tumbling({ size: '1m', grace: '1h' }))
   .aggregate(
     () => 0,

@@ -8,9 +8,9 @@ const { values } = parseArgs({
     group: { type: 'string' },
     /** The topic to which results are written. */
     to: { type: 'string', default: 'squares' },
-    /** Tells programs apart that run at the same time. */
+    /** Distinguishes instances that run concurrently. */
     member: { type: 'string', default: 'one' },
-    /** Where queries are answered. */
+    /** The port on which queries are served. */
     port: { type: 'string', default: '7070' },
     /** The file to which processed records are written. It shows how often each one was processed. */
     out: { type: 'string', default: 'handled.txt' },

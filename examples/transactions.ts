@@ -1,9 +1,9 @@
-// Exactly once from topic to topic: results are written in one transaction with the offsets of the records that they
-// were made from. Kill this program or a broker in the middle (kill -9) and run it again: a reader of committed records
-// finds one result for each number.
+// Exactly once from topic to topic: the results are written in one transaction with the offsets of their input records.
+// If you kill this program or a broker (kill -9) and run it again, a read_committed consumer finds one result for each
+// number.
 //
-// The next program with the same transactional.id aborts what the killed one left open, so two of them at the same time
-// would replace each other. To run several, give each its own --member.
+// The next instance with the same transactional.id aborts the open transaction of the killed instance, so two
+// concurrent instances would fence each other. To run several instances, give each its own --member.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Client, serdes } from '@naru/client';
 import { settings } from './settings.ts';
@@ -15,7 +15,7 @@ await using producer = client.producer({
 });
 await using consumer = client.consumer({
   groupId: settings.group ?? 'transactions',
-  // A static member: after a kill -9 it gets its partitions back at once instead of after session.timeout.ms.
+  // After a kill -9, a static member regains its partitions immediately instead of after session.timeout.ms.
   groupInstanceId: settings.member,
   autoOffsetReset: 'earliest',
   enableAutoCommit: false,

@@ -1,7 +1,7 @@
-// Counts the words in the topic `lines`, exactly once. Write lines into it from another terminal, kill this program
-// (kill -9), and run it again: it goes on with the right counts.
+// Counts the words in the topic `lines`, exactly once. Write lines to the topic from another terminal, kill this
+// program (kill -9), and run it again. It continues with the correct counts.
 //
-// To share the work, start several, and give each its own --member.
+// To share the work, start several instances, each with its own --member.
 import { Client } from '@naru/client';
 import { Streams, StreamsBuilder, serdes } from '@naru/streams';
 import { settings } from './settings.ts';
@@ -26,7 +26,7 @@ await using app = new Streams(builder.build(), {
   applicationId: 'word-count',
   bootstrapServers,
   processingGuarantee: 'exactly_once_v2',
-  // Under the same name it gets its tasks back at once, also after a kill -9.
+  // An instance that restarts with the same id regains its tasks immediately, even after a kill -9.
   instanceId: member,
 });
 process.once('SIGTERM', () => app.close()).once('SIGINT', () => app.close());

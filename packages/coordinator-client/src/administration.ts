@@ -2,7 +2,7 @@ import { coordinatorMethods, createRpc, type RpcChannel, coordinator as wire } f
 import type { Runtime } from '@naru/runtime';
 import { parseAddress } from './server-list.ts';
 
-/** Status of a coordinator, and of the quorum as it sees it. */
+/** The status of a coordinator, including its view of the quorum. */
 export type CoordinatorStatus = wire.StatusResponse;
 export type QuorumMember = wire.Member;
 
@@ -11,8 +11,8 @@ export type MembershipChangeKind = 'add-learner' | 'promote' | 'remove';
 const defaultTimeoutMs = 3_000;
 
 /**
- * Returns the status of one coordinator, whatever its role. Fails with `RpcError` `unavailable` if none answers at
- * `address`.
+ * Returns the status of one coordinator, regardless of its role. Fails with `RpcError` `unavailable` if no coordinator
+ * responds at `address`.
  */
 export function coordinatorStatus(
   runtime: Runtime,

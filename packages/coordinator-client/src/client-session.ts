@@ -24,20 +24,20 @@ import { errorOf, multiOf, operationBytes, writeResultOf, znodeOf } from './wire
 
 export const defaultSessionTimeoutMs = 6_000;
 /**
- * Timeout of one connection attempt. A node that does not answer must not use up the session timeout, because the other
- * nodes must be tried, too.
+ * Timeout of one connection attempt. An unresponsive node must not consume the whole session timeout, because the other
+ * nodes must also be tried.
  */
 const attemptMsMax = 2_000;
 const reconnectMsMax = 300;
-/** Pause between rounds over all servers. The first round after a broken connection starts at once. */
+/** Pause between rounds over all servers. The first round after a lost connection starts immediately. */
 const retryMsMin = 50;
 const retryMsMax = 500;
 /** The first pause is shorter, because a transfer of leadership takes only a few round trips. */
 const firstRetryMs = 5;
 
 /**
- * The coordinator refuses a multi with more than 8 MiB of paths and data. Above this limit the request would exceed the
- * message size and break the stream.
+ * The coordinator rejects a multi with more than 8 MiB of paths and data. Above this higher limit, the request would
+ * exceed the maximum message size and break the stream.
  */
 export const writeBytesMax = 12_582_912;
 
@@ -107,7 +107,7 @@ class ClientSession implements CoordinatorSession {
     this.#enter('closed');
     if (signal?.aborted) throw signal.reason;
     const where = this.#options.servers.join(', ');
-    const message = `no coordinator of ${where} opened a session in ${connectTimeoutMs} ms: ${lastError?.message ?? 'no answer'}`;
+    const message = `no coordinator of ${where} opened a session in ${connectTimeoutMs} ms: ${lastError?.message ?? 'no response'}`;
     throw new CoordinatorError('connection-loss', message, -1, { cause: lastError });
   }
 
@@ -159,13 +159,14 @@ class ClientSession implements CoordinatorSession {
     if (this.#hasEnded()) return;
     const link = this.#link;
     if (link !== undefined) {
-      // A missing answer must not block the caller: the coordinator ends the session after the disconnect grace.
-      const answered = new Promise<void>((resolve) => {
+      // A missing response must not block the caller, because the coordinator ends the session after the disconnect
+      // grace period anyway.
+      const responded = new Promise<void>((resolve) => {
         this.#onClosed = resolve;
       });
       const timeout = new AbortController();
       link.send({ $case: 'close', value: {} });
-      await Promise.race([answered, sleep(this.#runtime.timers, this.#timeoutMs / 3, timeout.signal).catch(() => {})]);
+      await Promise.race([responded, sleep(this.#runtime.timers, this.#timeoutMs / 3, timeout.signal).catch(() => {})]);
       timeout.abort();
     }
     this.#enter('closed');
@@ -222,8 +223,8 @@ class ClientSession implements CoordinatorSession {
       unreachableLeaderId: this.#servers.unreachableLeaderId,
     };
     const attemptMs = Math.min(attemptMsMax, Math.ceil(this.#timeoutMs / 3));
-    // Slow coordinators need more time. An existing session makes its first attempts quickly, to attach elsewhere in
-    // time; later it must at least learn that it has expired.
+    // The timeout grows for slow coordinators. An existing session keeps its first attempts short, so that it can
+    // attach to another node in time. Later attempts must be long enough to learn that the session has expired.
     const slowRounds = this.#id === '' ? round : Math.max(0, round - 2);
     const timeoutMs = attemptMs * Math.min(3, 1 + slowRounds);
     const { reach } = this.#options;
@@ -244,8 +245,8 @@ class ClientSession implements CoordinatorSession {
         return this.#refused(server, outcome.refused);
       case 'failed':
         this.#servers.failed(address);
-        reach?.failed(server, 'no-answer', reasonOf(outcome.error));
-        this.#logger.debug({ server, reason: outcome.error.message }, 'coordinator did not answer');
+        reach?.failed(server, 'no-response', reasonOf(outcome.error));
+        this.#logger.debug({ server, reason: outcome.error.message }, 'coordinator did not respond');
         return new Error(`${server}: ${outcome.error.message}`, { cause: outcome.error });
     }
   }
@@ -258,9 +259,9 @@ class ClientSession implements CoordinatorSession {
         return new Error(`${server}: the session has expired`);
       case wire.Refused_Reason.REASON_NOT_LEADER:
         this.#servers.suggest(leaderAddress, leaderId);
-        if (leaderAddress === '') reach?.failed(server, 'no-leader', 'knows no leader');
+        if (leaderAddress === '') reach?.failed(server, 'no-leader', 'does not know a leader');
         else reach?.failed(server, 'other-leader', `names ${leaderAddress}`);
-        return new Error(`${server} is not the leader${leaderAddress === '' ? ' and knows none' : ''}`);
+        return new Error(`${server} is not the leader${leaderAddress === '' ? ' and does not know one' : ''}`);
       case wire.Refused_Reason.REASON_BEHIND:
         reach?.failed(server, 'refused', 'is behind this session');
         this.#logger.warn({ server, lastZxid: this.#lastZxid }, 'coordinator is behind this session');
@@ -294,7 +295,7 @@ class ClientSession implements CoordinatorSession {
   }
 
   #onMessage(message: NonNullable<wire.SessionResponse['message']>): void {
-    // Changes arrive unrequested, so they do not show that the leader receives anything.
+    // Watch events arrive without a request, so they do not prove that the leader receives the client's messages.
     if (message.$case !== 'watchChanges') this.#pinger?.responded();
     switch (message.$case) {
       case 'result':
@@ -350,22 +351,25 @@ class ClientSession implements CoordinatorSession {
     void this.#connect();
   }
 
-  /** A relay is one more node that can fail, so the session returns to the leader as soon as it can be reached. */
+  /**
+   * A relay is an additional point of failure, so the session reconnects to the leader as soon as the leader is
+   * reachable.
+   */
   async #leaveRelayWhenPossible(link: Link, leaderAddress: string): Promise<void> {
     while (this.#link === link) {
       await sleep(this.#runtime.timers, this.#timeoutMs, this.#ended.signal).catch(() => {});
       if (this.#link !== link) return;
       const options = { timeoutMs: this.#reconnectTimeoutMs };
       const status = await coordinatorStatus(this.#runtime, leaderAddress, options).catch(() => undefined);
-      // The outcome of an unanswered write would be unknown after the change.
+      // The outcome of a pending write would be unknown after the switch.
       if (status?.role !== 'leader' || this.#link !== link || !this.#pending.isEmpty) continue;
       link.broken(new CoordinatorError('connection-loss', 'the leader can be reached directly again'));
     }
   }
 
   /**
-   * Time to connect to the leader again after a broken connection. What remains of the disconnect grace or of the
-   * session timeout must be enough to reach the leader through another coordinator.
+   * Timeout for reconnecting to the leader after a lost connection. The remainder of the disconnect grace period or of
+   * the session timeout must be sufficient to reach the leader through another coordinator.
    */
   get #reconnectTimeoutMs(): number {
     return Math.min(reconnectMsMax, Math.ceil(this.#timeoutMs / 12));

@@ -3,8 +3,8 @@ import type { WatchListener, Znode, Zxid } from './session.ts';
 import { changeOf, znodeOf } from './wire.ts';
 
 /**
- * One watch of a session, across reconnects. After a broken link it asks for the changes after `#zxid`. It receives
- * them, or a new snapshot if the coordinator no longer has them.
+ * One watch of a session, across reconnects. After a broken link, the watch requests the changes after `#zxid`. The
+ * coordinator sends these changes, or a new snapshot if it no longer has them.
  */
 export class ClientWatch {
   readonly id: number;
@@ -15,8 +15,8 @@ export class ClientWatch {
   #zxid: Zxid = 0;
   #parts: Znode[] = [];
   /**
-   * The coordinator has sent all changes up to now on this link. Whenever it reports a later zxid, it has sent the
-   * changes up to there before.
+   * The watch has caught up on this link. From then on, the coordinator sends the changes up to a zxid before it
+   * reports that zxid.
    */
   #live = false;
 
@@ -49,9 +49,9 @@ export class ClientWatch {
   }
 
   /**
-   * The link is broken. `seenZxid` is the latest zxid that the coordinator reported on it. If this watch was live, it
-   * has received all its changes up to there. A watch without recent changes therefore resumes from there, not from its
-   * last change long ago.
+   * Handles a broken link. `seenZxid` is the latest zxid that the coordinator reported on the link. A live watch has
+   * received all its changes up to that zxid, so it resumes from there rather than from its last change, which may be
+   * much older.
    */
   onBroken(seenZxid: Zxid): void {
     if (this.#live) this.#zxid = Math.max(this.#zxid, seenZxid);

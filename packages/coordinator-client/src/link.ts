@@ -11,7 +11,7 @@ import { request } from './wire.ts';
 
 type Message = NonNullable<wire.SessionResponse['message']>;
 
-/** The outcome of a connection attempt. `failed`: the node did not answer. */
+/** The outcome of a connection attempt. `failed` means that the node did not respond. */
 export type LinkOutcome =
   | { readonly kind: 'connected'; readonly link: Link; readonly connected: wire.Connected }
   | { readonly kind: 'refused'; readonly refused: wire.Refused }
@@ -23,7 +23,7 @@ export interface LinkEvents {
   onBroken(error: Error): void;
 }
 
-/** One attached session stream. A broken link is not reused; the session opens another. */
+/** One attached session stream. A broken link is not reused, and the session opens a new link. */
 export class Link {
   readonly #channel: RpcChannel;
   readonly #stream: RpcStream<wire.SessionRequest, wire.SessionResponse>;
@@ -96,7 +96,7 @@ function connectSession(
       resolve(outcome);
     };
     const timer = timers.after(timeoutMs, () => {
-      settle({ kind: 'failed', error: new RpcError('deadline-exceeded', `no answer to Connect in ${timeoutMs} ms`) });
+      settle({ kind: 'failed', error: new RpcError('deadline-exceeded', `no response to Connect in ${timeoutMs} ms`) });
       stream.fail();
     });
     stream.handle({
@@ -104,7 +104,7 @@ function connectSession(
         if (settled) link.deliver(message);
         else if (message?.$case === 'connected') settle({ kind: 'connected', link, connected: message.value });
         else if (message?.$case === 'refused') settle({ kind: 'refused', refused: message.value });
-        else settle({ kind: 'failed', error: new RpcError('internal', 'unexpected answer to Connect') });
+        else settle({ kind: 'failed', error: new RpcError('internal', 'unexpected response to Connect') });
       },
       onClose: (error) => {
         const reason = error ?? new RpcError('unavailable', 'the coordinator ended the stream');

@@ -3,9 +3,9 @@ import type { Clock, TlsSource } from '@naru/runtime';
 import { RenewableTls, renewalIntervalMs, SslError, type SslValues } from '@naru/runtime/certificates';
 
 export interface NodeCertificate {
-  /** As in RFC 2253. */
+  /** The subject in RFC 2253 format. */
   readonly subject: string;
-  /** For new connections. Files that have changed are read again; what cannot be used changes nothing. */
+  /** Supplies the TLS settings of new connections. Changed files are reloaded, and unusable files are ignored. */
   readonly source: TlsSource;
 }
 
@@ -14,19 +14,19 @@ export interface CertificateEdges {
   readonly logger: Logger;
 }
 
-/** The certificate with which a node or a tool speaks to coordinators. Throws `SslError`. */
+/** Loads the certificate that a node or a tool uses to connect to coordinators. Throws `SslError`. */
 export function openCertificate(values: SslValues, { clock, logger }: CertificateEdges): NodeCertificate {
   const tls = new RenewableTls(values, (next, current) => {
     if (next === undefined) throw missing('ssl.keystore.location', 'a PEM file with its certificate and key');
     if (!values['ssl.truststore.location'] && !values['ssl.truststore.certificates']) {
-      throw missing('ssl.truststore.location', "a PEM file with the authority of the cluster's certificates");
+      throw missing('ssl.truststore.location', "a PEM file with the CA of the cluster's certificates");
     }
     const nowMs = clock.wallMs();
-    if (nowMs >= next.untilMs) throw expired(`ended ${new Date(next.untilMs).toISOString()}`);
+    if (nowMs >= next.untilMs) throw expired(`expired ${new Date(next.untilMs).toISOString()}`);
     if (nowMs < next.fromMs) throw expired(`is not valid before ${new Date(next.fromMs).toISOString()}`);
     if (current !== undefined && current.subject !== next.subject) {
       const change = `from '${current.subject}' to '${next.subject}'`;
-      throw new SslError('ssl.keystore.location', `the subject changes ${change}, which needs a restart`);
+      throw new SslError('ssl.keystore.location', `the subject changes ${change}, which requires a restart`);
     }
   });
   let checkedMs = clock.monotonicMs();
@@ -37,7 +37,7 @@ export function openCertificate(values: SslValues, { clock, logger }: Certificat
         if (tls.refresh()) logger.info({ subject: tls.certificate?.subject }, 'the certificate was renewed');
       } catch (error) {
         const reason = (error as Error).message;
-        logger.error({ reason }, 'a renewed certificate cannot be used; the one before stays in use');
+        logger.error({ reason }, 'a renewed certificate cannot be used; the previous certificate remains in use');
       }
     }
     return tls.source();

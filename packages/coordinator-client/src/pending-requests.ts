@@ -1,7 +1,7 @@
 import type { coordinator as wire } from '@naru/rpc';
 import { CoordinatorError } from './session.ts';
 
-/** Limits for requests that wait for an answer or for a link. */
+/** Limits for requests that wait for a response or for a link. */
 export const pendingRequestsMax = 16_384;
 export const pendingBytesMax = 67_108_864;
 
@@ -16,7 +16,7 @@ interface Pending {
   sent: boolean;
 }
 
-/** Unanswered requests in order, across reconnects. */
+/** The requests that await a response, in order and across reconnects. */
 export class PendingRequests {
   readonly #pending = new Map<number, Pending>();
   #nextXid = 1;
@@ -62,13 +62,14 @@ export class PendingRequests {
   }
 
   /**
-   * The link broke. Writes that were sent fail, because their outcome is unknown; all other requests are sent again.
+   * Handles a broken link. Writes that were sent fail, because their outcome is unknown. All other requests are sent
+   * again.
    */
   onBroken(cause: Error): void {
     for (const [xid, pending] of this.#pending) {
       if (pending.kind === 'write' && pending.sent) {
         this.#remove(xid, pending);
-        const message = 'the connection broke before the answer: the write may have been applied';
+        const message = 'the connection broke before the response: the write may have been applied';
         pending.reject(new CoordinatorError('connection-loss', message, -1, { cause }));
       }
       pending.sent = false;

@@ -5,11 +5,11 @@ import { CoordinatorError } from './session.ts';
 const ticksPerTimeout = 6;
 const ticksPerPing = 2;
 /** The last ping that arrived is then five ticks old, which leaves one tick to attach the session elsewhere. */
-const unansweredTicksMax = 3;
+const silentTicksMax = 3;
 
 /**
- * Keeps a session alive, and breaks a link whose pings get no response even if the connection seems open. It counts
- * ticks instead of time, so that a stall of this process is not mistaken for silence of the coordinator.
+ * Keeps a session alive, and breaks a link whose pings receive no response, even if the connection appears open. It
+ * counts ticks instead of time, so that a stall of this process is not mistaken for an unresponsive coordinator.
  */
 export class Pinger {
   readonly #timers: Timers;
@@ -18,7 +18,7 @@ export class Pinger {
   #timer: Timer;
   #ticks = 0;
   /** The tick of the first ping after the last response. */
-  #unansweredSince: number | undefined;
+  #silentSince: number | undefined;
 
   constructor(timers: Timers, link: Link, sessionTimeoutMs: number) {
     this.#timers = timers;
@@ -28,7 +28,7 @@ export class Pinger {
   }
 
   responded(): void {
-    this.#unansweredSince = undefined;
+    this.#silentSince = undefined;
   }
 
   stop(): void {
@@ -37,14 +37,14 @@ export class Pinger {
 
   #tick(): void {
     this.#ticks += 1;
-    if (this.#ticks - (this.#unansweredSince ?? this.#ticks) >= unansweredTicksMax) {
-      const waitedMs = Math.round(unansweredTicksMax * this.#tickMs);
+    if (this.#ticks - (this.#silentSince ?? this.#ticks) >= silentTicksMax) {
+      const waitedMs = Math.round(silentTicksMax * this.#tickMs);
       this.#link.broken(new CoordinatorError('connection-loss', `no response to a ping for ${waitedMs} ms`));
       return;
     }
     this.#timer = this.#timers.after(this.#tickMs, () => this.#tick());
     if (this.#ticks % ticksPerPing !== 0) return;
-    this.#unansweredSince ??= this.#ticks;
+    this.#silentSince ??= this.#ticks;
     this.#link.send({ $case: 'ping', value: {} });
   }
 }

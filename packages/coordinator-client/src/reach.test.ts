@@ -2,31 +2,31 @@ import { RpcError } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { CoordinatorReach, reasonOf } from './reach.ts';
 
-test('without an answer the text names the addresses and the system’s reasons', () => {
+test('without a response the text names the addresses and the system’s reasons', () => {
   const reach = new CoordinatorReach();
   expect(reach.trouble).toBeUndefined();
   reach.trying('a:1');
-  expect(reach.trouble).toBe('cannot reach the coordinators a:1: no answer yet; retrying');
+  expect(reach.trouble).toBe('cannot reach the coordinators a:1: no response yet; retrying');
   reach.failed(
     'a:1',
-    'no-answer',
+    'no-response',
     reasonOf(new RpcError('unavailable', 'cannot connect to a:1: connection refused (ECONNREFUSED)')),
   );
   reach.trying('b:1');
-  reach.failed('b:1', 'no-answer', 'connection refused');
+  reach.failed('b:1', 'no-response', 'connection refused');
   expect(reach.trouble).toBe('cannot reach the coordinators a:1, b:1: connection refused; retrying');
   reach.settled();
   expect(reach.trouble).toBeUndefined();
 });
 
-test('coordinators that answer without a leader lack a majority', () => {
+test('coordinators that respond without a leader lack a majority', () => {
   const reach = new CoordinatorReach();
   reach.trying('a:1');
-  reach.failed('a:1', 'no-leader', 'knows no leader');
+  reach.failed('a:1', 'no-leader', 'does not know a leader');
   reach.trying('b:1');
-  reach.failed('b:1', 'no-answer', 'connection refused');
+  reach.failed('b:1', 'no-response', 'connection refused');
   expect(reach.trouble).toContain(
-    'have no leader, for which a majority of them must run: a:1: knows no leader; b:1: connection refused',
+    'have no leader, which requires a running majority: a:1: does not know a leader; b:1: connection refused',
   );
 });
 

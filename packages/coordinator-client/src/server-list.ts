@@ -12,21 +12,21 @@ export function parseAddress(text: string): Address {
 }
 
 /**
- * Maximum number of consecutive hints to follow. Two nodes that each take the other for the leader must not keep a
- * client busy.
+ * Maximum number of consecutive leader hints to follow. Two nodes that each name the other as the leader must not keep
+ * a client in a loop.
  */
 const hintsInRowMax = 3;
 
 interface Leader {
-  /** 0: unknown, from a coordinator of an earlier release. */
+  /** 0 if unknown, because a coordinator of an earlier release does not send the id. */
   readonly id: number;
   readonly address: Address;
 }
 
 /**
- * Chooses the next server to try: the leader that a node named, otherwise the known servers in turn. The first is
- * random, so that many clients do not all start with the same one. A leader that cannot be reached is reported to the
- * other servers, which then relay the session (row 71).
+ * Chooses the next server to try: the leader that a node named, or otherwise the known servers in turn. The first
+ * server is random, which spreads clients over the servers. An unreachable leader is reported to the other servers,
+ * which then relay the session (row 71).
  */
 export class ServerList {
   readonly #servers: readonly Address[];
@@ -46,7 +46,7 @@ export class ServerList {
     this.#position = random.nextInt(servers.length);
   }
 
-  /** The leader that could not be reached since the last success; 0: none. */
+  /** The leader that has been unreachable since the last success, or 0 if there is none. */
   get unreachableLeaderId(): number {
     return this.#unreachableLeaderId;
   }
@@ -83,8 +83,7 @@ export class ServerList {
   }
 
   /**
-   * A node that is not the leader named the leader. Returns false if the hint is ignored, after too many hints without
-   * success.
+   * Records the leader that another node named. Returns false if the hint is ignored after too many unsuccessful hints.
    */
   suggest(leaderAddress: string, leaderId = 0): boolean {
     if (leaderAddress === '' || this.#hintsInRow >= hintsInRowMax) return false;
@@ -94,7 +93,7 @@ export class ServerList {
     return true;
   }
 
-  /** Returns true once after every server has been tried: time to pause. */
+  /** Returns true once after every server has been tried. The caller then pauses. */
   roundCompleted(): boolean {
     if (this.#hint !== undefined || this.#triedInRound < this.#servers.length) return false;
     this.#triedInRound = 0;

@@ -29,8 +29,8 @@ export interface Znode {
 }
 
 /**
- * `version` -1 or omitted: any. A `check` by `czxid` identifies one creation of the znode: a restarted broker has
- * registered again with the same version but another czxid (row 10).
+ * A `version` that is -1 or omitted matches any version. A `check` by `czxid` identifies one creation of the znode: the
+ * new registration of a restarted broker has the same version but a different czxid (row 10).
  */
 export type WriteOperation =
   | {
@@ -47,8 +47,8 @@ export type WriteOperation =
 export interface WriteResult {
   readonly zxid: Zxid;
   /**
-   * One per operation: the created path (with its suffix) and the stat after the operation; undefined after a delete or
-   * check.
+   * One result per operation: the created path with its suffix, and the stat after the operation. The stat is undefined
+   * after a delete or a check.
    */
   readonly results: readonly { readonly path: string; readonly stat: Stat | undefined }[];
 }
@@ -59,15 +59,15 @@ export type WatchChange =
 
 /**
  * Receives the values of a subtree and their changes. Events arrive in zxid order, without gaps or duplicates, even
- * across reconnects and leader changes of the coordinator. If the coordinator no longer has the history that a resume
- * needs, it sends a new snapshot, which the listener compares with its own state (row 25: a watch is a hint, the
- * snapshot is the truth).
+ * across reconnects and leader changes of the coordinator. If the coordinator no longer has the history that is needed
+ * to resume, it sends a new snapshot. The snapshot is authoritative, and the listener compares it with its own state
+ * (row 25).
  */
 export interface WatchListener {
   onSnapshot(nodes: readonly Znode[], zxid: Zxid): void;
   /** All changes of one zxid that the watch covers. */
   onChanges(changes: readonly WatchChange[], zxid: Zxid): void;
-  /** The coordinator refused the watch because of an invalid path or a limit. No further events follow. */
+  /** The coordinator rejected the watch because of an invalid path or a limit. No further events follow. */
   onFailed?(error: CoordinatorError): void;
 }
 
@@ -81,9 +81,9 @@ export interface WatchListener {
 export type SessionState = 'connected' | 'suspended' | 'expired' | 'closed';
 
 /**
- * A session with the coordinator. It finds the leader and reconnects by itself until it expires. Calls during
- * `suspended` wait for the reconnect. A write whose stream broke fails with `connection-loss` (its outcome is unknown:
- * read before retrying); reads are retried.
+ * A session with the coordinator. It finds the leader and reconnects automatically until it expires. While the session
+ * is `suspended`, calls wait for the reconnect. Reads are retried. A write whose stream broke fails with
+ * `connection-loss`: its outcome is unknown, so read before you retry it.
  */
 export interface CoordinatorSession {
   readonly id: string;
@@ -97,7 +97,7 @@ export interface CoordinatorSession {
   watch(path: string, options: { readonly recursive: boolean }, listener: WatchListener): { cancel(): void };
   /** Adds a listener. Each listener receives every change, in order. */
   onState(listener: (state: SessionState) => void): void;
-  /** Ends the session at the coordinator, which deletes its ephemerals at once. */
+  /** Ends the session. The coordinator deletes its ephemeral znodes immediately. */
   close(): Promise<void>;
 }
 

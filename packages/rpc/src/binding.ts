@@ -2,8 +2,8 @@ import type { StreamMethod, UnaryMethod } from './method.ts';
 import type { ServiceBinding, StreamHandler, UnaryHandler } from './rpc.ts';
 
 /**
- * A binding as both transports use it. `unary()` and `stream()` have checked that method and handler have the same
- * types.
+ * A binding as the transports use it. `unary()` and `stream()` have checked that the types of the method and the
+ * handler match.
  */
 export type Binding =
   | {

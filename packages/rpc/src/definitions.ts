@@ -50,19 +50,19 @@ export function methodsOf<Definition extends ServiceDefinition>(definition: Defi
   return methods as unknown as MethodsOf<Definition>;
 }
 
-/** Requests of clients to a broker. */
+/** Client requests to a broker. */
 export const brokerMethods = /* @__PURE__ */ methodsOf(BrokerDefinition);
-/** Requests of group members and tools to a broker. */
+/** Requests from group members and tools to a broker. */
 export const groupMethods = /* @__PURE__ */ methodsOf(GroupsDefinition);
-/** Requests of transactional producers and tools to a broker. */
+/** Requests from transactional producers and tools to a broker. */
 export const transactionMethods = /* @__PURE__ */ methodsOf(TransactionsDefinition);
-/** Requests of a follower to a leader. */
+/** Requests from a follower to a leader. */
 export const replicationMethods = /* @__PURE__ */ methodsOf(ReplicationDefinition);
-/** Requests of brokers to the controller. */
+/** Requests from brokers to the controller. */
 export const controllerMethods = /* @__PURE__ */ methodsOf(ControllerDefinition);
-/** Requests of brokers to each other. */
+/** Requests between brokers. */
 export const peerMethods = /* @__PURE__ */ methodsOf(PeerDefinition);
-/** Requests of clients to a coordinator. */
+/** Client requests to a coordinator. */
 export const coordinatorMethods = /* @__PURE__ */ methodsOf(CoordinatorDefinition);
 /** Messages between coordinators. */
 export const quorumMethods = /* @__PURE__ */ methodsOf(QuorumDefinition);

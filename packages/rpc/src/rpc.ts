@@ -2,7 +2,7 @@ import type { Address, Connection, NetworkListenOptions, PeerCertificate, TlsSou
 import type { StreamMethod, UnaryMethod } from './method.ts';
 import type { RpcError } from './status.ts';
 
-/** Typed calls and streams. `createRpc(runtime)` selects gRPC or the simulated transport. */
+/** Typed calls and streams. `createRpc` and `createRpcWith` select the transport. */
 export interface Rpc {
   /** Opens a listener and serves its connections. */
   serve(address: Address, services: readonly ServiceBinding[], options?: ListenOptions): Promise<RpcServer>;
@@ -21,7 +21,7 @@ export interface RpcOptions {
    * logged.
    */
   readonly onError?: (error: unknown, path: string) => void;
-  /** Name of the application. Servers get it with every call, as the header `client-id`. */
+  /** The name of the application. Servers receive it with every call in the `client-id` header. */
   readonly clientId?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface ListenOptions extends Partial<RpcLimits>, NetworkListenOptions 
 export interface ConnectOptions {
   /** Milliseconds until the attempt fails with `unavailable`; default 3000. */
   readonly timeoutMs?: number;
-  /** Without it the connection is not encrypted. */
+  /** If unset, the connection is not encrypted. */
   readonly tls?: TlsSource | undefined;
   readonly limits?: Partial<RpcLimits>;
 }
@@ -39,13 +39,13 @@ export const connectTimeoutMsDefault = 3_000;
 
 /** Limits of messages, streams and connections. */
 export interface RpcLimits {
-  /** Maximum size of a message. A larger one ends its stream with `resource-exhausted` before it is buffered. */
+  /** Maximum size of a message. A larger message ends its stream with `resource-exhausted` before it is buffered. */
   readonly messageBytesMax: number;
   /** Maximum open streams and calls on one connection. */
   readonly concurrentStreamsMax: number;
   /**
-   * Milliseconds without received data after which a ping is sent. Without a response in the same time the connection
-   * is closed. 0 disables keepalive.
+   * Milliseconds without received data after which a ping is sent. A grpc-js client sends pings at this interval even
+   * if it receives data. The connection is closed if no response arrives within the same time. 0 disables keepalive.
    */
   readonly keepaliveMs: number;
   /**
@@ -74,22 +74,22 @@ export interface RpcServer {
 }
 
 export interface RpcHost {
-  /** Serves a connection. `head` are the bytes already read from it. */
+  /** Serves a connection. `head` contains the bytes that were already read from it. */
   accept(connection: Connection, head: readonly Uint8Array[], accepted?: AcceptedConnection): void;
   close(): Promise<void>;
 }
 
 export interface AcceptedConnection {
-  /** Called once. */
+  /** Called once, when the connection has closed. */
   readonly onClose?: () => void;
-  /** What the caller of `accept` knows of the client. Handlers get it in their context. */
+  /** Information about the client that the caller of `accept` supplies. Handlers receive it in their context. */
   readonly session?: unknown;
   readonly admit?: Admit | undefined;
 }
 
 /**
- * Decides about each new call and stream, by its path and before anything of it is read: returns the size in bytes that
- * its messages may have, or throws an `RpcError`, which refuses it.
+ * Admits each new call and stream by its path, before any of its messages are read. Returns the maximum size of its
+ * messages in bytes, or throws an `RpcError` to reject it.
  */
 export type Admit = (path: string) => number;
 
@@ -114,20 +114,20 @@ export type StreamHandler<Request, Response> = (stream: RpcStream<Response, Requ
 
 /** The connection that a call or stream has arrived on. */
 export interface ServedConnection {
-  /** Bytes that are queued on all its streams, because the client has not read them yet. */
+  /** The bytes that are queued on all streams of the connection because the client has not read them yet. */
   pendingBytes(): number;
-  /** Closes it at once, and discards these bytes. */
+  /** Closes the connection immediately and discards the queued bytes. */
   destroy(): void;
 }
 
 export interface StreamContext {
   readonly connection: ServedConnection;
   readonly remote: Address;
-  /** The certificate that the client has shown. */
+  /** The certificate that the client presented. */
   readonly peer: PeerCertificate | undefined;
   /** The `session` with which the connection was accepted. */
   readonly session: unknown;
-  /** The name that the client gives itself; empty when it gives none. */
+  /** The client's `client-id`, or an empty string if it sends none. */
   readonly clientId: string;
 }
 
@@ -138,8 +138,9 @@ export interface RpcStream<Out, In> {
    */
   handle(handler: StreamEvents<In>): void;
   /**
-   * Queues a message. Messages of the same turn of the event loop are written together. Returns false if the other side
-   * is slow: continue after `onDrain`. After `end` it does nothing and returns false.
+   * Queues a message. The built-in transport writes the messages of one turn of the event loop together. Returns false
+   * if the peer is slow, in which case the caller continues after `onDrain`. After `end`, it does nothing and returns
+   * false.
    */
   send(message: Out): boolean;
   /** Bytes queued but not yet written. */
@@ -147,7 +148,8 @@ export interface RpcStream<Out, In> {
   /** Ends this side's messages. On a server this also ends the stream with status `ok`. */
   end(): void;
   /**
-   * Ends the stream at once in both directions: a client cancels it, a server returns `error` (default `cancelled`).
+   * Ends the stream immediately in both directions. A client cancels the stream, and a server returns `error` (default
+   * `cancelled`).
    */
   fail(error?: RpcError): void;
   /** Stops delivery until `resume`. Flow control then slows down the other side. */
@@ -174,8 +176,8 @@ export interface RpcChannel {
   ): Promise<Response>;
   open<Request, Response>(method: StreamMethod<Request, Response>): RpcStream<Request, Response>;
   /**
-   * From now on, calls share a stream, which makes them faster. Not before a login, because the stream is refused until
-   * then.
+   * Makes subsequent calls share a stream, which is faster. Call it only after authentication, because the server
+   * rejects the stream until then.
    */
   shareCalls(): void;
   /** Called once when the connection has closed, or immediately if it already has. */

@@ -3,7 +3,7 @@ import { recoveryQuorum } from '@naru/raft';
 import type { Clock, Disk, StoreFactory } from '@naru/runtime';
 import type { ReplicatedLog, UnreachablePeer } from './quorum/state-machine.ts';
 
-/** Problems that keep a coordinator waiting or that it tolerates. */
+/** Problems that block a coordinator or that it tolerates. */
 const coordinatorConditions = {
   'no-leader': { severity: 'error', over: 'the coordinators have a leader' },
   'log-damaged': { severity: 'warning', over: 'the log of this coordinator is repaired' },
@@ -14,19 +14,20 @@ const coordinatorConditions = {
 } as const satisfies ConditionTable<string>;
 
 /**
- * Space for a few snapshots and log files. Without any space a coordinator stops, because it could not store a vote.
+ * Enough space for a few snapshots and log files. A coordinator stops when the disk is full, because it cannot store a
+ * vote.
  */
 const lowBytes = 67_108_864;
 /** Milliseconds after which an unfinished sync means that the disk hangs. */
 const syncMsMax = 3_000;
 
-/** Detects these conditions on the parts of a coordinator. */
+/** Monitors the components of a coordinator for these conditions. */
 export class CoordinatorHealth {
   readonly conditions: Conditions<keyof typeof coordinatorConditions>;
   readonly #clock: Clock;
-  /** Start times of unfinished synced batches, by the monotonic clock, oldest first. */
-  /** How long synced writes took, milliseconds. */
+  /** The duration of synced writes, in milliseconds. */
   readonly syncMs = new Distribution();
+  /** Start times of unfinished synced batches, by the monotonic clock, oldest first. */
   readonly #syncs = new Set<number>();
 
   constructor(options: ConditionsOptions & { readonly clock: Clock }) {

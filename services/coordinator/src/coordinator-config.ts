@@ -18,7 +18,7 @@ export const coordinatorConfigDefinition = defineConfig({
   'cluster.id': {
     type: 'string',
     default: '',
-    doc: 'Name of the cluster. Nodes and data directories of another cluster are refused.',
+    doc: 'Name of the cluster. Nodes and data directories of another cluster are rejected.',
   },
   'data.dir': {
     type: 'string',
@@ -30,20 +30,20 @@ export const coordinatorConfigDefinition = defineConfig({
     default: '127.0.0.1',
     doc: 'Address that the client port and the peer port bind to.',
   },
-  'client.port': { type: 'int', default: 2181, min: 0, max: portMax, doc: 'Port for clients; 0: any free port.' },
+  'client.port': { type: 'int', default: 2181, min: 0, max: portMax, doc: 'Port for clients. 0 selects a free port.' },
   'peer.port': { type: 'int', default: 2888, min: 0, max: portMax, doc: 'Port for the other coordinators.' },
   'metrics.port': {
     type: 'int',
     default: -1,
     min: -1,
     max: portMax,
-    doc: 'Port for /metrics, /healthz and /readyz; -1: none, 0: any free port.',
+    doc: 'Port for /metrics, /healthz and /readyz. -1 disables the port, and 0 selects a free port.',
   },
   'metrics.host': { type: 'string', default: '127.0.0.1', doc: 'Address that the metrics port binds to.' },
   members: {
     type: 'list',
     default: [],
-    doc: 'Initial coordinators of the cluster, as id@host:peer-port:client-port, separated by commas; empty: only this one.',
+    doc: 'Initial coordinators of the cluster, as id@host:peer-port:client-port, separated by commas. If empty, this node is the only coordinator.',
   },
   join: {
     type: 'boolean',
@@ -61,60 +61,60 @@ export const coordinatorConfigDefinition = defineConfig({
     oneOf: ['PLAINTEXT', 'SSL'],
     anyCase: true,
     default: 'PLAINTEXT',
-    doc: 'SSL: both ports use TLS, and clients and other coordinators have to show a certificate.',
+    doc: 'SSL: both ports use TLS, and clients and other coordinators must present a certificate.',
   },
   'port.unification': {
     type: 'boolean',
     default: false,
-    doc: 'Both ports accept connections with and without TLS, while the cluster changes from one to the other. `security.protocol` then only says how this coordinator connects to the others.',
+    doc: 'Both ports accept connections with and without TLS, while the cluster migrates to or from TLS. `security.protocol` then only determines how this coordinator connects to the others.',
   },
   'coordinator.principals': {
     type: 'string',
     default: '',
-    doc: 'Whose certificates belong to coordinators, such as `User:CN=coordinator-{id}`; written like broker.principals.',
+    doc: 'The certificate principals of coordinators, such as `User:CN=coordinator-{id}`, in the format of broker.principals.',
   },
   ...brokerPrincipalsSetting,
   'operator.principals': {
     type: 'string',
     default: '',
-    doc: 'Whose certificates belong to operators, separated by semicolons. Their tools may change the members.',
+    doc: 'The certificate principals of operators, separated by semicolons. Operators may change the quorum membership.',
   },
   ...sslSettings,
   'session.timeout.min.ms': {
     type: 'int',
     default: 1_000,
     min: 100,
-    doc: 'Minimum session timeout, milliseconds.',
+    doc: 'Minimum session timeout, in milliseconds.',
   },
   'session.timeout.max.ms': {
     type: 'int',
     default: 60_000,
     min: 100,
-    doc: 'Maximum session timeout, milliseconds.',
+    doc: 'Maximum session timeout, in milliseconds.',
   },
   'session.disconnect.grace.ms': {
     type: 'int',
     default: 1_000,
     min: 0,
-    doc: 'How long a session remains after its connection broke, milliseconds.',
+    doc: 'How long a session remains after its connection is lost, in milliseconds.',
   },
   'election.timeout.ms': {
     type: 'int',
     default: 600,
     min: 50,
-    doc: 'Time without a leader after which a node starts an election, milliseconds.',
+    doc: 'Time without a leader after which a node starts an election, in milliseconds.',
   },
   'heartbeat.interval.ms': {
     type: 'int',
     default: 100,
     min: 5,
-    doc: 'Interval between heartbeats of the leader, milliseconds.',
+    doc: 'Interval between heartbeats of the leader, in milliseconds.',
   },
   'recovery.wait.max.ms': {
     type: 'int',
     default: -1,
     min: -1,
-    doc: 'How long an election after a restart waits for missing coordinators before a simple majority decides, milliseconds; -1: no limit. With a limit, one damaged or outdated data directory can cause the loss of committed changes.',
+    doc: 'How long an election after a restart waits for missing coordinators before a simple majority decides, in milliseconds. -1 means no limit. With a limit, one damaged or outdated data directory can cause the loss of committed changes.',
   },
   'snapshot.threshold.entries': {
     type: 'int',
@@ -126,18 +126,18 @@ export const coordinatorConfigDefinition = defineConfig({
     type: 'int',
     default: 65_536,
     min: 0,
-    doc: 'Recent changes kept so that watches can resume; older watches start with a snapshot.',
+    doc: 'Number of recent changes that are retained so that watches can resume. A watch that needs older changes restarts with a snapshot.',
   },
   'watch.history.bytes': {
     type: 'int',
     default: 16 * mebibyte,
     min: 0,
-    doc: 'Maximum size of the kept changes, bytes.',
+    doc: 'Maximum size of the retained changes, in bytes.',
   },
   ...processSettings,
   'log.file': {
     type: 'string',
-    doc: "File for this node's log messages; default: node.log in data.dir; '-': standard output.",
+    doc: "File for this node's log messages. The default is node.log in data.dir, and '-' selects standard output.",
   },
   'log.level': {
     type: 'string',
@@ -180,7 +180,7 @@ export function parseCoordinatorConfig(input: ConfigInput): CoordinatorConfig {
   return config;
 }
 
-const protecting = [
+const securityKeys = [
   'ssl.keystore.location',
   'ssl.keystore.key',
   'ssl.truststore.location',
@@ -190,19 +190,19 @@ const protecting = [
   'operator.principals',
 ] as const;
 
-/** Settings that ask for protection must have an effect, and brokers must be able to connect. */
+/** Checks that security settings take effect, and that brokers can connect. */
 function checkProtection(config: CoordinatorConfig): void {
   const usesTls = config['security.protocol'] === 'SSL' || config['port.unification'];
-  const asking = protecting.find((key) => config[key]);
-  if (!usesTls && asking !== undefined) {
-    const cure = 'set security.protocol=SSL, or port.unification=true while the cluster changes to TLS';
-    throw new ConfigError(asking, `'${asking}' protects nothing, because no port uses TLS: ${cure}`);
+  const securityKey = securityKeys.find((key) => config[key]);
+  if (!usesTls && securityKey !== undefined) {
+    const fix = 'set security.protocol=SSL, or port.unification=true while the cluster changes to TLS';
+    throw new ConfigError(securityKey, `'${securityKey}' has no effect, because no port uses TLS: ${fix}`);
   }
   if (!usesTls || config['broker.principals'] !== '') return;
-  const cure = 'set it to whom the certificates of your brokers name, such as User:CN=broker-{id}';
+  const fix = 'set it to the certificate subjects of the brokers, such as User:CN=broker-{id}';
   throw new ConfigError(
     'broker.principals',
-    `'broker.principals' is missing, and with TLS no broker could connect: ${cure}`,
+    `'broker.principals' is missing, and with TLS no broker could connect: ${fix}`,
   );
 }
 

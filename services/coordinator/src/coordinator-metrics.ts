@@ -2,14 +2,16 @@ import type { Distribution, Metrics } from '@naru/observability';
 import type { Quorum } from './quorum/quorum.ts';
 import type { TreeMachine } from './tree/tree-machine.ts';
 
-/** What a coordinator measures: its place in the quorum, under the names of Kafka's Raft metrics, and its sessions. */
+/**
+ * Registers the metrics of a coordinator: its quorum state, under the names of Kafka's Raft metrics, and its sessions.
+ */
 export function registerMetrics(metrics: Metrics, quorum: Quorum, machine: TreeMachine): void {
   metrics.gauge('naru_coordinator_leads', '1 while this coordinator is the leader', () =>
     quorum.status().serving ? 1 : 0,
   );
   metrics.gauge(
     'naru_coordinator_applied_zxid',
-    'The last zxid that it has applied',
+    'The last zxid that this coordinator has applied',
     () => quorum.status().appliedIndex,
   );
   metrics.gauge('naru_coordinator_sessions', 'Open client sessions', () => machine.tree.sessions.size);
@@ -38,11 +40,19 @@ function registerRaftMetrics(metrics: Metrics, quorum: Quorum): void {
   const gauges: readonly (readonly [attribute: string, help: string, read: () => number])[] = [
     ['current-leader', 'Id of the leader, 0 if unknown', () => quorum.status().leader],
     ['current-epoch', 'Raft term', () => quorum.status().term],
-    ['current-vote', 'Id of the node that it has voted for in this term, 0 if none', () => quorum.logState().vote],
-    ['high-watermark', 'Last index that is committed, as far as it knows', () => quorum.status().commitIndex],
-    ['log-end-offset', 'Last index in its log', () => quorum.logState().lastIndex],
-    ['commit-latency-avg', 'Mean time until a proposal was committed, ms', () => quorum.commitMs.mean],
-    ['number-unknown-voter-connections', 'Members that it cannot connect to', () => quorum.unreachablePeers().length],
+    [
+      'current-vote',
+      'Id of the node that this coordinator voted for in this term, 0 if none',
+      () => quorum.logState().vote,
+    ],
+    ['high-watermark', 'Last index that this coordinator knows to be committed', () => quorum.status().commitIndex],
+    ['log-end-offset', 'Last index in the log of this coordinator', () => quorum.logState().lastIndex],
+    ['commit-latency-avg', 'Mean time until a proposal was committed, in milliseconds', () => quorum.commitMs.mean],
+    [
+      'number-unknown-voter-connections',
+      'Members that this coordinator cannot connect to',
+      () => quorum.unreachablePeers().length,
+    ],
   ];
   for (const [attribute, help, read] of gauges) metrics.gauge(bean + attribute, help, read);
 }

@@ -134,7 +134,7 @@ describe('sessions', () => {
     expect(failure).toMatchObject({ code: 'session-expired' });
   });
 
-  test('close ends the session and deletes its ephemerals at once', async () => {
+  test('close ends the session and deletes its ephemerals immediately', async () => {
     const quorum = await SimulatedQuorum.start({ seed: 16 });
     const session = await quorum.open(quorum.addClient('client'));
     const observer = await quorum.open(quorum.addClient('observer'));
@@ -156,7 +156,7 @@ describe('sessions', () => {
 });
 
 describe('reads', () => {
-  test('a leader that was suspended during an election answers no read from its old state (rows 28, 29)', async () => {
+  test('a leader that was suspended during an election serves no read from its old state (rows 28, 29)', async () => {
     const quorum = await SimulatedQuorum.start({ seed: 31 });
     const faithful = await quorum.open(quorum.addClient('faithful'), { timeoutMs: 20_000 });
     const restless = await quorum.open(quorum.addClient('restless'), { timeoutMs: 20_000 });
@@ -188,7 +188,7 @@ describe('reads', () => {
 });
 
 describe('tools', () => {
-  test('every node answers Status; a leadership transfer loses no session', async () => {
+  test('every node serves Status; a leadership transfer loses no session', async () => {
     const quorum = await SimulatedQuorum.start({ seed: 21 });
     const client = quorum.addClient('client');
     const session = await quorum.open(client);

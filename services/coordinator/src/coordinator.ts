@@ -28,7 +28,7 @@ import type { Tree } from './tree/tree.ts';
 import { TreeMachine } from './tree/tree-machine.ts';
 
 /**
- * The largest multi (`bytesPerWriteMax`) plus room for its encoding. Larger requests are refused before they are
+ * The largest multi (`bytesPerWriteMax`) plus room for its encoding. Larger requests are rejected before they are
  * decoded.
  */
 const requestBytesMax = 16_777_216;
@@ -46,27 +46,27 @@ export interface Coordinator {
   commandChain(): number;
   /** The state that this node has applied, for tests and tools. Read only; do not keep a reference. */
   tree(): Tree;
-  /** Current problems of this node, and of the quorum as it sees it. */
+  /** The current problems of this node, and of the quorum from this node's view. */
   readonly conditions: readonly Condition[];
-  /** Called once on a fatal error (a failed sync, a broken invariant). The process must end. */
+  /** Called once on a fatal error, such as a failed sync or a violated invariant. The process must exit. */
   onFailure(callback: (error: Error) => void): void;
   /** Closes the session streams (not the sessions), leaves the quorum and releases the lock of the directory. */
   close(): Promise<void>;
 }
 
-/** Where a coordinator reports its state. */
+/** The destinations of a coordinator's logs, metrics and notices. */
 export interface CoordinatorOptions {
   readonly logger?: Logger;
   /** The level of the logger, if it can be changed at run time. */
   readonly logThreshold?: LogThreshold;
   readonly metrics?: Metrics;
-  /** Called with problems that an operator should see at once. */
+  /** Called with problems that an operator should see immediately. */
   readonly onNotice?: (notice: Notice) => void;
 }
 
 /**
- * Starts one coordinator, from the disk up to the client port, in production and in simulations. Fails with a one-line
- * error if the directory belongs to another node, is in use, or is damaged and the only copy, or if a port is taken.
+ * Starts a coordinator, in production and in simulations. Fails with a one-line error if a port is in use, or if the
+ * directory belongs to another node, is locked, or is damaged and has no other copy.
  */
 export async function createCoordinator(
   machine: Runtime,
@@ -85,10 +85,10 @@ export async function createCoordinator(
   const close = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
-  const followed: Followed = { hasStarted: false };
+  const late: LateParts = { hasStarted: false };
   try {
     // Started first, so that the conditions show what a slow start is waiting for.
-    opened.push(await openHttpPort(security.runtime, config, { logger, logThreshold, metrics, health, followed }));
+    opened.push(await openHttpPort(security.runtime, config, { logger, logThreshold, metrics, health, late }));
     health.watchDisk(runtime.disk, config['data.dir']);
     health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
     registerDiskMetrics(metrics, health.syncMs);
@@ -96,22 +96,23 @@ export async function createCoordinator(
       entriesMax: config['watch.history.entries'],
       bytesMax: config['watch.history.bytes'],
     });
-    const quorum = await openQuorum(runtime, { config, security }, tree, logger, followed);
-    followed.quorum = quorum;
+    const quorum = await openQuorum(runtime, { config, security }, tree, logger, late);
+    late.quorum = quorum;
     health.watchQuorum(quorum);
     registerMetrics(metrics, quorum, tree);
     opened.push(quorum);
     const services = sessionServices(runtime, { config, security }, quorum, tree, logger);
-    followed.services = services;
+    late.services = services;
     opened.push({ close: async () => services.recovery.close() });
     const server = await serveClients(runtime, { config, security }, services);
     opened.push(server);
-    // Stopped before the server closes its streams, which would start the disconnect grace of their sessions.
+    // Expiry stops before the server closes its streams, which would start the disconnect grace period of their
+    // sessions.
     opened.push({ close: async () => services.expiry.stop('the coordinator is closing') });
-    // The first step of `close`, while clients are still served: they learn the new leader and do not have to search
-    // for it.
+    // This is the first step of `close`. Clients are still served, so they learn the new leader and do not have to
+    // search for it.
     opened.push({ close: () => quorum.resignLeadership() });
-    followed.hasStarted = true;
+    late.hasStarted = true;
     logger.info({ client: formatAddress(server.address), node: config['node.id'] }, 'coordinator started');
     return {
       clientAddress: server.address,
@@ -132,8 +133,8 @@ export async function createCoordinator(
   }
 }
 
-/** What the HTTP port and the port for peers use of the parts that are created after them. */
-interface Followed {
+/** Components that the HTTP port and the peer port use, but that are created after these ports have opened. */
+interface LateParts {
   quorum?: ReplicatedLog;
   services?: SessionServices;
   hasStarted: boolean;
@@ -144,13 +145,13 @@ interface Observed {
   readonly logThreshold: LogThreshold | undefined;
   readonly metrics: Metrics;
   readonly health: CoordinatorHealth;
-  readonly followed: Followed;
+  readonly late: LateParts;
 }
 
 async function openHttpPort(
   runtime: Runtime,
   config: CoordinatorConfig,
-  { logger, logThreshold, metrics, health, followed }: Observed,
+  { logger, logThreshold, metrics, health, late }: Observed,
 ): Promise<{ close(): Promise<void> }> {
   const changes = openChangePolicy(runtime, config, logger);
   const http = await serveNodeEndpoints(runtime, {
@@ -161,8 +162,8 @@ async function openHttpPort(
     changes,
     metrics,
     readiness: () => ({
-      hasStarted: followed.hasStarted,
-      isReady: isReady(followed.quorum?.status()),
+      hasStarted: late.hasStarted,
+      isReady: isReady(late.quorum?.status()),
       conditions: health.conditions.current,
     }),
   });
@@ -170,10 +171,10 @@ async function openHttpPort(
     method: 'GET',
     path: '/v1/can-restart',
     handle: async () => {
-      const answer = await checkRestart(runtime, followed.quorum);
+      const check = await checkRestart(runtime, late.quorum);
       const nodeId = config['node.id'];
-      const isLeader = followed.quorum?.status().leader === nodeId;
-      return jsonResponse({ nodeId, isLeader, ...answer }, answer.canRestart ? 200 : 503);
+      const isLeader = late.quorum?.status().leader === nodeId;
+      return jsonResponse({ nodeId, isLeader, ...check }, check.canRestart ? 200 : 503);
     },
   };
   http?.add([canRestart]);
@@ -206,7 +207,7 @@ function openQuorum(
   { config, security }: Secured,
   machine: TreeMachine,
   logger: Logger,
-  followed: Followed,
+  late: LateParts,
 ): Promise<Quorum> {
   return Quorum.open(
     runtime,
@@ -222,7 +223,7 @@ function openQuorum(
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,
       refusePeer: security.refusePeer,
-      peerServices: [relayService(() => followed.services)],
+      peerServices: [relayService(() => late.services)],
     },
     machine,
     logger,

@@ -3,7 +3,10 @@ import { AuditLog, type Logger } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
 import type { CoordinatorConfig } from './coordinator-config.ts';
 
-/** With TLS, changes over the HTTP port need the token in `data.dir`, and are written to the audit log beside it. */
+/**
+ * With TLS, changes over the HTTP port require the token in `data.dir`, and are written to the audit log in the same
+ * directory.
+ */
 export function openChangePolicy(
   { disk, clock, timers }: Runtime,
   config: CoordinatorConfig,

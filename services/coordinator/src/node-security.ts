@@ -6,18 +6,18 @@ import { SslError } from '@naru/runtime/certificates';
 import type { CoordinatorConfig } from './coordinator-config.ts';
 import { ClientRoles, principalOf } from './listeners/client-roles.ts';
 
-/** How a coordinator protects its connections. */
+/** The TLS settings and the authorization rules of a coordinator. */
 export interface NodeSecurity {
   /** Connects to the other coordinators. */
   readonly runtime: Runtime;
-  /** For both ports. */
+  /** The listen options of both ports. */
   readonly listening: NetworkListenOptions;
   readonly roles: ClientRoles;
-  /** Why the client of the peer port is not this coordinator; undefined if it is. */
+  /** Returns the reason why the certificate does not belong to coordinator `nodeId`, or undefined if it does. */
   refusePeer(peer: PeerCertificate | undefined, nodeId: number): string | undefined;
 }
 
-/** Reads the certificate, if there is one. Throws a `ConfigError` if others would not accept it. */
+/** Loads the certificate, if one is configured. Throws a `ConfigError` if other coordinators would reject it. */
 export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger: Logger): NodeSecurity {
   const coordinators = parsePrincipals('coordinator.principals', config['coordinator.principals']);
   const roles = new ClientRoles({
@@ -27,7 +27,7 @@ export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger
     operators: parsePrincipals('operator.principals', config['operator.principals']),
   });
   const refusePeer = (peer: PeerCertificate | undefined, nodeId: number): string | undefined => {
-    // Without a certificate it has come where none is asked for.
+    // A peer without a certificate has connected to a port that does not require one.
     if (peer === undefined || coordinators?.includes(principalOf(peer), nodeId)) return undefined;
     return `${principalOf(peer)} is not coordinator ${nodeId} by 'coordinator.principals'`;
   };
@@ -38,8 +38,8 @@ export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger
   const { subject, source } = certificateOf(runtime, config, logger);
   checkOwnPrincipal(config, coordinators, `User:${subject}`);
   if (allowsPlaintext) {
-    const cure = 'remove port.unification when all nodes use TLS';
-    logger.warn({}, `both ports also accept connections without TLS, and from everyone: ${cure}`);
+    const fix = 'remove port.unification when all nodes use TLS';
+    logger.warn({}, `both ports also accept connections without TLS and without authentication: ${fix}`);
   }
   const encrypted = encryptedRuntime(runtime, source, (peer) => {
     if (peer !== undefined && coordinators?.includes(principalOf(peer))) return undefined;
@@ -47,7 +47,7 @@ export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger
   });
   let settings = source();
   let required = { ...settings, clientCertificate: 'required' } as const;
-  // The same object as long as nothing has changed.
+  // Returns the same object until the settings change.
   const tls = (): typeof required => {
     const current = source();
     if (current !== settings) required = { ...current, clientCertificate: 'required' };
@@ -72,7 +72,7 @@ function checkOwnPrincipal(config: CoordinatorConfig, known: NodePrincipals | un
   const key = 'coordinator.principals';
   throw new ConfigError(
     key,
-    `other coordinators would refuse this one: its certificate is that of ${principal}, which is not coordinator ` +
+    `other coordinators would reject this node: its certificate belongs to ${principal}, which is not coordinator ` +
       `${nodeId} by '${key}': use another certificate, or set ${suggestPrincipals(key, principal, nodeId)}`,
   );
 }

@@ -2,27 +2,29 @@ import { type CoordinatorStatus, coordinatorStatus } from '@naru/coordinator-cli
 import { type Runtime, sleep } from '@naru/runtime';
 import type { QuorumMember, ReplicatedLog } from './quorum/state-machine.ts';
 
-export interface RestartAnswer {
+export interface RestartCheck {
   readonly canRestart: boolean;
-  /** Why not, and what to wait for. */
+  /** The reasons why the coordinator cannot restart yet. */
   readonly reasons: readonly string[];
-  /** What stops for the time of the restart, however long one waits. */
+  /** The interruptions that the restart causes, and that waiting cannot avoid. */
   readonly warnings: readonly string[];
 }
 
 const statusTimeoutMs = 1_000;
-/** A healthy follower has applied what is committed now before the second look. */
-const looksMax = 10;
-const lookIntervalMs = 100;
+/** A healthy follower applies the currently committed entries before the second check. */
+const checksMax = 10;
+const checkIntervalMs = 100;
 
 /**
- * Whether a majority remains when this coordinator restarts: enough others respond, are confirmed and have applied
- * everything that is committed now. Where there are too few coordinators for that, all others must be up to date.
+ * Checks whether a majority remains when this coordinator restarts. Enough other coordinators must respond, be
+ * confirmed and have applied every entry that is currently committed. If the quorum is too small for that, all other
+ * coordinators must be up to date.
  */
-export async function checkRestart(runtime: Runtime, log: ReplicatedLog | undefined): Promise<RestartAnswer> {
+export async function checkRestart(runtime: Runtime, log: ReplicatedLog | undefined): Promise<RestartCheck> {
   const status = log?.status();
-  if (status === undefined || status.leader === 0) return no('the coordinators have no leader that this one can reach');
-  if (status.isChanging) return no('a change of the members is not complete');
+  if (status === undefined || status.leader === 0)
+    return no('the coordinators have no leader that this node can reach');
+  if (status.isChanging) return no('a membership change is in progress');
   const voters = status.members.filter(({ voter }) => voter);
   const others = voters.filter(({ id }) => id !== status.nodeId);
   const majority = Math.floor(voters.length / 2) + 1;
@@ -32,18 +34,18 @@ export async function checkRestart(runtime: Runtime, log: ReplicatedLog | undefi
   return { canRestart: true, reasons: [], warnings: others.length < majority ? [stops] : [] };
 }
 
-function no(...reasons: readonly string[]): RestartAnswer {
+function no(...reasons: readonly string[]): RestartCheck {
   return { canRestart: false, reasons, warnings: [] };
 }
 
-/** One line for each member that does not answer or is behind. */
+/** Returns one line for each member that does not respond or is lagging. */
 async function problemsOf(
   runtime: Runtime,
   members: readonly QuorumMember[],
   ownCommitIndex: number,
 ): Promise<readonly string[]> {
-  const asked = await Promise.all(members.map((member) => statusOf(runtime, member)));
-  const committed = Math.max(ownCommitIndex, ...asked.map((answer) => answer?.commitIndex ?? 0));
+  const responses = await Promise.all(members.map((member) => statusOf(runtime, member)));
+  const committed = Math.max(ownCommitIndex, ...responses.map((response) => response?.commitIndex ?? 0));
   const problems = await Promise.all(members.map((member) => problemOf(runtime, member, committed)));
   return problems.filter((problem) => problem !== undefined);
 }
@@ -51,12 +53,12 @@ async function problemsOf(
 async function problemOf(runtime: Runtime, member: QuorumMember, committed: number): Promise<string | undefined> {
   const name = `coordinator ${member.id} at ${member.clientAddress}`;
   let problem = '';
-  for (let look = 0; look < looksMax; look++) {
-    if (look > 0) await sleep(runtime.timers, lookIntervalMs);
-    const answer = await statusOf(runtime, member);
-    if (answer === undefined) return `waiting for ${name}, which does not answer`;
-    const behind = committed - answer.appliedZxid;
-    if (behind <= 0 && !answer.isUnconfirmed) return undefined;
+  for (let check = 0; check < checksMax; check++) {
+    if (check > 0) await sleep(runtime.timers, checkIntervalMs);
+    const response = await statusOf(runtime, member);
+    if (response === undefined) return `waiting for ${name}, which does not respond`;
+    const behind = committed - response.appliedZxid;
+    if (behind <= 0 && !response.isUnconfirmed) return undefined;
     problem = behind > 0 ? `which is ${behind} changes behind` : 'whose log the leader has not confirmed yet';
   }
   return `waiting for ${name}, ${problem}`;

@@ -4,8 +4,8 @@ import { type Disk, DiskError, type DiskFile, type DiskLock } from '@naru/runtim
 const never = new Promise<never>(() => {});
 
 /**
- * The disk of one node of a test cluster. After `kill` the node can no longer change any file, and its locks and file
- * descriptors are released, as after the end of a process.
+ * The disk of one node of a test cluster. After `kill`, the node can no longer change any file, and its locks and file
+ * descriptors are released as if its process had exited.
  */
 export class ContainedDisk {
   readonly disk: Disk;

@@ -12,7 +12,7 @@ import type { NodeConnection } from '@naru/runtime/node';
 
 type Socket = NodeConnection['socket'];
 
-/** The network of one node of a test cluster: real sockets that can all be closed at once. */
+/** The network of one node of a test cluster. It uses real sockets, which can all be closed together. */
 export class ContainedNetwork implements Network {
   readonly kind: Network['kind'];
   readonly hostName: string;

@@ -5,7 +5,7 @@ import { ContainedNetwork } from './contained-network.ts';
 
 const inert: Timer = { cancel: () => {} };
 
-/** Timers that can all be stopped at once. */
+/** Timers that can all be stopped together. */
 class ContainedTimers implements Timers {
   readonly #timers: Timers;
   readonly #pending = new Set<Timer>();
@@ -42,8 +42,8 @@ class ContainedTimers implements Timers {
 }
 
 /**
- * The runtime of one node inside the test process. `kill` takes away its timers, sockets and files at once. To all
- * other nodes this looks like a killed process.
+ * The runtime of one node inside the test process. `kill` stops its timers and closes its sockets and files, so all
+ * other nodes see a killed process.
  */
 export class ContainedNode {
   readonly runtime: Runtime;

@@ -147,7 +147,7 @@ class Cluster implements TestCluster {
       'default.replication.factor': Math.min(3, brokers),
       'min.insync.replicas': Math.min(2, brokers),
       'log.segment.delete.delay.ms': 0,
-      // The first member of a group starts reading at once.
+      // The first member of a group starts reading immediately.
       'group.initial.rebalance.delay.ms': 0,
       'group.streams.initial.rebalance.delay.ms': 0,
       'coordinator.transport': 'built-in',

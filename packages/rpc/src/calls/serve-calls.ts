@@ -15,7 +15,7 @@ export interface CallsHost {
   readonly onCall: () => void;
 }
 
-/** What a response adds to its message. */
+/** The maximum overhead that a response adds to its message. */
 const frameBytesMax = 64;
 
 /** Serves the calls of a shared stream. */
@@ -38,7 +38,7 @@ export class ServedCalls {
     });
   }
 
-  /** Calls that are not answered yet. */
+  /** The number of calls that have no response yet. */
   get openCount(): number {
     return this.#open.size;
   }
@@ -53,11 +53,11 @@ export class ServedCalls {
       this.#stream.fail(new RpcError('resource-exhausted', `call ${id} beside ${this.#open.size} open ones`));
     } else {
       this.#host.onCall();
-      void this.#answer(request);
+      void this.#respond(request);
     }
   }
 
-  async #answer({ id, path, message }: CallRequest): Promise<void> {
+  async #respond({ id, path, message }: CallRequest): Promise<void> {
     const context = new UnaryContext(this.#host.client);
     this.#open.set(id, context);
     let response: CallResponse;
@@ -67,10 +67,10 @@ export class ServedCalls {
       const { code, message: errorMessage } = errorForCaller(path, error, this.#host.options);
       response = { id, status: statusNumber[code], errorMessage, message: new Uint8Array(0) };
     }
-    // Otherwise it was cancelled.
+    // A call that is no longer open was cancelled.
     if (this.#open.get(id) !== context) return;
     this.#open.delete(id);
-    // A client that does not read its responses must wait with further calls.
+    // Further calls of a client are delayed while it does not read its responses.
     if (!this.#stream.send(response)) this.#stream.pause();
   }
 

@@ -80,7 +80,7 @@ test(
 );
 
 test(
-  'a refused shared stream fails its calls with the reason; the next call tries again',
+  'a rejected shared stream fails its calls with the reason; the next call tries again',
   within(make, async (pair) => {
     let isAllowed = false;
     const admit = (): number => {

@@ -7,20 +7,20 @@ import { describe } from '../stream/message-stream.ts';
 import type { CallOptions } from '../stream/unary-call.ts';
 import { joined } from './share-method.ts';
 
-/** Larger requests get a stream of their own, so that others do not wait for them. */
+/** Larger requests use a stream of their own, so that they do not delay other calls. */
 const messageBytesMax = 65_536;
 const nothing = new Uint8Array(0);
 
 interface OpenCall {
-  readonly answered: (response: CallResponse) => void;
+  readonly onResponse: (response: CallResponse) => void;
   readonly fail: (error: RpcError) => void;
-  /** The server does not know shared streams, so it has not seen the call. */
+  /** Sends the call again, because the server does not support shared streams and has not seen it. */
   readonly repeat: () => void;
 }
 
 /**
- * Calls over one stream for all. To open and close a stream of HTTP/2 takes longer than most calls do. An earlier
- * release of the server refuses the stream; then each call gets one of its own.
+ * Sends all calls over one stream, because opening and closing an HTTP/2 stream takes longer than most calls. If the
+ * server rejects the shared stream, as earlier releases and the grpc-js transport do, each call uses its own stream.
  */
 export class SharedCalls {
   readonly #open: () => RpcStream<CallRequest, CallResponse>;
@@ -29,7 +29,7 @@ export class SharedCalls {
   readonly #calls = new Map<number, OpenCall>();
   #stream: RpcStream<CallRequest, CallResponse> | undefined;
   #nextId = 1;
-  #isRefused = false;
+  #isUnsupported = false;
 
   constructor(open: () => RpcStream<CallRequest, CallResponse>, timers: Timers, openMax: number) {
     this.#open = open;
@@ -37,14 +37,14 @@ export class SharedCalls {
     this.#openMax = openMax;
   }
 
-  /** `alone`: makes the call on a stream of its own. */
+  /** `alone` makes the call on a stream of its own. */
   async call<Request, Response>(
     method: UnaryMethod<Request, Response>,
     request: Request,
     { timeoutMs, signal }: CallOptions,
     alone: () => Promise<Response>,
   ): Promise<Response> {
-    if (this.#isRefused || this.#calls.size >= this.#openMax || signal?.aborted) return alone();
+    if (this.#isUnsupported || this.#calls.size >= this.#openMax || signal?.aborted) return alone();
     const message = joined(method.request.encode(request));
     if (message.length > messageBytesMax) return alone();
     return new Promise((resolve, reject) => {
@@ -66,7 +66,7 @@ export class SharedCalls {
       const onTimeout = (): void => cancel(new RpcError('deadline-exceeded', `no response within ${timeoutMs} ms`));
       const timer = timeoutMs === undefined ? undefined : this.#timers.after(timeoutMs, onTimeout);
       signal?.addEventListener('abort', onAbort, { once: true });
-      const answered = (response: CallResponse): void => {
+      const onResponse = (response: CallResponse): void => {
         ended();
         try {
           resolve(responseOf(method, response));
@@ -78,7 +78,7 @@ export class SharedCalls {
         ended();
         resolve(alone());
       };
-      this.#calls.set(id, { answered, fail, repeat });
+      this.#calls.set(id, { onResponse, fail, repeat });
       this.#stream ??= this.#start();
       this.#stream.send({ id, path: method.path, message });
     });
@@ -87,12 +87,12 @@ export class SharedCalls {
   #start(): RpcStream<CallRequest, CallResponse> {
     const stream = this.#open();
     stream.handle({
-      onMessage: (response) => this.#calls.get(response.id)?.answered(response),
+      onMessage: (response) => this.#calls.get(response.id)?.onResponse(response),
       onClose: (error = new RpcError('unavailable', 'the server has ended the stream of the call')) => {
         if (this.#stream === stream) this.#stream = undefined;
-        this.#isRefused ||= error.code === 'unimplemented';
+        this.#isUnsupported ||= error.code === 'unimplemented';
         for (const call of [...this.#calls.values()]) {
-          if (this.#isRefused) call.repeat();
+          if (this.#isUnsupported) call.repeat();
           else call.fail(error);
         }
       },

@@ -234,7 +234,7 @@ describe('malformed bytes', () => {
     const emptyPartition = Buffer.from([0x22, 0]);
     const partitions = Buffer.alloc(2 * nestedMessagesMax, emptyPartition);
     expect(() => decode(partitions)).toThrow(`more than ${nestedMessagesMax} messages`);
-    // The next one has all its room again.
+    // The limit applies to each message separately.
     expect(decode(partitions.subarray(partitions.length / 2)).partitions).toHaveLength(nestedMessagesMax / 2);
   });
 });

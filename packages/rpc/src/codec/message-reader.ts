@@ -23,21 +23,24 @@ interface ReaderState {
 const nothing = new Uint8Array(0);
 
 /**
- * Messages inside one message. An empty one takes two bytes on the wire and more than a hundred in memory, so that a
- * request of the largest size could use up the memory of a process.
+ * Maximum number of nested messages in one message. An empty message takes two bytes on the wire and more than a
+ * hundred in memory, so a request of the maximum size could otherwise exhaust the memory of a process.
  */
 export const nestedMessagesMax = 500_000;
 
-/** Tags, lengths and numbers inside one message. It limits the lists of strings and numbers in the same way. */
+/**
+ * Maximum number of tags, lengths and numbers in one message. It limits lists of strings and numbers for the same
+ * reason.
+ */
 const varintsMax = 16 * nestedMessagesMax;
 
 /** Strings up to this length are decoded in JavaScript, because a call into native code costs more. */
 const shortStringBytes = 24;
 
 /**
- * A faster version of protobuf's own reader for our messages: short strings, 64-bit integers, `bytes` as views of the
- * input. Of the fixed-width numbers it supports only `double`, as our messages contain no others. One reader serves the
- * whole process, because decoding is synchronous and never nested.
+ * A faster variant of protobuf's reader, optimized for short strings, 64-bit integers and `bytes` fields, which are
+ * views of the input. The only fixed-width type that it supports is `double`, because our messages contain no others.
+ * One reader serves the whole process, because decoding is synchronous and never nested.
  */
 export class MessageReader extends BinaryReader {
   #bytes: Uint8Array = nothing;
@@ -62,7 +65,7 @@ export class MessageReader extends BinaryReader {
     state.pos = 0;
   }
 
-  /** Generated code raises this number when a nested message begins, and lowers it at its end. */
+  /** Generated code increments this number when a nested message begins, and decrements it when the message ends. */
   get __tsProtoDecodeDepth(): number {
     return this.#depth;
   }

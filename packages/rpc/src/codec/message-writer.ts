@@ -1,11 +1,11 @@
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 
-/** `bytes` fields from this size on become separate chunks; smaller ones are cheaper to copy. */
+/** `bytes` fields of at least this size become separate chunks. Smaller fields are cheaper to copy. */
 export const chunkBytesMin = 4_096;
 
 /** Small fields of many messages share one slab. No part of a slab is written twice, so returned chunks stay valid. */
 const slabBytes = 65_536;
-/** With less than this left, the next message starts a new slab, so that few messages outgrow theirs. */
+/** If fewer bytes remain, the next message starts a new slab, so that few messages outgrow their slab. */
 const slabTailBytes = 4_096;
 const lengthPrefixBytesMax = 5;
 
@@ -16,10 +16,9 @@ interface PassedChunk {
 }
 
 /**
- * Implements the writer that the generated `encode` functions need. The output is the same as that of protobuf's own
- * writer, but large `bytes` fields, also in nested messages, are not copied into its buffer: record batches stay the
- * chunks that they were.
- * One writer serves the whole process, because encoding is synchronous and never nested.
+ * Implements the writer that the generated `encode` functions need. The output is identical to the output of protobuf's
+ * writer, but large `bytes` fields such as record batches are passed on as separate chunks without a copy, even in
+ * nested messages. One writer serves the whole process, because encoding is synchronous and never nested.
  */
 export class MessageWriter {
   #slab: Buffer = Buffer.allocUnsafeSlow(slabBytes);

@@ -1,6 +1,6 @@
 import type { Codec } from '../method.ts';
 
-/** A message that is encoded already. The codecs of `codecOf` send it unchanged. */
+/** A message that is already encoded. The codecs of `codecOf` send it unchanged. */
 export class EncodedMessage {
   readonly chunks: readonly Uint8Array[];
 

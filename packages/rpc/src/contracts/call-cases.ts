@@ -21,10 +21,10 @@ function resultCases(make: () => Promise<TransportWorld>): void {
     within(make, async (pair) => {
       const channel = await pair.start();
       const names = Array.from({ length: 50 }, (_, index) => `topic-${index}`);
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         names.map((name) => channel.call(brokerMethods.metadata, metadataRequest(name))),
       );
-      expect(answers.map((answer) => answer.clusterId)).toEqual(names);
+      expect(responses.map((response) => response.clusterId)).toEqual(names);
     }),
   );
 
@@ -88,13 +88,13 @@ function cancellationCases(make: () => Promise<TransportWorld>): void {
     'cancelling fails the call and aborts the handler; a late response is ignored',
     within(make, async (pair) => {
       const controller = new AbortController();
-      let answer: () => void = () => {};
+      let respond: () => void = () => {};
       const aborted = new Promise<unknown>((resolve) => {
         pair.onCall = (_request, { signal }) => {
           signal.addEventListener('abort', () => resolve(signal.reason));
           controller.abort();
           return new Promise((resolveCall) => {
-            answer = () => resolveCall(metadata('late'));
+            respond = () => resolveCall(metadata('late'));
           });
         };
       });
@@ -102,7 +102,7 @@ function cancellationCases(make: () => Promise<TransportWorld>): void {
       const call = channel.call(brokerMethods.metadata, metadataRequest(), { signal: controller.signal });
       await expect(call).rejects.toMatchObject({ code: 'cancelled' });
       expect(await aborted).toMatchObject({ code: 'cancelled' });
-      answer();
+      respond();
       pair.onCall = () => metadata('next');
       expect(await channel.call(brokerMethods.metadata, metadataRequest())).toMatchObject({ clusterId: 'next' });
     }),

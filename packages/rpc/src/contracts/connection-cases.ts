@@ -233,7 +233,7 @@ function idleCases(make: () => Promise<TransportWorld>): void {
   );
 }
 
-/** Listens like a broker's client port: reads four bytes, then decides which protocol gets the connection. */
+/** Listens like a broker's client port: reads four bytes, then selects the protocol of the connection. */
 async function shared(pair: Pair, body: (address: { host: string; port: number }) => Promise<void>): Promise<void> {
   const host = pair.serverRpc.host(pair.services);
   const listener = await pair.world.server.network.listen(pair.world.address, (connection) => {

@@ -49,8 +49,8 @@ function garbageCases(make: () => Promise<TransportWorld>): void {
         await sendAndWait(pair, Buffer.concat([good.subarray(0, end), garbage(seed)]));
         await sendAndWait(pair, good.subarray(0, end));
       }
-      const answer = await pair.channel.call(brokerMethods.metadata, metadataRequest('well'));
-      expect(answer.clusterId).toBe('well');
+      const response = await pair.channel.call(brokerMethods.metadata, metadataRequest('well'));
+      expect(response.clusterId).toBe('well');
     }),
   );
 
@@ -82,7 +82,7 @@ function lostConnectionCases(make: () => Promise<TransportWorld>): void {
       pair.onCall = () => new Promise(() => {});
       const calls = Array.from({ length: 5 }, () =>
         channel.call(brokerMethods.metadata, metadataRequest()).then(
-          () => 'answered',
+          () => 'responded',
           (error: { code: string }) => error.code,
         ),
       );

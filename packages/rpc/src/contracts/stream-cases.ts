@@ -245,7 +245,7 @@ function pauseCases(make: () => Promise<TransportWorld>): void {
   );
 
   test(
-    'a stream that breaks while paused is reported at once',
+    'a stream that breaks while paused is reported immediately',
     within(make, async (pair) => {
       await pair.start();
       const { stream, recorder } = pair.open();

@@ -6,7 +6,7 @@ import { streamCases } from './stream-cases.ts';
 import type { TransportWorld } from './transport-world.ts';
 
 /**
- * The tests that every transport must pass. The simulated and the real transport run the same ones, because a
+ * The tests that every transport must pass. The simulated and the real transports run the same tests, because a
  * simulation that behaves differently proves nothing.
  */
 export function transportContract(name: string, make: () => Promise<TransportWorld>): void {

@@ -15,7 +15,7 @@ export const frameKinds = {
   end: 3,
   /** Status (1 byte), text. From a client: cancels the stream. */
   close: 4,
-  /** Number of consumed bytes (4 bytes), by which the other side may send more. */
+  /** The number of consumed bytes (4 bytes). The peer may send this many additional bytes. */
   credit: 5,
   ping: 6,
   pong: 7,
@@ -45,7 +45,9 @@ export function frameHeader(kind: FrameKind, stream: number, payloadBytes: numbe
   return header;
 }
 
-/** The bytes are not valid frames: another protocol or garbage. The connection must be destroyed. */
+/**
+ * The bytes are not valid frames, for example because the peer uses another protocol. The connection must be destroyed.
+ */
 export class FrameError extends Error {
   override readonly name = 'FrameError';
 }

@@ -49,7 +49,7 @@ export class SimulatedChannel implements RpcChannel {
     return this.#open(method, undefined);
   }
 
-  /** A simulated stream costs nothing. */
+  /** Does nothing, because opening a simulated stream has no cost. */
   shareCalls(): void {}
 
   onClose(callback: () => void): void {

@@ -71,7 +71,7 @@ export class SimulatedConnection implements StreamLink {
     return this.#closed;
   }
 
-  /** `head` are the bytes already read from the connection. */
+  /** `head` contains the bytes that were already read from the connection. */
   start(head: readonly Uint8Array[]): void {
     for (const bytes of head) this.#received(bytes);
     this.#connection.handle({
@@ -97,8 +97,8 @@ export class SimulatedConnection implements StreamLink {
   }
 
   /**
-   * Ends every stream with `error`, writes the queued frames and closes the connection. A client does not notify the
-   * server of each stream: the end of the connection ends them.
+   * Ends every stream with `error`, writes the queued frames and closes the connection. A client does not cancel each
+   * stream at the server, because closing the connection ends them.
    */
   close(error: RpcError): void {
     if (this.#closed) return;

@@ -5,10 +5,11 @@ import type { RpcLimits } from '../rpc.ts';
 import { RpcError } from '../status.ts';
 import type { Time } from '../stream/waiting-calls.ts';
 
-const closedBeforeHttp2 = 'the connection closed before the server responded with HTTP/2, as one does that expects TLS';
-const notHttp2 = 'the server speaks another protocol than HTTP/2, as one does that expects TLS';
+const closedBeforeHttp2 =
+  'the connection closed before the server responded with HTTP/2, possibly because it expects TLS';
+const notHttp2 = 'the server does not speak HTTP/2, possibly because it expects TLS';
 const closedAfterHandshake =
-  "the server closed the connection after the TLS handshake, as one does that does not accept this side's certificate";
+  'the server closed the connection after the TLS handshake, possibly because it does not accept the client certificate';
 
 /** A connected, paused socket and the settings of its channel. */
 export interface Dialed {

@@ -51,7 +51,7 @@ export class Keepalive {
       return;
     } else {
       this.#pinged = true;
-      // The response is noticed by the bytes read; `ping` requires a callback.
+      // The next check detects the response by the number of bytes read, but `ping` requires a callback.
       this.#session.ping(() => {});
     }
     this.#arm();

@@ -2,8 +2,8 @@ import type { Http2Session, SecureServerOptions, ServerOptions, Settings } from 
 import type { RpcLimits } from '../rpc.ts';
 
 /**
- * Bytes that a peer may send on a stream before they are read: room for several large messages, yet little memory for a
- * paused stream.
+ * Bytes that a peer may send on a stream before they are read. The window holds several large messages, but limits the
+ * memory of a paused stream.
  */
 export const streamWindowBytes = 4 * 1_048_576;
 /** Bytes that a peer may have in flight on the whole connection. */
@@ -45,7 +45,7 @@ export function sessionOptions(limits: RpcLimits): ServerOptions & SecureServerO
   };
 }
 
-/** Enlarges the connection's receive window. To be called when the session is connected. */
+/** Enlarges the connection's receive window. Call it when the session is connected. */
 export function openWindow(session: Http2Session): void {
   session.setLocalWindowSize(sessionWindowBytes);
 }

@@ -99,10 +99,10 @@ export function timeoutOf(header: string | string[] | undefined): number | undef
   return Number(match[1]) * (millisecondsPerUnit[match[2] as string] as number);
 }
 
-/** Name of the application that calls, in percent-encoding, since headers are ASCII. */
+/** The name of the calling application. It is percent-encoded, because headers are ASCII. */
 export const clientIdHeader = 'client-id';
 
-/** Longer names are cut, as the size of all headers is limited. */
+/** Longer names are truncated, because the total size of the headers is limited. */
 const clientIdLengthMax = 1_024;
 
 export function clientIdText(clientId: string): string {

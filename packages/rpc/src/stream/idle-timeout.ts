@@ -13,7 +13,7 @@ export class IdleTimeout {
     this.#idleMsMax = idleMsMax;
   }
 
-  /** To be called when a call or a stream begins. */
+  /** Call this when a call or a stream begins. */
   opened(): void {
     // The next tick does not count, because its interval has already started.
     this.#idleMs = -this.#tickMs;

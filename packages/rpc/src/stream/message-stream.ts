@@ -146,7 +146,7 @@ export abstract class MessageStream<Out, In> implements RpcStream<Out, In> {
     queueMicrotask(() => this.#emitClose(error));
   }
 
-  /** To be called whenever `pendingBytes` has decreased. */
+  /** Call this whenever `pendingBytes` has decreased. */
   protected drained(): void {
     if (!this.#needsDrain || this.#closed || this.pendingBytes > pendingBytesLowWater) return;
     this.#needsDrain = false;

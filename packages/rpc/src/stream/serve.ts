@@ -54,8 +54,8 @@ export function failByHandler(
 }
 
 /**
- * What the caller gets when a handler throws. A violated invariant stops the process, as everywhere. An `RpcError` is
- * returned as it is. Other errors are logged, and the caller gets `internal` without details.
+ * Returns the error that the caller receives when a handler throws. A violated invariant stops the process. An
+ * `RpcError` is returned unchanged. Other errors are logged, and the caller receives `internal` without details.
  */
 export function errorForCaller(path: string, error: unknown, options: ServeOptions): RpcError {
   if (error instanceof AssertionError) throw error;
@@ -64,7 +64,7 @@ export function errorForCaller(path: string, error: unknown, options: ServeOptio
   return new RpcError('internal', 'the handler failed');
 }
 
-/** Creates the signal only when a handler uses it, which most never do. */
+/** Creates the signal lazily, because most handlers never use it. */
 export class UnaryContext implements CallContext {
   readonly connection: ServedConnection;
   readonly remote: Address;

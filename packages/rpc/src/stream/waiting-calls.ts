@@ -10,7 +10,7 @@ export interface Time {
 
 /** Share of a connection's streams that unary calls never use, so that a producer's stream never waits for calls. */
 const reservedShare = 1 / 16;
-/** More waiting calls are a bug of the caller. */
+/** More waiting calls than this indicate a bug in the caller. */
 const waitingMax = 1_000_000;
 
 interface WaitingCall {
@@ -32,7 +32,7 @@ export class WaitingCalls {
     this.#openMax = concurrentStreamsMax - Math.floor(concurrentStreamsMax * reservedShare);
   }
 
-  /** Starts the call as soon as a stream is free. `begin` gets the remaining time as its timeout. */
+  /** Starts the call as soon as a stream is free. `begin` receives the remaining time as its timeout. */
   call<Response>(
     openStreams: number,
     options: CallOptions,
@@ -47,7 +47,7 @@ export class WaitingCalls {
     return this.#wait(options, begin);
   }
 
-  /** To be called whenever a stream has closed. */
+  /** Call this whenever a stream has closed. */
   streamClosed(openStreams: number): void {
     const [first] = this.#waiting;
     if (openStreams < this.#openMax) first?.begin();

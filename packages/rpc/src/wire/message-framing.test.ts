@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { gatherBytesMax, MessageFramer, MessageUnframer } from './message-framing.ts';
+import { copyBytesMax, MessageFramer, MessageUnframer } from './message-framing.ts';
 
 const sizes = fc.array(
-  fc.oneof(fc.integer({ min: 0, max: 300 }), fc.constantFrom(gatherBytesMax - 1, gatherBytesMax, 70_000)),
+  fc.oneof(fc.integer({ min: 0, max: 300 }), fc.constantFrom(copyBytesMax - 1, copyBytesMax, 70_000)),
   { maxLength: 12 },
 );
 
@@ -53,7 +53,7 @@ describe('gRPC message framing', () => {
   });
 
   test('a large chunk is not copied when sent, and a complete message is a view of the received bytes', () => {
-    const large = message(gatherBytesMax);
+    const large = message(copyBytesMax);
     const framer = new MessageFramer();
     framer.add([large], large.length);
     expect(framer.take()[1]).toBe(large);

@@ -8,16 +8,17 @@ import { messageTooLarge } from '../stream/message-stream.ts';
 export const prefixBytes = 5;
 
 /**
- * A split message up to this size gets its whole buffer at once. The buffer of a larger one grows as its bytes arrive.
+ * The buffer of a split message up to this size is allocated in full. The buffer of a larger message grows as its bytes
+ * arrive.
  */
-const bufferBytesAtOnce = 1_048_576;
+const preallocatedBytesMax = 1_048_576;
 
 /** Smaller chunks are copied into one buffer before they are written; larger ones are written without a copy. */
-export const gatherBytesMax = 16_384;
+export const copyBytesMax = 16_384;
 
 /**
- * Splits the bytes of a stream into messages. A message that arrived in one chunk is a view of it; a split one is
- * copied once into its own buffer.
+ * Splits the bytes of a stream into messages. A message that arrived in one chunk is a view of that chunk. A split
+ * message is copied once into its own buffer.
  */
 export class MessageUnframer {
   readonly #messageBytesMax: number;
@@ -85,7 +86,7 @@ export class MessageUnframer {
   #begin(length: number): void {
     this.#messageLength = length;
     this.#messageFilled = 0;
-    this.#message = Buffer.allocUnsafeSlow(Math.min(length, bufferBytesAtOnce));
+    this.#message = Buffer.allocUnsafeSlow(Math.min(length, preallocatedBytesMax));
   }
 
   #fill(chunk: Uint8Array, position: number): number {
@@ -144,29 +145,29 @@ export class MessageFramer {
   /** Returns and removes the framed bytes of all added messages. */
   take(): Uint8Array[] {
     const pieces: Uint8Array[] = [];
-    const gathered = Buffer.allocUnsafe(this.#gatheredBytes());
+    const copied = Buffer.allocUnsafe(this.#copiedBytes());
     let from = 0;
     let position = 0;
     for (let index = 0; index < this.#messages.length; index += 1) {
       const length = this.#lengths[index] as number;
-      gathered[position] = 0;
-      gathered[position + 1] = length >>> 24;
-      gathered[position + 2] = length >>> 16;
-      gathered[position + 3] = length >>> 8;
-      gathered[position + 4] = length;
+      copied[position] = 0;
+      copied[position + 1] = length >>> 24;
+      copied[position + 2] = length >>> 16;
+      copied[position + 3] = length >>> 8;
+      copied[position + 4] = length;
       position += prefixBytes;
       for (const chunk of this.#messages[index] as readonly Uint8Array[]) {
-        if (chunk.length < gatherBytesMax) {
-          gathered.set(chunk, position);
+        if (chunk.length < copyBytesMax) {
+          copied.set(chunk, position);
           position += chunk.length;
           continue;
         }
-        if (position > from) pieces.push(gathered.subarray(from, position));
+        if (position > from) pieces.push(copied.subarray(from, position));
         from = position;
         pieces.push(chunk);
       }
     }
-    if (position > from) pieces.push(gathered.subarray(from, position));
+    if (position > from) pieces.push(copied.subarray(from, position));
     this.clear();
     return pieces;
   }
@@ -177,11 +178,11 @@ export class MessageFramer {
     this.#bytes = 0;
   }
 
-  #gatheredBytes(): number {
+  #copiedBytes(): number {
     let bytes = 0;
     for (const chunks of this.#messages) {
       bytes += prefixBytes;
-      for (const chunk of chunks) if (chunk.length < gatherBytesMax) bytes += chunk.length;
+      for (const chunk of chunks) if (chunk.length < copyBytesMax) bytes += chunk.length;
     }
     return bytes;
   }

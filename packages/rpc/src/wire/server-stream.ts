@@ -85,7 +85,7 @@ export class ServerWireStream extends WireStream<unknown, unknown> {
 export function respondStatus(http: ServerHttp2Stream, error: RpcError, timers: Timers): void {
   if (http.destroyed || http.closed || http.headersSent) return;
   const headers = { ':status': 200, 'content-type': grpcContentType, ...statusHeaders(error) };
-  // Tells a client that compressed its request to send the next one uncompressed.
+  // Notifies a client that compressed its request to send the next request uncompressed.
   const accepted = error.code === 'unimplemented' ? { 'grpc-accept-encoding': 'identity' } : {};
   http.respond({ ...headers, ...accepted }, { endStream: true });
   http.resume();

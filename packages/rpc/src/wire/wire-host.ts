@@ -65,7 +65,7 @@ export class WireHost extends SocketHost {
       connection.shared.delete(stream);
     });
     if (binding.kind === 'stream') stream.open();
-    // A connection normally has one name, so this copies the context once.
+    // A connection normally has one client id, so the context is copied only once.
     const clientId = clientIdOf(headers[clientIdHeader]);
     if (clientId !== connection.client.clientId) connection.client = { ...connection.client, clientId };
     if (binding === sharing) this.#serveCalls(stream, connection);

@@ -4,7 +4,7 @@ import { RpcError, type StatusCode } from '../status.ts';
 import { MessageStream, type StreamCodecs } from '../stream/message-stream.ts';
 import { MessageFramer, MessageUnframer } from './message-framing.ts';
 
-/** With this many bytes queued they are written at once, so that sending overlaps with encoding. */
+/** When this many bytes are queued, they are written immediately, so that sending overlaps with encoding. */
 const batchBytesMax = 262_144;
 
 /**
@@ -38,7 +38,7 @@ export abstract class WireStream<Out, In> extends MessageStream<Out, In> {
       this.dropPending();
       this.onHttpClose();
     });
-    // 'close' follows every error; without a listener the 'error' event would end the process.
+    // 'close' follows every error. Without a listener, the 'error' event would terminate the process.
     http.on('error', () => {});
   }
 

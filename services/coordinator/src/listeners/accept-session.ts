@@ -4,8 +4,8 @@ export type ClientStream = RpcStream<wire.SessionResponse, wire.SessionRequest>;
 export type SessionHandler = StreamEvents<wire.SessionRequest>;
 
 /**
- * Waits for the Connect of a session stream, on which it depends who serves the stream. `choose` returns the handler,
- * which receives all messages including the Connect, or throws an `RpcError`, which ends the stream.
+ * Waits for the Connect message of a session stream, which determines the stream's handler. `choose` returns the
+ * handler, which receives all messages including Connect, or throws an `RpcError` to end the stream.
  */
 export function acceptSession(stream: ClientStream, choose: (connect: wire.Connect) => SessionHandler): void {
   let handler: SessionHandler | undefined;

@@ -2,23 +2,24 @@ import type { NodePrincipals } from '@naru/config';
 import type { PeerCertificate } from '@naru/runtime';
 import type { WriteStep } from '../tree/command.ts';
 
-/** Below it each broker registers under its id, as long as its session exists. */
+/** Each broker registers under this path with its id, for the lifetime of its session. */
 const registrations = '/brokers/ids/';
 const idPattern = /^(?:0|[1-9]\d{0,9})$/;
 
 export interface ClientRolesOptions {
   readonly brokers: NodePrincipals | undefined;
-  /** Tools of operators. */
+  /** The principals of operators' tools. */
   readonly operators: NodePrincipals | undefined;
-  /** The coordinators themselves may do what operators may. */
+  /** Coordinators have the same permissions as operators. */
   readonly coordinators: NodePrincipals | undefined;
   /** This coordinator accepts only connections with a certificate. */
   readonly requiresCertificate?: boolean;
 }
 
 /**
- * What clients may do by their certificates: brokers use the tree and register themselves; operators may also change
- * the members. A client without a certificate has come where none is asked for, and may do everything.
+ * Authorizes clients by their certificates. Brokers may use the tree and register themselves. Operators may also change
+ * the membership. A client without a certificate has connected to a port that does not require one, and has all
+ * permissions.
  */
 export class ClientRoles {
   readonly #options: ClientRolesOptions;
@@ -27,13 +28,16 @@ export class ClientRoles {
     this.#options = options;
   }
 
-  /** Why the client may not use the coordinator at all; undefined if it may. */
+  /** Returns the reason why the client may not use the coordinator at all, or undefined if it may. */
   refuseClient(peer: PeerCertificate | undefined): string | undefined {
     if (peer === undefined || this.#isOperator(peer) || this.#isBroker(peer)) return undefined;
     return `${principalOf(peer)} is neither in 'broker.principals' nor in 'operator.principals' of the coordinator`;
   }
 
-  /** Why `relay` may not open a session on behalf of `client`. Only a coordinator may speak for another subject. */
+  /**
+   * Returns the reason why `relay` may not open a session on behalf of `client`. Only a coordinator may act for another
+   * subject.
+   */
   refuseRelay(relay: PeerCertificate | undefined, client: PeerCertificate | undefined): string | undefined {
     const { coordinators, requiresCertificate } = this.#options;
     if (relay !== undefined && coordinators?.includes(principalOf(relay)) !== true) {
@@ -43,13 +47,13 @@ export class ClientRoles {
     return this.refuseClient(client);
   }
 
-  /** Why the client may not change the members or the leader. */
+  /** Returns the reason why the client may not change the membership or the leader. */
   refuseAdministration(peer: PeerCertificate | undefined): string | undefined {
     if (peer === undefined || this.#isOperator(peer)) return undefined;
     return `${principalOf(peer)} is not in 'operator.principals' of the coordinator`;
   }
 
-  /** Why the client may not write this. */
+  /** Returns the reason why the client may not perform this write. */
   refuseWrite(peer: PeerCertificate | undefined, steps: readonly WriteStep[]): string | undefined {
     if (peer === undefined || this.#isOperator(peer)) return undefined;
     for (const step of steps) {

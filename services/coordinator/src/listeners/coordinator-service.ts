@@ -18,7 +18,7 @@ export interface ClientServices extends SessionServices {
   readonly relays: SessionRelays;
 }
 
-/** The methods of the client port. Sessions are served by the leader, status by every coordinator. */
+/** The methods of the client port. The leader serves sessions, and every coordinator serves status requests. */
 export function coordinatorService(services: ClientServices, version: string): readonly ServiceBinding[] {
   const { roles, recovery, relays } = services;
   return [
@@ -43,15 +43,15 @@ export function coordinatorService(services: ClientServices, version: string): r
     }),
     unary(coordinatorMethods.forceElection, (_, { peer }) => {
       allow(roles.refuseAdministration(peer));
-      services.log.forceElection('an operator asked for it');
+      services.log.forceElection('requested by an operator');
       return {};
     }),
   ];
 }
 
 /**
- * The leader's end of relayed sessions, on the port for peers. That port opens before the parts that serve sessions
- * exist; `current` returns undefined until then.
+ * Serves relayed sessions on the leader's peer port. That port opens before the components that serve sessions exist,
+ * and `current` returns undefined until then.
  */
 export function relayService(current: () => SessionServices | undefined): ServiceBinding {
   return stream(quorumMethods.relay, (each, { peer }) => {

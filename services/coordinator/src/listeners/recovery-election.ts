@@ -4,9 +4,12 @@ import type { QuorumStatus, ReplicatedLog } from '../quorum/state-machine.ts';
 import type { SessionId } from '../tree/command.ts';
 import type { TreeMachine } from '../tree/tree-machine.ts';
 
-/** Time without a leader in which missing coordinators can return, and clients can report what they have seen. */
+/** The time without a leader during which missing coordinators can reconnect and clients can report their positions. */
 const reportsWaitMs = 2_000;
-/** A client tries all coordinators in turn: a pause for each round, and a timeout for each one that is silent. */
+/**
+ * A client tries all coordinators in turn. It pauses after each round, and waits for a timeout at each unresponsive
+ * coordinator.
+ */
 const clientPauseMs = 1_000;
 const clientTimeoutMs = 2_000;
 const checkIntervalMs = 500;
@@ -14,17 +17,18 @@ const checkIntervalMs = 500;
 /**
  * Decides when an election may stop waiting for missing coordinators (row 70).
  *
- * After a restart, a simple majority of the coordinators cannot know whether one of them has lost committed changes.
- * Their clients can: a client that tries to resume its session reports the last term and zxid that it has seen. If the
- * clients of all sessions report positions within this node's log, none of them has made or seen a change that the log
- * lacks. Brokers that keep running therefore let a majority of the coordinators recover without an operator.
+ * After a restart, a simple majority of the coordinators cannot determine whether one of them has lost committed
+ * changes. The clients supply this information: a client that tries to resume its session reports the last term and
+ * zxid that it has seen. If the clients of all sessions report positions within this node's log, no client has made or
+ * seen a change that the log lacks. Brokers that keep running therefore allow a majority of the coordinators to recover
+ * without an operator.
  */
 export class RecoveryElection {
   readonly #runtime: Runtime;
   readonly #log: ReplicatedLog;
   readonly #machine: TreeMachine;
   readonly #waitMsMax: number;
-  /** When the client of each session last reported a position within this log, by the monotonic clock. */
+  /** The monotonic time at which the client of each session last reported a position within this log. */
   readonly #reportedMs = new Map<SessionId, number>();
   /** A client has seen a change that this log lacks. */
   #isBehind = false;
@@ -72,7 +76,7 @@ export class RecoveryElection {
 
   #scheduleCheck(sinceMs: number): void {
     const { timers, clock, random } = this.#runtime;
-    // The jitter keeps two coordinators from campaigning at the same moment again and again.
+    // The jitter prevents two coordinators from repeatedly campaigning at the same moment.
     this.#timer = timers.after(checkIntervalMs * (0.5 + random.nextFloat()), () => {
       this.#scheduleCheck(sinceMs);
       const reason = this.#reasonToElect(clock.monotonicMs() - sinceMs);

@@ -2,8 +2,8 @@ import type { WatchFeed } from './watch-feed.ts';
 import type { ReadRequest, Response } from './wire.ts';
 
 /**
- * A request of a client that is not answered yet. A write can be answered when it is decided; a read or watch when a
- * read barrier that started after its arrival has passed.
+ * A client request that has no response yet. A write is complete when it is decided. A read or a watch is complete when
+ * a read barrier that started after its arrival has passed.
  */
 export type Slot =
   | { readonly kind: 'write'; propose: (() => void) | undefined; response: Response | undefined }

@@ -112,7 +112,7 @@ describe('an attach during an expiry', () => {
     expect(exists()).toBe(true);
   });
 
-  test('a ping after the expiry was proposed gets no pong, only the end of the session (Z12)', async () => {
+  test('a ping after the expiry was proposed receives no pong, only the end of the session (Z12)', async () => {
     node.log.automatic = false;
     await node.time.advance(6_100);
     await client.say(ping);
@@ -122,7 +122,7 @@ describe('an attach during an expiry', () => {
     expect(client.cases.at(-1)).toBe('closed');
   });
 
-  test('an attach with the wrong password is refused and does not affect the session', async () => {
+  test('an attach with the wrong password is rejected and does not affect the session', async () => {
     const wrong = await node.connect({ resume: { ...session(), password: new Uint8Array([1]) } });
     expect(wrong.last('refused')?.reason).toBe(3);
     expect(exists()).toBe(true);
@@ -153,13 +153,13 @@ describe('leadership', () => {
     expect(exists()).toBe(true);
   });
 
-  test('a node that is not the leader refuses sessions', async () => {
+  test('a node that is not the leader rejects sessions', async () => {
     node.log.loseLeadership();
     const stream = await node.connect();
     expect(stream.last('refused')?.reason).toBe(1);
   });
 
-  test('a client that has seen a later zxid than this cluster is refused (Z9, row 30)', async () => {
+  test('a client that has seen a later zxid than this cluster is rejected (Z9, row 30)', async () => {
     const stream = await node.connect({ resume: session(), lastZxid: 1_000 });
     expect(stream.cases).toEqual(['refused']);
     expect(stream.last('refused')?.reason).toBe(2);

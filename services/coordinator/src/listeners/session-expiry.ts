@@ -8,9 +8,9 @@ import type { TreeMachine } from '../tree/tree-machine.ts';
 
 /** The stream that currently serves a session; implemented by `SessionStream`. */
 export interface SessionHolder {
-  /** The session has expired: notify the client. */
+  /** The session has expired, and the holder must notify the client. */
   onExpired(): void;
-  /** A proposed expiry did not take effect: continue to answer the client. */
+  /** A proposed expiry did not take effect, and the holder must resume responding to the client. */
   onExpiryCancelled(): void;
   /** Another stream of the client or another leader has taken over the session. */
   onReplaced(reason: string): void;
@@ -27,15 +27,17 @@ export interface SessionTimes {
 interface Lease {
   deadlineMs: number;
   holder: SessionHolder | undefined;
-  /** An expiry has been proposed. The client gets no answers until it is decided. */
+  /** An expiry has been proposed. The client receives no responses until the expiry is decided. */
   expiring: boolean;
-  /** Attaches that were proposed and are not decided. Meanwhile the session must not expire. */
+  /** The number of proposed, undecided attaches. The session must not expire while there are any. */
   attaching: number;
 }
 
-/** Interval at which the leader looks for expired sessions. */
+/** Interval at which the leader checks for expired sessions. */
 const checkIntervalMs = 50;
-/** A check that is later than this means that this process was stalled, not that its clients were silent. */
+/**
+ * A check that is delayed by more than this indicates that this process was stalled, not that its clients were silent.
+ */
 const stallMsMin = 250;
 
 /**
@@ -54,14 +56,14 @@ const stallMsMin = 250;
  *
  * A message on the live stream after an expiry was proposed:
  *   1. expire(S) is entry 100, not applied yet; a ping of S arrives.
- *   2. A pong would acknowledge a touch that is followed by an expiry (Z12), so nothing is answered.
+ *   2. A pong would acknowledge a touch that is followed by an expiry (Z12), so no response is sent.
  *   3. 100 is applied: instead of the pong the client receives the end of its session.
  *
  * A leader that was suspended:
  *   1. Node 1 leads in term 3 and is suspended for a minute; node 2 leads in term 4 and serves S.
  *   2. Node 1 resumes. All its deadlines have passed, and it proposes expire(S) in term 3.
  *   3. Entries of term 3 are no longer accepted. Even if node 1 became leader again, in term 5, the entry would be
- *      refused because of its term.
+ *      rejected because of its term.
  *
  * A leader that was suspended so briefly that it still leads moves all deadlines by that time: pings that arrived
  * meanwhile are still in its socket buffers, and sessions must not expire before they are read.
@@ -85,15 +87,15 @@ export class SessionExpiry {
     this.#logger = logger;
   }
 
-  /** The session timeout for a client that asks for `requestedMs`. */
+  /** Returns the session timeout for a client that requests `requestedMs`. */
   grantedTimeoutMs(requestedMs: number): number {
     const { timeoutMsMin, timeoutMsMax } = this.#times;
     return Math.min(timeoutMsMax, Math.max(timeoutMsMin, requestedMs));
   }
 
   /**
-   * This node starts to serve sessions as leader of `term`. Every session gets its full timeout, because the timers of
-   * the previous leader are unknown.
+   * Starts serving sessions as the leader of `term`. Every session receives its full timeout, because the timers of the
+   * previous leader are unknown.
    */
   start(term: number): void {
     this.stop('a new term');
@@ -103,7 +105,10 @@ export class SessionExpiry {
     this.#timer = this.#runtime.timers.after(checkIntervalMs, () => this.#checkDeadlines());
   }
 
-  /** This node is no longer the leader. Clients must find the new one, and no session may expire here. */
+  /**
+   * Stops serving sessions, because this node is no longer the leader. Clients must find the new leader, and this node
+   * must not expire any session.
+   */
   stop(reason: string): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -113,10 +118,7 @@ export class SessionExpiry {
     for (const holder of holders) holder?.onReplaced(reason);
   }
 
-  /**
-   * Called for every message of the client; restarts its timeout. Returns false while an expiry is pending: then it is
-   * too late.
-   */
+  /** Restarts the session's timeout for each message of the client. Returns false if an expiry is already pending. */
   touch(id: SessionId): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.expiring) return false;
@@ -129,8 +131,9 @@ export class SessionExpiry {
   }
 
   /**
-   * A client attaches to its session. The stream that held the session ends before the attach is proposed. Otherwise it
-   * could still send something that is ordered after the attach, where the client no longer expects it.
+   * Called when a client attaches to its session. The stream that held the session ends before the attach is proposed.
+   * Otherwise that stream could still submit a request that is ordered after the attach, which the client no longer
+   * expects.
    */
   attachStarted(id: SessionId): void {
     const lease = this.#leases.get(id);
@@ -141,7 +144,7 @@ export class SessionExpiry {
     holder?.onReplaced('the session was attached by another stream');
   }
 
-  /** The attach was refused, or its stream has ended meanwhile. */
+  /** The attach was rejected, or its stream has ended in the meantime. */
   attachFailed(id: SessionId): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
@@ -176,8 +179,8 @@ export class SessionExpiry {
   }
 
   /**
-   * The stream broke. The session expires after the grace, so that a killed process is replaced sooner than after its
-   * whole timeout.
+   * Called when the stream has broken. The session expires after the grace period, so that a killed process is replaced
+   * before its full timeout has passed.
    */
   detached(id: SessionId, holder: SessionHolder): void {
     const lease = this.#leases.get(id);
@@ -239,7 +242,7 @@ export class SessionExpiry {
     const timeMs = this.#runtime.clock.wallMs();
     const command: Command = { kind: 'expire-session', timeMs, session: id, touches, term };
     const decided = await this.#log.propose(encodeCommand(command), { term });
-    // This node has stopped leading, or started again, meanwhile: the lease is obsolete.
+    // The lease is obsolete if this node has lost or regained leadership in the meantime.
     if (this.#leases.get(id) !== lease) return;
     if (decided.ok && hasEnded(decided.result as Outcome)) {
       this.#leases.delete(id);

@@ -16,9 +16,9 @@ import { connected, notLeader } from './wire.ts';
 const connectTimeoutMs = 1_000;
 
 /**
- * Relays the session streams of clients that cannot reach the leader (row 71). A relay connects to the leader's port
- * for peers, which a follower is known to reach, and keeps no state of the session: the leader handles a relayed stream
- * like any other, and either end sees a failure of the relay as a broken connection.
+ * Relays the session streams of clients that cannot reach the leader (row 71). A relay connects to the leader's peer
+ * port, which a follower is known to reach, and stores no session state. The leader handles a relayed stream like any
+ * other stream, and both ends see a failure of the relay as a broken connection.
  */
 export class SessionRelays {
   readonly #rpc: Rpc;
@@ -44,7 +44,7 @@ export class SessionRelays {
     const relay: Relay = new Relay({
       rpc: this.#rpc,
       client,
-      // The subject comes from the connection, whatever the client has put into the field.
+      // The subject comes from the connection, regardless of the value that the client has sent.
       connect: { ...connect, relayedSubject: peer?.subject },
       leader: { id, peerAddress, clientAddress: leaderAddress },
       logger: this.#logger,
@@ -95,7 +95,7 @@ class Relay implements SessionHandler {
     this.#release();
   }
 
-  /** A client that has no response yet is refused as it would be without a relay, so that it tries the next server. */
+  /** A client that has no response yet is rejected as it would be without a relay, so that it tries the next server. */
   end(reason: string): void {
     const { client, logger, status } = this.#options;
     if (this.#state === 'ended') return;

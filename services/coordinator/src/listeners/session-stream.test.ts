@@ -22,7 +22,7 @@ async function commitAll(): Promise<void> {
 }
 
 describe('order within a session', () => {
-  test('writes are proposed without waiting for each other, answers are sent in the order of the requests', async () => {
+  test('writes are proposed without waiting for each other, responses are sent in the order of the requests', async () => {
     node.log.automatic = false;
     const before = node.log.proposed.length;
     await client.say(create(1, '/a'), set(2, '/a', 'x'), ping, set(3, '/a', 'y'));
@@ -40,7 +40,7 @@ describe('order within a session', () => {
     expect([textOf(3), textOf(5)]).toEqual(['before', 'after']);
   });
 
-  test('a write that is refused before it is proposed is answered in order', async () => {
+  test('a write that is rejected before it is proposed receives its response in order', async () => {
     node.log.automatic = false;
     await client.say(create(1, '/a'));
     const operations = Array.from({ length: limits.operationsPerWriteMax + 1 }, () => ({
@@ -53,7 +53,7 @@ describe('order within a session', () => {
     expect(client.last('result')?.error).toBe(7);
   });
 
-  test('a stream with too many unanswered requests is not read until half of them are answered', async () => {
+  test('a stream with too many pending requests is not read until half of them are complete', async () => {
     node.log.automatic = false;
     await client.say(...Array.from({ length: 4_097 }, (_, i) => set(i, '/a')));
     expect(client.paused).toBe(true);
@@ -64,7 +64,7 @@ describe('order within a session', () => {
 });
 
 describe('watches', () => {
-  test('an event is sent before the answer to the write that caused it, even to the writer (Z10)', async () => {
+  test('an event is sent before the response to the write that caused it, even to the writer (Z10)', async () => {
     await client.say(watch(1, '/'), create(1, '/a'), set(2, '/a', 'x'));
     expect(client.cases).toEqual([
       'watchSnapshot',
@@ -96,7 +96,7 @@ describe('watches', () => {
     ]);
   });
 
-  test('a snapshot is sent in parts as the client reads them; later answers wait; no change is lost or early', async () => {
+  test('a snapshot is sent in parts as the client reads them; later responses wait; no change is lost or early', async () => {
     const large = 'x'.repeat(200_000);
     for (let i = 0; i < 4; i += 1) await client.say(create(i, `/n${i}`), set(i, `/n${i}`, large));
     client.received.length = 0;
@@ -132,7 +132,7 @@ describe('watches', () => {
     expect(node.machine.watches.size).toBe(0);
   });
 
-  test('invalid paths and exceeded limits are refused with their error code', async () => {
+  test('invalid paths and exceeded limits are rejected with their error code', async () => {
     await client.say(watch(1, 'relative'));
     expect(client.last('watchFailed')).toMatchObject({ watchId: 1, error: 6 });
     for (let id = 2; id <= limits.watchesPerSessionMax + 2; id += 1) await client.say(watch(id, '/none'));
@@ -150,7 +150,7 @@ describe('watches', () => {
 });
 
 describe('ending a session stream', () => {
-  test('CloseSession is answered after the earlier requests, and deletes the ephemerals', async () => {
+  test('CloseSession completes after the earlier requests, and deletes the ephemerals', async () => {
     node.log.automatic = false;
     await client.say(create(1, '/e', true), get(2, '/e'), { $case: 'close', value: {} });
     await commitAll();
@@ -160,7 +160,7 @@ describe('ending a session stream', () => {
     expect(node.machine.tree.get('/e')).toBeUndefined();
   });
 
-  test('lost leadership ends the stream without an answer: the outcome of pending requests is unknown', async () => {
+  test('lost leadership ends the stream without a response: the outcome of pending requests is unknown', async () => {
     node.log.automatic = false;
     await client.say(create(1, '/a'));
     node.log.loseLeadership();

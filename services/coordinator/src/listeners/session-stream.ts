@@ -30,7 +30,7 @@ import {
   writeResult,
 } from './wire.ts';
 
-/** Unanswered requests of one stream; above this the stream is not read until half of them are answered. */
+/** Maximum pending requests of one stream. Above this limit, the stream is not read until half of them are complete. */
 const pendingRequestsMax = 4_096;
 const passwordBytes = 16;
 
@@ -48,10 +48,10 @@ export interface SessionServices {
 }
 
 /**
- * One client's stream on the leader. Writes are proposed as they arrive, without waiting for each other; answers are
- * sent in the order of the requests. Reads (get, exists, children, watch) see the state at their place in that order:
- * after every earlier write and before any later one. A write behind an unanswered read is therefore proposed only when
- * that read is answered.
+ * One client's stream on the leader. Writes are proposed as they arrive, without waiting for each other. Responses are
+ * sent in the order of the requests. Reads (get, exists, children, watch) see the state at their position in that
+ * order: after every earlier write and before any later write. A write that follows a pending read is therefore
+ * proposed only when that read is complete.
  */
 export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRequest> {
   readonly #stream: Stream;
@@ -221,7 +221,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     const problem = writeProblem(request.steps);
     const refusal = this.#services.roles.refuseWrite(this.#peer, request.steps);
     if (problem !== undefined) slot.response = this.#failure(xid, 'limit-exceeded', problem);
-    // Earlier clients know no code for a missing right, and would repeat the write.
+    // Clients of earlier releases have no error code for a missing permission, and would retry the write.
     else if (refusal !== undefined) slot.response = this.#failure(xid, 'invalid-path', refusal);
     else {
       const { clock, machine } = this.#services;
@@ -257,7 +257,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     this.#queue.push(slot);
   }
 
-  /** Proposes at once, unless an earlier read is unanswered. */
+  /** Proposes immediately, unless an earlier read is pending. */
   #proposeInOrder(slot: Extract<Slot, { kind: 'write' | 'close' }>, propose: () => Promise<void>): void {
     if (this.#readsWaiting > 0) slot.propose = () => void propose();
     else void propose();
@@ -295,13 +295,13 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     });
   }
 
-  // Answers
+  // Responses
 
-  /** Answers the requests at the head of the queue that can be answered. */
+  /** Responds to the completed requests at the head of the queue. */
   #pump(): void {
     while (this.#state === 'attached' && !this.#services.expiry.isExpiring(this.#session)) {
       const slot = this.#queue.first;
-      if (slot === undefined || !this.#answer(slot)) break;
+      if (slot === undefined || !this.#respondTo(slot)) break;
       this.#queue.shift();
       if (slot.kind === 'read' || slot.kind === 'watch') {
         this.#readsWaiting -= 1;
@@ -311,8 +311,8 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     if (this.#paused && this.#queue.length < pendingRequestsMax / 2) this.#resume();
   }
 
-  /** Returns false if the request cannot be answered yet. */
-  #answer(slot: Slot): boolean {
+  /** Returns false if the request is not complete yet. */
+  #respondTo(slot: Slot): boolean {
     switch (slot.kind) {
       case 'pong':
         this.#stream.send(pong(this.#services.machine.tree.zxid));
@@ -346,7 +346,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
     return nodeResult(xid, tree.zxid, node, kind === 'get-data');
   }
 
-  /** The first read is answered: proposes the writes behind it, up to the next read. */
+  /** After the first read is complete, proposes the writes that follow it, up to the next read. */
   #proposeDeferred(): void {
     for (const slot of this.#queue) {
       if (slot.kind === 'read' || slot.kind === 'watch') return;
@@ -407,7 +407,10 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   }
 }
 
-/** The failure of a proposal that a limit refused: nothing was written. Undefined if the outcome is unknown. */
+/**
+ * Returns the failure of a proposal that a limit rejected before anything was written, or undefined if the outcome is
+ * unknown.
+ */
 function refusalOf(decided: ProposalOutcome): Failure | undefined {
   if (decided.ok || (decided.reason !== 'too-large' && decided.reason !== 'overloaded')) return undefined;
   const message =

@@ -52,8 +52,8 @@ export class WatchFeed implements Watcher {
   }
 
   /**
-   * Sends as much as the connection takes. Returns true when the client is up to date; from then on it receives every
-   * change. Otherwise call again after a drain.
+   * Sends as much as the connection accepts. Returns true when the client is up to date, after which the client
+   * receives every change. Otherwise call it again after a drain.
    */
   catchUp(): boolean {
     if (this.#live || this.#closed) return true;
@@ -88,9 +88,9 @@ export class WatchFeed implements Watcher {
   }
 
   /**
-   * Sends the changes after `zxid`, then an empty list with the zxid up to which the client is complete. Returns false
-   * if the history no longer holds them, or if `zxid` is later than the state of this node (a client of another
-   * cluster).
+   * Sends the changes after `zxid`, then an empty list with the zxid up to which the client has all changes. Returns
+   * false if the history no longer holds the changes, or if `zxid` is later than the state of this node, which
+   * indicates a client of another cluster.
    */
   #resume(zxid: Zxid): boolean {
     const applied = this.#machine.tree.zxid;

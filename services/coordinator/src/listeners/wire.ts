@@ -73,7 +73,7 @@ export function refused(reason: RefusalReason, leader = { leaderId: 0, leaderAdd
   return { message: { $case: 'refused', value: { reason: refusalReasons[reason], ...leader } } };
 }
 
-/** A leader that does not serve yet names no leader. */
+/** A leader that is not serving yet does not name itself. */
 export function notLeader({ nodeId, leader, leaderAddress }: QuorumStatus): Response {
   return leader === nodeId ? refused('not-leader') : refused('not-leader', { leaderId: leader, leaderAddress });
 }

@@ -18,7 +18,7 @@ export class QuorumError extends Error {
   }
 }
 
-/** Whether the error reports damaged files, as opposed to a disk that fails now and may work again. */
+/** Returns whether the error reports damaged files, as opposed to a disk failure that may be transient. */
 export function isDamage(error: unknown): error is QuorumError | StoreError {
   return (error instanceof QuorumError || error instanceof StoreError) && error.code === 'corrupt';
 }

@@ -13,7 +13,7 @@ export const snapshotBytesMax = 1024 * 1024 * 1024;
 /** Deletions in one batch after a snapshot, so that removing a long log does not block writes. */
 export const deletionsPerBatch = 2_000;
 /**
- * Entries that a learner may lack when it is promoted to voter. With more, it would count towards the majority before
- * it can acknowledge anything (thesis §4.2.1).
+ * Maximum number of entries that a learner may lack when it is promoted to voter. A learner that lacks more would count
+ * towards the majority before it can acknowledge anything (thesis §4.2.1).
  */
 export const promotionLagMax = 1_000;

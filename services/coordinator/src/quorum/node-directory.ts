@@ -4,7 +4,7 @@ import type { Disk } from '@naru/runtime';
 import { QuorumError } from './errors.ts';
 
 const metaFile = 'meta.json';
-/** What a coordinator can get back from the others. */
+/** The files that a coordinator can restore from the other coordinators. */
 const replicatedFiles = ['raft', 'raft.before', 'snapshots'];
 
 export interface DirectoryOwner {
@@ -51,8 +51,8 @@ export class NodeDirectory {
   }
 
   /**
-   * Claims the directory for this node, or checks that this node owns it: the log of another node under this id would
-   * vote twice. Fails with `foreign-directory` or `corrupt`.
+   * Claims the directory for this node, or checks that this node owns it. A node that used the log of another node
+   * could vote twice. Fails with `foreign-directory` or `corrupt`.
    */
   async claim(): Promise<void> {
     await this.#disk.makeDirectory(this.#path);
@@ -73,8 +73,8 @@ export class NodeDirectory {
   }
 
   /**
-   * Moves the files aside and returns where they are. The damage is recorded before the log is moved, so that a crash
-   * in between does not leave a directory that looks like a new one.
+   * Moves the files aside and returns their new location. The damage is recorded before the log is moved, so that a
+   * crash in between does not leave a directory that looks new.
    */
   async quarantine(): Promise<string> {
     const target = await makeQuarantine(this.#disk, this.#path);
@@ -92,7 +92,7 @@ export class NodeDirectory {
   }
 }
 
-/** Moves the files of a stopped coordinator aside. Returns where they are, or undefined if there are none. */
+/** Moves the files of a stopped coordinator aside. Returns their new location, or undefined if there are no files. */
 export async function quarantineFiles(disk: Disk, directory: string): Promise<string | undefined> {
   const names = [metaFile, ...replicatedFiles];
   if (!(await disk.list(directory)).some((name) => names.includes(name))) return undefined;

@@ -36,7 +36,8 @@ type OutgoingStream = RpcStream<quorum.RaftEnvelope, quorum.RaftEnvelopeAck>;
 
 /**
  * Sends messages to one peer over one stream, and reconnects as long as the peer is a member. Messages that cannot be
- * sent now are dropped and never queued: Raft recovers from losses by itself, and queued messages would be outdated.
+ * sent immediately are dropped rather than queued, because Raft recovers from lost messages and queued messages would
+ * be outdated.
  */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
@@ -65,7 +66,7 @@ export class PeerLink {
     return this.#stream !== undefined;
   }
 
-  /** Why the last connection attempt failed; undefined after a successful one. */
+  /** The reason why the last connection attempt failed, or undefined if it succeeded. */
   get failure(): string | undefined {
     return this.#failure;
   }
@@ -187,7 +188,7 @@ export class PeerLink {
     this.#pumpSnapshot();
   }
 
-  /** Sends parts as fast as the stream takes them. Other messages are sent in between. */
+  /** Sends parts as fast as the stream accepts them. Other messages are sent in between. */
   #pumpSnapshot(): void {
     while (this.#snapshot !== undefined && this.#stream !== undefined) {
       const { done, value } = this.#snapshot.parts.next();

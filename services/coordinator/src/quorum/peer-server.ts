@@ -5,7 +5,7 @@ import type { PeerCertificate } from '@naru/runtime';
 import { fromWire } from './message-codec.ts';
 import { type ReceivedSnapshot, SnapshotReceiver } from './snapshot-transfer.ts';
 
-/** Why the other end is not this coordinator by its certificate; undefined if it is. */
+/** Returns the reason why the certificate does not belong to the given coordinator, or undefined if it does. */
 export type RefusePeer = (peer: PeerCertificate | undefined, node: NodeId) => string | undefined;
 
 export interface PeerServerOptions {
@@ -25,8 +25,8 @@ type IncomingStream = RpcStream<quorum.RaftEnvelopeAck, quorum.RaftEnvelope>;
 
 /**
  * Receives messages from the other coordinators. Checks that each message is from this cluster and for this node before
- * Raft sees it. Membership is not checked: this node's configuration may be outdated, and its leader or a candidate may
- * be a newer member (thesis §4.1).
+ * it is passed to Raft. Membership is not checked, because this node's configuration may be outdated and the leader or
+ * a candidate may be a newer member (thesis §4.1).
  */
 export function peerService(options: PeerServerOptions): ServiceBinding {
   return stream(quorumMethods.messages, (incoming, { peer: certificate }) => {
@@ -37,7 +37,7 @@ export function peerService(options: PeerServerOptions): ServiceBinding {
         const from = envelope.message?.from ?? 0;
         const refusal = from === peer ? undefined : options.refusePeer(certificate, from);
         if (refusal !== undefined) {
-          options.logger.warn({ from, reason: refusal }, 'refused a peer');
+          options.logger.warn({ from, reason: refusal }, 'rejected a peer');
           incoming.fail(new RpcError('permission-denied', refusal));
           return;
         }
@@ -64,7 +64,7 @@ function receive(
   const problem =
     envelopeProblem(options, envelope) ?? deliver(options, receiver, envelope.message as quorum.RaftMessage);
   if (problem === undefined) return;
-  options.logger.warn({ from: envelope.message?.from, reason: problem.message }, 'refused a message from a peer');
+  options.logger.warn({ from: envelope.message?.from, reason: problem.message }, 'rejected a message from a peer');
   incoming.fail(problem);
 }
 

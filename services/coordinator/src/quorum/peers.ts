@@ -35,7 +35,7 @@ export interface PeersOptions {
   readSnapshot(): Promise<StoredSnapshot | undefined>;
 }
 
-/** The connections to the other coordinators, in both directions, and how their state affects elections. */
+/** Manages the connections to and from the other coordinators, and their effect on elections. */
 export class Peers {
   readonly #options: PeersOptions;
   readonly #raft: Raft;
@@ -87,8 +87,8 @@ export class Peers {
   }
 
   /**
-   * Keeps one link to each member, and to former members until their removal is committed: a leader that removes itself
-   * needs their answers.
+   * Keeps one link to each member, and to former members until their removal is committed, because a leader that
+   * removes itself needs their responses.
    */
   updateLinks(): void {
     const { configuration, configurationIndex, commitIndex } = this.#raft;
@@ -119,7 +119,7 @@ export class Peers {
     this.#options.guard(() => this.#raft.step(message));
   }
 
-  /** A peer that is not in this node's configuration yet needs a link for the answers. */
+  /** A peer that is not in this node's configuration yet needs a link for the responses. */
   #linkUnknownPeer(peer: NodeId, address: string): void {
     const known = this.#links.has(peer) || parseAddress(address) === undefined;
     if (!known && !this.#closed && this.#links.size < membersMax) this.#link(peer, address);
@@ -149,8 +149,8 @@ export class Peers {
   }
 
   /**
-   * When there is no leader and a majority is connected, campaigns without waiting for the election timeout. This is
-   * the case at the start and when a member has returned.
+   * If there is no leader and a majority is connected, campaigns without waiting for the election timeout. This happens
+   * at startup and when a member has reconnected.
    */
   #campaignWhenConnected(): void {
     if (this.#campaignPlanned || this.#raft.leader !== 0) return;
@@ -168,9 +168,9 @@ export class Peers {
   }
 
   /**
-   * The stream from the leader broke. If its process was killed, the machine closes its connections at once, and there
-   * is no need to wait for a whole election timeout. A leader that only lost a connection reconnects within the grace,
-   * or the other voters protect it.
+   * Handles a broken stream from the leader. If the leader's process was killed, its machine closes the connections
+   * immediately, so there is no need to wait for a full election timeout. A leader that only lost a connection
+   * reconnects within the grace period, or the other voters reject the campaign.
    */
   #onPeerLost(peer: NodeId): void {
     if (this.#closed || peer !== this.#raft.leader) return;
@@ -178,8 +178,8 @@ export class Peers {
     const lostMs = clock.monotonicMs();
     const { term } = this.#raft;
     timers.after(leaderGraceMs + random.nextFloat() * leaderGraceSpreadMs, () => {
-      const answered = (this.#lastFrom.get(peer) ?? 0) > lostMs;
-      if (this.#closed || answered || this.#raft.leader !== peer || this.#raft.term !== term) return;
+      const hasResponded = (this.#lastFrom.get(peer) ?? 0) > lostMs;
+      if (this.#closed || hasResponded || this.#raft.leader !== peer || this.#raft.term !== term) return;
       this.#options.guard(() => this.#raft.suspectLeader());
     });
   }

@@ -12,7 +12,7 @@ interface PendingRead {
   readonly settle: (outcome: ReadOutcome) => void;
 }
 
-/** The unanswered proposals and reads of this node. Each is answered exactly once. */
+/** The pending proposals and reads of this node. Each request completes exactly once. */
 export class PendingRequests {
   readonly #proposals = new Map<LogIndex, PendingProposal>();
   readonly #reads = new Map<number, PendingRead>();
@@ -30,7 +30,7 @@ export class PendingRequests {
     });
   }
 
-  /** An entry was applied at `index`. It is the proposed one if the term is the same. */
+  /** Called when the entry at `index` has been applied. It is the proposed entry if the terms match. */
   applied(index: LogIndex, term: Term, result: unknown, leader: NodeId): void {
     const pending = this.#proposals.get(index);
     if (pending === undefined) return;
@@ -56,7 +56,7 @@ export class PendingRequests {
     this.#confirmed.add(context);
   }
 
-  /** Answers the confirmed reads whose index has been applied. */
+  /** Completes the confirmed reads whose index has been applied. */
   serveReads(applied: LogIndex): void {
     for (const context of this.#confirmed) {
       const read = this.#reads.get(context);
@@ -68,8 +68,8 @@ export class PendingRequests {
   }
 
   /**
-   * This node is no longer the leader. Committed proposals are answered when they are applied; the outcome of the
-   * others is unknown. A confirmed read remains valid and only waits for its index.
+   * Called when this node is no longer the leader. Committed proposals complete when they are applied, and the outcome
+   * of other proposals is unknown. A confirmed read remains valid and only waits for its index.
    */
   leadershipLost(commit: LogIndex, leader: NodeId): void {
     for (const [index, proposal] of this.#proposals) {

@@ -37,7 +37,7 @@ describe('three coordinators', () => {
     expect(follower?.status().leaderAddress).toBe(`c${refused.leader}:2181`);
   });
 
-  test('row 27: a proposal for another term is refused', async () => {
+  test('row 27: a proposal for another term is rejected', async () => {
     const cluster = new SimulatedCluster(4, 3);
     await cluster.startAll();
     const leader = await cluster.awaitLeader();
@@ -46,7 +46,7 @@ describe('three coordinators', () => {
     expect(await cluster.sim.complete(leader.propose(Buffer.from('a'), { term }))).toMatchObject({ ok: true });
   });
 
-  test('row 28: a partitioned leader does not answer a read with old state', async () => {
+  test('row 28: a partitioned leader does not serve a read with old state', async () => {
     const cluster = new SimulatedCluster(5, 3);
     await cluster.startAll();
     const old = await cluster.awaitLeader();

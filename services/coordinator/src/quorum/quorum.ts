@@ -46,16 +46,16 @@ export interface QuorumOptions {
   readonly members: readonly MemberConfig[];
   /** Address to listen on for peers; default: this node's `peerAddress`. */
   readonly listenAddress?: Address;
-  /** A follower campaigns after one to two times this long without a leader; default 600. */
+  /** A follower campaigns after one to two times this interval without a leader. Default 600. */
   readonly electionTimeoutMs?: number;
   /** Default 100. */
   readonly heartbeatMs?: number;
   readonly snapshots?: Partial<SnapshotPolicy>;
   readonly rpc?: Rpc;
-  /** Protects the port for peers; default: nothing does. */
+  /** The TLS options of the peer port. By default the port is not encrypted. */
   readonly listening?: NetworkListenOptions;
   readonly refusePeer?: RefusePeer;
-  /** Further services of the port for peers. */
+  /** Additional services of the peer port. */
   readonly peerServices?: readonly ServiceBinding[];
 }
 
@@ -70,8 +70,8 @@ const electionTimeoutMsDefault = 600;
 const resignTimeoutMs = 300;
 
 /**
- * One member of the quorum. Owns the disk and the connections, which Raft does not know, and passes committed commands
- * to the state machine. Everything runs on one event loop and waits only for the disk and the network.
+ * One member of the quorum. Performs the disk and network I/O for Raft, and passes committed commands to the state
+ * machine. Everything runs on one event loop and waits only for the disk and the network.
  */
 export class Quorum implements ReplicatedLog {
   /** Time until the proposals of this node were committed, milliseconds. */
@@ -92,7 +92,7 @@ export class Quorum implements ReplicatedLog {
   #roleListeners: ((status: QuorumStatus) => void)[] = [];
   #failureListeners: ((error: Error) => void)[] = [];
   #failure: Error | undefined;
-  /** The failure, once the process may end. */
+  /** The failure, set when the process may exit. */
   #announced: Error | undefined;
   #pendingChange: { readonly index: number; readonly settle: (outcome: MembershipOutcome) => void } | undefined;
   /** The write that records the first confirmation since the start. */
@@ -102,8 +102,8 @@ export class Quorum implements ReplicatedLog {
   #stopping: Promise<void> | undefined;
 
   /**
-   * Reads the disk, restores `machine`, listens and joins the quorum. Fails with `QuorumError` if the directory is
-   * damaged and no other node has a copy, or if it belongs to another node, `NetworkError` if the port is in use,
+   * Reads the disk, restores `machine`, listens and joins the quorum. Fails with `QuorumError` if the directory belongs
+   * to another node, or is damaged and has no other copy. Fails with `NetworkError` if the port is in use, and with
    * `StoreError` `locked` if the directory is in use.
    */
   static async open(runtime: Runtime, options: QuorumOptions, machine: StateMachine, logger: Logger): Promise<Quorum> {
@@ -421,7 +421,8 @@ export class Quorum implements ReplicatedLog {
     await this.#peers.close();
     await this.#storage.close();
     if (!(this.#failure instanceof DivergedLogError)) return;
-    // The state in memory contains changes that the cluster has lost, so only a new start can follow the leader.
+    // The state in memory contains changes that the cluster has lost, so the node must restart before it can follow the
+    // leader.
     const quarantine = await this.#directory.quarantine();
     this.#failure.message += `; the files were moved to ${quarantine}, and the next start copies the leader's state`;
   }

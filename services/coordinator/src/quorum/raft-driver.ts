@@ -13,7 +13,7 @@ export interface SnapshotPolicy {
   readonly thresholdEntries: number;
   /** Bytes of commands applied since the last snapshot after which the next is taken. */
   readonly thresholdBytes: number;
-  /** Entries kept before a snapshot, so that a follower that is slightly behind needs no snapshot. */
+  /** Entries that are retained before a snapshot, so that a slightly lagging follower needs no snapshot. */
   readonly tailEntries: number;
   readonly tailBytes: number;
 }
@@ -49,7 +49,7 @@ export class RaftDriver {
   #stopped = false;
   /** The write in progress, for `stop`. */
   #writing: Promise<void> = Promise.resolve();
-  /** Received snapshots that Raft has not asked to install yet, by index. */
+  /** Received snapshots whose installation Raft has not requested yet, by index. */
   readonly #received = new Map<LogIndex, Uint8Array>();
   #snapshotIndex: LogIndex;
   #bytesSinceSnapshot = 0;
@@ -68,7 +68,7 @@ export class RaftDriver {
     return this.#applied;
   }
 
-  /** Takes the effects of Raft at the end of this turn, together with those of other events. */
+  /** Performs the effects of Raft at the end of this turn, together with the effects of other events. */
   schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
@@ -78,7 +78,7 @@ export class RaftDriver {
     });
   }
 
-  /** Runs an event on Raft. A broken invariant stops the node, like every error of the driver. */
+  /** Runs an event on Raft. A violated invariant stops the node, like every error of the driver. */
   guard(event: () => void): void {
     if (this.#stopped) return;
     try {
@@ -97,8 +97,8 @@ export class RaftDriver {
   }
 
   /**
-   * Reads the newest snapshot for a follower. If its file is damaged or missing, a new snapshot is taken from the state
-   * in memory, or the follower could never catch up.
+   * Reads the newest snapshot for a follower. If the file is damaged or missing, takes a new snapshot from the state in
+   * memory, because the follower could otherwise never catch up.
    */
   async readSnapshot(): Promise<StoredSnapshot | undefined> {
     try {
@@ -162,13 +162,13 @@ export class RaftDriver {
       this.#fail(error);
       return;
     }
-    // At once: events that accumulated during the sync have waited long enough.
+    // Runs immediately, because the events that accumulated during the sync have already waited.
     this.#turn();
   }
 
   /**
-   * Row 31: the order is: the snapshot file is durable, the log it replaces is removed, the state changes, Raft
-   * acknowledges.
+   * Row 31 requires this order: make the snapshot file durable, remove the log that it replaces, change the state, and
+   * let Raft acknowledge.
    */
   async #install(meta: SnapshotMeta, ready: Ready): Promise<void> {
     const { snapshots, storage, machine, pending, logger } = this.#options;

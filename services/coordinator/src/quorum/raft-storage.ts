@@ -82,7 +82,7 @@ export class RaftStorage {
     const last = entries.at(-1)?.index ?? this.#last;
     if (firstNew) {
       assert(firstNew.index <= this.#last + 1, 'a round continues the stored log');
-      // A shorter log replaces a longer one: the rest must not reappear at the next start.
+      // When a shorter log replaces a longer log, the remaining entries must not reappear at the next start.
       for (let index = last + 1; index <= this.#last; index += 1) operations.push(deleteEntry(index));
     }
     operations.push(putState({ ...hardState, last }));

@@ -47,7 +47,7 @@ export class SnapshotStore {
     if (name === undefined) return { store, newest: undefined };
     const newest = decodeSnapshot(name, await disk.readFile(`${directory}/${name}`));
     store.#newest = newest.meta;
-    // Removes older snapshots again, in case their removal was not durable. They do no harm but use space.
+    // Removes older snapshots again, in case their removal was not durable. They are harmless but use space.
     await store.#removeOlder(newest.meta);
     return { store, newest };
   }
@@ -90,7 +90,7 @@ export class SnapshotStore {
     await this.#removeOlder(meta);
   }
 
-  /** One piece of the state per turn, so that other events are handled in between. */
+  /** Writes one piece of the state per turn, so that other events are handled in between. */
   async #append(file: DiskFile, meta: SnapshotMeta, state: Iterable<Uint8Array>): Promise<void> {
     const head = headerOf(meta);
     file.append(head);
@@ -113,7 +113,7 @@ export class SnapshotStore {
     try {
       return decodeSnapshot(name, await this.#disk.readFile(`${this.#directory}/${name}`));
     } catch (error) {
-      // A snapshot that was replaced during the read is missing for a good reason.
+      // A missing file is not damage if the snapshot was replaced during the read.
       if (newest === this.#newest && (error instanceof QuorumError || isDiskError(error, 'not-found')))
         this.#isLost = true;
       throw error;
@@ -162,7 +162,7 @@ function decodeSnapshot(name: string, bytes: Uint8Array): StoredSnapshot {
   const headerEnd = magic.length + 4 + buffer.readUInt32BE(magic.length);
   const meta = headerEnd <= end ? parseHeader(buffer.toString('utf8', magic.length + 4, headerEnd)) : undefined;
   if (meta === undefined) throw new QuorumError('corrupt', `the snapshot ${name} has an unknown header`);
-  // Under another name it would be removed as an older one than itself.
+  // A file with another name would be mistaken for an older snapshot and removed.
   if (fileName(meta) !== name) throw new QuorumError('corrupt', `the snapshot ${name} must be named ${fileName(meta)}`);
   return { meta, state: buffer.subarray(headerEnd, end) };
 }

@@ -4,7 +4,7 @@ import { snapshotBytesMax, snapshotPartBytes } from './limits.ts';
 import { emptyWireMessage } from './message-codec.ts';
 import type { StoredSnapshot } from './snapshot-store.ts';
 
-/** The parts of a snapshot, in order. Each is created when the stream can take it. */
+/** Returns the parts of a snapshot, in order. Each part is created when the stream can accept it. */
 export function* snapshotParts(
   stored: StoredSnapshot,
   addressed: { readonly from: NodeId; readonly to: NodeId; readonly term: number },
@@ -34,8 +34,8 @@ export interface ReceivedSnapshot {
 }
 
 /**
- * Assembles the parts of one peer's snapshot. A part that does not continue the previous ones (after a reconnect, or of
- * a newer snapshot) starts over if it is a first part, and is dropped otherwise.
+ * Assembles the parts of one peer's snapshot. A part may not continue the previous parts, after a reconnect or for a
+ * newer snapshot. Such a part starts a new snapshot if it is a first part, and is dropped otherwise.
  */
 export class SnapshotReceiver {
   #name = '';
@@ -43,8 +43,8 @@ export class SnapshotReceiver {
   #bytes = 0;
 
   /**
-   * Returns the snapshot with its last part and undefined before that; `malformed` for parts that no correct node
-   * sends.
+   * Returns the snapshot when its last part arrives, and undefined before that. Returns `malformed` for parts that no
+   * correct node sends.
    */
   add(wire: quorum.RaftMessage): ReceivedSnapshot | 'malformed' | undefined {
     const part = wire.snapshot;

@@ -18,8 +18,8 @@ export interface CommittedCommand {
 export interface StateMachine {
   /**
    * Called once for each committed command, in index order, on every node. The result is returned to the proposer if
-   * the proposal was made on this node, and is dropped otherwise. Refusing a command is a result, too. An exception is
-   * a bug and stops the node.
+   * the proposal was made on this node, and is dropped otherwise. The rejection of a command is also a result. An
+   * exception is a bug and stops the node.
    */
   apply(command: CommittedCommand): unknown;
   /**
@@ -41,10 +41,10 @@ export interface StateSnapshot extends Iterable<Uint8Array> {
 
 /**
  * The outcome of a proposal.
- * - `not-leader`: nothing was written here; `leader` is the node to ask (0: unknown).
- * - `too-large`, `overloaded`: refused by a limit, nothing was written.
- * - `leadership-lost`: the outcome is unknown; a later leader may still commit it.
- * - `closed`: the node stopped; the outcome is unknown.
+ * - `not-leader`: this node wrote nothing. `leader` is the node to contact, or 0 if unknown.
+ * - `too-large`, `overloaded`: a limit rejected the proposal, and nothing was written.
+ * - `leadership-lost`: the outcome is unknown, because a later leader may still commit the proposal.
+ * - `closed`: the node stopped, and the outcome is unknown.
  */
 export type ProposalOutcome =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term; readonly result: unknown }
@@ -92,7 +92,7 @@ export interface QuorumStatus {
   readonly appliedIndex: LogIndex;
   readonly members: readonly QuorumMember[];
   /**
-   * A change of the members is not complete. Until then a majority of the previous members is needed, too (joint
+   * A membership change is in progress. Until it is complete, a majority of the previous members is also needed (joint
    * consensus, thesis §4.3).
    */
   readonly isChanging: boolean;
@@ -130,8 +130,8 @@ export interface UnreachablePeer {
 /** The replicated log as the rest of the coordinator uses it; implemented by `Quorum`. */
 export interface ReplicatedLog {
   /**
-   * With `term`, the proposal is made only if this node is the leader of that term (row 27: a session expires by an
-   * entry of the term in which its leader noticed the silence).
+   * With `term`, the proposal is made only if this node is the leader of that term. Row 27 requires that a session
+   * expires by an entry of the term in which the leader detected the timeout.
    */
   propose(data: Uint8Array, options?: { readonly term?: Term }): Promise<ProposalOutcome>;
   /** A barrier for linearizable reads (ReadIndex, thesis §6.4). Works only on the leader. */
@@ -143,12 +143,12 @@ export interface ReplicatedLog {
   /** Called on every change of role, term, leader or `serving`, in order and never inside `apply`. */
   onRoleChange(callback: (status: QuorumStatus) => void): void;
   transferLeadership(to: NodeId): Promise<{ readonly ok: boolean; readonly leader: NodeId }>;
-  /** Before an orderly stop: transfers leadership to a connected voter, if this node is the leader. */
+  /** Transfers leadership to a connected voter before a clean shutdown, if this node is the leader. */
   resignLeadership(): Promise<void>;
   changeMembership(change: MembershipChange): Promise<MembershipOutcome>;
-  /** Campaigns with a simple majority, without waiting for missing voters (row 70). `reason` is for the log. */
+  /** Campaigns with a simple majority, without waiting for missing voters (row 70). `reason` is logged. */
   forceElection(reason: string): void;
-  /** Called once on a fatal error (a failed sync, a broken invariant). The process must end. */
+  /** Called once on a fatal error, such as a failed sync or a violated invariant. The process must exit. */
   onFailure(callback: (error: Error) => void): void;
   close(): Promise<void>;
 }

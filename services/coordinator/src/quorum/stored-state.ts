@@ -14,7 +14,7 @@ export interface StoredStateOptions {
   readonly members: readonly { readonly id: NodeId }[];
 }
 
-/** What a coordinator has read from its disk, and the parts that write to it. */
+/** The state that a coordinator has read from its disk, and the components that write to the disk. */
 export interface StoredState {
   readonly directory: NodeDirectory;
   readonly storage: RaftStorage;
@@ -23,9 +23,9 @@ export interface StoredState {
 }
 
 /**
- * Reads the data directory and restores `machine`. If the files are damaged and other coordinators have a copy, they
- * are moved aside and the node starts with an empty log, which the leader fills (row 70). A single coordinator fails
- * with the damage and changes nothing.
+ * Reads the data directory and restores `machine`. If the files are damaged and other coordinators have a copy, the
+ * files are moved aside and the node starts with an empty log, which the leader fills (row 70). A single coordinator
+ * with damaged files fails to start and changes nothing.
  */
 export async function openStoredState(
   runtime: Runtime,

@@ -3,7 +3,7 @@ import type { SimulatedQuorum } from './simulated-quorum.ts';
 export type Fault =
   | 'crash-leader'
   | 'isolate-leader'
-  /** Its clients still reach it and take it for the leader. */
+  /** Its clients still reach it and regard it as the leader. */
   | 'cut-leader-from-peers'
   | 'pause-leader'
   | 'power-loss-of-all'
@@ -38,7 +38,8 @@ export function inject(quorum: SimulatedQuorum, fault: Fault): number {
       sim.at(lastsMs, () => sim.network.healAll());
       return lastsMs;
     case 'pause-leader':
-      // Some clients find the new leader. The others ask the suspended one, which must not answer from its old state.
+      // Some clients find the new leader. The others contact the suspended leader, which must not respond from its old
+      // state.
       quorum.host(leader).pause();
       for (const { name } of sim.nodes)
         if (sim.random.nextInt(2) === 0) sim.network.resetConnections(`c${leader}`, name);

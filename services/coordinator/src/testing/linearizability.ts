@@ -13,7 +13,7 @@ export interface RegisterOperation {
 }
 
 export function isLinearizable(history: readonly RegisterOperation[]): boolean {
-  // A read without an answer has no effect on the check.
+  // A read without a response has no effect on the check.
   const operations = history
     .filter((each) => each.kind === 'write' || each.returnedMs !== Number.POSITIVE_INFINITY)
     .sort((a, b) => a.calledMs - b.calledMs);

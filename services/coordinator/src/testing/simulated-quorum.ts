@@ -106,7 +106,7 @@ export class SimulatedQuorum {
     this.#open(id).catch((error) => this.#failures.push(error));
   }
 
-  /** The errors with which nodes have stopped. Taking them keeps `expectEqualStates` from reporting them. */
+  /** Returns the errors with which nodes have stopped. `expectEqualStates` does not report errors that were taken. */
   takeFailures(): readonly Error[] {
     return this.#failures.splice(0);
   }

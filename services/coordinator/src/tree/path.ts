@@ -1,9 +1,9 @@
 import { limits } from './limits.ts';
 
 /**
- * Why the path is invalid, or undefined. A path must be absolute, without empty, `.` or `..` components, without a
- * trailing slash, without control or private-use characters, and well-formed Unicode (so that its bytes decode to the
- * same string on every node).
+ * Returns the reason why the path is invalid, or undefined. A path must be absolute and must not have empty, `.` or
+ * `..` components, a trailing slash, or control or private-use characters. It must be well-formed Unicode, so that its
+ * bytes decode to the same string on every node.
  */
 export function pathProblem(path: string): string | undefined {
   if (path === '/') return undefined;

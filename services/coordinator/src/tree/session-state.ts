@@ -7,7 +7,7 @@ import { limits } from './limits.ts';
  */
 export interface Session {
   readonly id: SessionId;
-  /** Keeps a client from resuming another client's session by mistake. It is no protection against attackers. */
+  /** Prevents a client from resuming another client's session by mistake. It does not protect against attackers. */
   readonly password: Uint8Array;
   readonly timeoutMs: number;
   /** Incremented by every attach; see the races in `listeners/session-expiry.ts`. */
@@ -31,7 +31,7 @@ export function ephemeralCost(path: string, data: Uint8Array): number {
   return path.length + data.length;
 }
 
-/** Why the session cannot own this many more ephemerals or bytes, or undefined. */
+/** Returns the reason why the session cannot own these additional ephemeral znodes or bytes, or undefined. */
 export function ephemeralProblem(session: Session, moreNodes: number, moreBytes: number): string | undefined {
   if (session.ephemerals.size + moreNodes > limits.ephemeralsPerSessionMax) {
     return `the session has ${limits.ephemeralsPerSessionMax} ephemeral znodes (ephemeralsPerSessionMax)`;

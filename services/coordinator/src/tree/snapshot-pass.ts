@@ -69,7 +69,7 @@ function encodePart(part: TreeSnapshot): Uint8Array {
   return TreeSnapshot.encode(part).finish();
 }
 
-/** Everything but the znodes. Sessions are in order of id. */
+/** Returns the state except the znodes. Sessions are sorted by id. */
 export function headOf(
   { zxid, sessions }: { readonly zxid: number; readonly sessions: Sessions },
   commandChain: number,

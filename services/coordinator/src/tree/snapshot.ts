@@ -12,8 +12,8 @@ export class SnapshotError extends Error {
 }
 
 /**
- * Encodes znodes, sessions and the command chain at once and in a fixed order, so that equal states give equal bytes.
- * Used for hashes; snapshots are encoded by `SnapshotPass`.
+ * Encodes znodes, sessions and the command chain in one step and in a fixed order, so that equal states produce equal
+ * bytes. Used only for hashes. `SnapshotPass` encodes snapshots.
  */
 function encodeState(tree: Tree, commandChain: number): Uint8Array {
   const znodes = [...tree.znodes.keys()].sort().map((path) => recordOf(tree.znodes.get(path) as Znode));

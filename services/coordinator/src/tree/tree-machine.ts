@@ -16,9 +16,9 @@ interface CommittedCommand {
 }
 
 /**
- * The state machine that the quorum replicates: applies each committed command to the tree, records its changes in the
- * history and notifies the watchers. The order inside `apply` gives watches their guarantee: the events of a change are
- * sent before the answer to its writer, and before any read can see it (Z10).
+ * The state machine that the quorum replicates. Applies each committed command to the tree, records its changes in the
+ * history and notifies the watchers. The order inside `apply` provides the watch guarantee: the events of a change are
+ * sent before the response to its writer, and before any read can see the change (Z10).
  */
 export class TreeMachine {
   readonly watches = new WatchIndex();
@@ -59,7 +59,7 @@ export class TreeMachine {
     assert(tree.zxid <= index, `a snapshot of index ${index} holds zxid ${tree.zxid}`);
     this.#tree = tree;
     this.#commandChain = commandChain;
-    // Not at `index`: entries between the last command and the snapshot changed nothing.
+    // The history restarts at the last command rather than at `index`, because the entries in between changed nothing.
     this.history.restartAt(tree.zxid);
   }
 

@@ -51,7 +51,7 @@ function expectEphemeralsOfOpenSessions(tree: Tree): void {
 }
 
 describe('the tree', () => {
-  test('behaves like the model for every command; a refused write leaves no trace', () => {
+  test('behaves like the model for every command; a rejected write leaves no trace', () => {
     fc.assert(
       fc.property(arbitraryCommands, (commands) => {
         const tree = new Tree();

@@ -90,7 +90,7 @@ describe('writes', () => {
     expect(tree.get('/1')?.stat.ephemeralOwner).toBe(other);
   });
 
-  test('a check by czxid refuses another creation of the same path and version (row 10)', () => {
+  test('a check by czxid rejects another creation of the same path and version (row 10)', () => {
     write([create('/a')]);
     const { outcome } = write([{ kind: 'check', path: '/a', version: 0, czxid: 1 }, create('/b')]);
     expect(outcome).toMatchObject({ ok: false, code: 'bad-version', failedIndex: 0 });
@@ -144,7 +144,7 @@ describe('sessions', () => {
     expect(tree.sessions.has(session)).toBe(true);
   });
 
-  test('an attach with the wrong password is refused', () => {
+  test('an attach with the wrong password is rejected', () => {
     const { outcome } = apply({ kind: 'attach-session', timeMs: 5, session, password: new Uint8Array([9]) });
     expect(outcome).toMatchObject({ code: 'session-expired' });
     expect(tree.sessions.get(session)?.touches).toBe(0);

@@ -21,10 +21,12 @@ export interface LogPosition {
 }
 
 /**
- * The replicated state: znodes and sessions. A pure state machine: the same commands give the same state.
+ * The replicated state: znodes and sessions. It is a pure state machine, so the same commands produce the same state.
  *
- * Invariants after every command: an ephemeral znode exists exactly as long as its session (Z11); every znode but `/`
- * has a persistent parent; a refused command changed nothing.
+ * These invariants hold after every command:
+ * - An ephemeral znode exists only as long as its session (Z11).
+ * - Every znode except `/` has a persistent parent.
+ * - A rejected command has changed nothing.
  */
 export class Tree {
   readonly znodes: Znodes = new Map();
@@ -134,8 +136,8 @@ export class Tree {
   }
 
   /**
-   * Row 27, Z12: a session expires only by an entry of the term in which its leader noticed the silence, and only if no
-   * client has attached since.
+   * Row 27, Z12: a session expires only by an entry of the term in which the leader detected the timeout, and only if
+   * no client has attached since.
    */
   #expireSession(position: LogPosition, command: Extract<Command, { kind: 'expire-session' }>): Applied {
     const session = this.sessions.get(command.session);
@@ -168,7 +170,10 @@ export class Tree {
   }
 }
 
-/** Why a write is too large, or undefined. Checked before the write is proposed and again when it is applied. */
+/**
+ * Returns the reason why a write is too large, or undefined. Checked before the write is proposed and again when it is
+ * applied.
+ */
 export function writeProblem(steps: readonly WriteStep[]): string | undefined {
   if (steps.length > limits.operationsPerWriteMax) {
     return `a write of more than ${limits.operationsPerWriteMax} operations (operationsPerWriteMax)`;

@@ -7,7 +7,7 @@ export interface Watcher {
   /** Also receives the changes of everything below `path`. */
   readonly recursive: boolean;
   /**
-   * Called with all covered changes of one zxid. The call is made inside `apply`, so before any answer can show the
+   * Called with all covered changes of one zxid. The call is made inside `apply`, before any response can reveal the
    * changes.
    */
   onChanges(changes: readonly Change[], zxid: Zxid): void;

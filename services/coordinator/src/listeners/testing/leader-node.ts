@@ -9,7 +9,7 @@ import { SessionExpiry } from '../session-expiry.ts';
 import { type SessionServices, SessionStream } from '../session-stream.ts';
 import { LocalLog } from './local-log.ts';
 
-/** Time that advances only when the test says so. */
+/** Time that advances only under the control of the test. */
 export class ManualTime {
   nowMs = 0;
   #timers: { readonly atMs: number; readonly run: () => void }[] = [];

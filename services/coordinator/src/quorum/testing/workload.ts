@@ -83,7 +83,7 @@ export class Workload {
     });
   }
 
-  /** Writes that were acknowledged before the read must have been applied when it is answered. */
+  /** Writes that were acknowledged before the read must have been applied when the read completes. */
   #read(member: Member): void {
     const before = [...this.#acknowledged].at(-1);
     const { quorum, machine } = member;
@@ -107,7 +107,7 @@ export class Workload {
         this.#stop(victim, 'power');
         break;
       case 2:
-        // All nodes at once.
+        // All nodes lose power simultaneously.
         for (const member of members) this.#stop(member, 'power');
         break;
       case 3:

@@ -18,11 +18,11 @@ export const protobufPackage = "naru.broker.v1";
 export const protobufFileName = "naru/broker/v1/broker.proto";
 
 /**
- * Requests of clients to a broker, on its client port (9092). Data uses streams, administration uses unary calls.
+ * Client requests to a broker, on its client port (9092). Records use streams, and administration uses unary calls.
  *
- * Error codes are Kafka's (packages/kafka-protocol/src/errors.ts); 0 is success. Topic ids have Kafka's UUID notation
- * (22 characters of base64url). Offsets, timestamps (ms since the epoch) and leader epochs are Kafka's; -1 means
- * unknown.
+ * Error codes are Kafka's (packages/kafka-protocol/src/errors.ts), and 0 means success. Topic ids use Kafka's UUID
+ * notation (22 characters of base64url). Offsets, timestamps (milliseconds since the epoch) and leader epochs have the
+ * same meaning as in Kafka, and -1 means unknown.
  */
 
 export interface ProduceRequest {
@@ -32,7 +32,7 @@ export interface ProduceRequest {
   /** Milliseconds that the broker may wait for the acks. */
   timeoutMs: number;
   partitions: PartitionRecords[];
-  /** Of transactional batches. Their first one registers the partition with the coordinator of the transaction. */
+  /** Set for transactional batches. The first batch registers the partition with the transaction coordinator. */
   transactionalId: string;
 }
 
@@ -42,9 +42,9 @@ export interface PartitionRecords {
   topicId: string;
   partition: number;
   /**
-   * One or more complete record batches (v2) in sequence, of which all or none are appended. Batches with a producer id
+   * One or more complete, consecutive record batches (v2), which are appended atomically. Batches with a producer id
    * must have the same producer and epoch, and consecutive sequence numbers. Batches that are already in the log are
-   * not appended again; the response contains their offsets.
+   * not appended again, and the response contains their offsets.
    */
   records: Uint8Array;
 }
@@ -53,8 +53,8 @@ export interface ProduceResponse {
   correlationId: number;
   partitions: PartitionAppended[];
   /**
-   * Set while the client exceeds producer_byte_rate: the size that its next requests should not exceed. After a wait, a
-   * large request would keep other clients waiting for the disk.
+   * Set while the client exceeds producer_byte_rate: the recommended maximum size of its next requests. A large request
+   * after throttling would make other clients wait for the disk.
    */
   requestBytesMax?: number | undefined;
 }
@@ -65,8 +65,8 @@ export interface PartitionAppended {
   errorCode: number;
   errorMessage: string;
   /**
-   * Offset of the first record of the request. -1 with an error, and with DUPLICATE_SEQUENCE_NUMBER: the records are in
-   * the log, but their offset is no longer known. That is a success.
+   * Offset of the first record of the request, or -1 with an error. DUPLICATE_SEQUENCE_NUMBER also has -1 but means
+   * success: the records are in the log, and their offset is no longer known.
    */
   baseOffset: number;
   /** -1 with CreateTime. */
@@ -76,16 +76,16 @@ export interface PartitionAppended {
   leaderId: number;
   leaderEpoch: number;
   /**
-   * Set only if some batches were duplicates: the offset of each batch's first record, in the order of the request; -1
-   * if unknown. Otherwise the batches follow each other from base_offset on.
+   * Set only if some batches were duplicates: the offset of each batch's first record, in the order of the request, or
+   * -1 if unknown. Otherwise the batches are consecutive, starting at base_offset.
    */
   batchBaseOffsets: number[];
   /**
-   * With an error: the records were appended before it occurred, and may stay in the log. Kafka's
-   * NOT_LEADER_OR_FOLLOWER alone does not show this.
+   * Set with an error if the records were appended before the error occurred and may remain in the log. Kafka's
+   * NOT_LEADER_OR_FOLLOWER alone does not indicate this.
    */
   appended: boolean;
-  /** With an error caused by single records: the records because of which none were appended. */
+  /** Set if individual records caused the error: the records that prevented the append. */
   badRecords?: BadRecords | undefined;
 }
 
@@ -100,9 +100,9 @@ export interface BadRecord {
 }
 
 export interface AuthenticateRequest {
-  /** Set in the first request of a login: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. */
+  /** Set in the first request of an authentication exchange: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. */
   mechanism: string;
-  /** The client's next message of the mechanism. */
+  /** The client's next SASL message. */
   token: Uint8Array;
 }
 
@@ -110,10 +110,10 @@ export interface AuthenticateResponse {
   /** UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, or SASL_AUTHENTICATION_FAILED, which closes the connection. */
   errorCode: number;
   errorMessage: string;
-  /** The broker's message, which the client has to check or answer. */
+  /** The broker's SASL message, which the client must verify or respond to. */
   token: Uint8Array;
   authenticated: boolean;
-  /** Milliseconds after which the client has to log in again; 0: never. */
+  /** Milliseconds after which the client must re-authenticate. 0 means never. */
   sessionLifetimeMs: number;
   /** With UNSUPPORTED_SASL_MECHANISM: the mechanisms of this listener. */
   mechanisms: string[];
@@ -121,13 +121,13 @@ export interface AuthenticateResponse {
 
 export interface InitProducerIdRequest {
   /**
-   * Empty: an idempotent producer without transactions, which any broker can answer. Otherwise only the coordinator of
-   * the transactional id can, and it ends the open transaction of the producer before.
+   * Empty for an idempotent producer without transactions, whose request any broker can handle. Otherwise only the
+   * transaction coordinator handles the request, and it ends the open transaction of the previous producer.
    */
   transactionalId: string;
-  /** The coordinator aborts a transaction that is open for longer. */
+  /** The coordinator aborts a transaction that stays open longer than this. */
   transactionTimeoutMs: number;
-  /** What the producer is already: it is refused with PRODUCER_FENCED if another one has taken its place. */
+  /** The producer's current id and epoch. The request fails with PRODUCER_FENCED if another producer has replaced it. */
   current: Producer | undefined;
 }
 
@@ -153,7 +153,7 @@ export interface FetchRequest {
   isolationLevel: number;
   /** Partitions to remove from the session. Applied before `partitions`. */
   forgotten: ForgottenPartition[];
-  /** Partitions that are new in the session or to be read from another offset. */
+  /** Partitions to add to the session or to read from a different offset. */
   partitions: PartitionFetch[];
 }
 
@@ -167,7 +167,7 @@ export interface PartitionFetch {
   topicId: string;
   partition: number;
   fetchOffset: number;
-  /** The leader epoch that the client knows; -1 is not checked (KIP-320). */
+  /** The leader epoch that the client knows. -1 disables the check (KIP-320). */
   currentLeaderEpoch: number;
   /**
    * Epoch of the record before fetch_offset, as the client read it; -1 if unknown. A different epoch in the log means
@@ -188,35 +188,35 @@ export interface PartitionFetched {
   fetchOffset: number;
   errorCode: number;
   errorMessage: string;
-  /** These three and the records were read at the same moment. */
+  /** These three offsets and the records were read at the same moment. */
   highWatermark: number;
   logStartOffset: number;
   lastStableOffset: number;
   leaderId: number;
   leaderEpoch: number;
   /**
-   * Set if the log has another epoch than last_fetched_epoch before fetch_offset. The client's records match the log at
+   * Set if the log's epoch before fetch_offset differs from last_fetched_epoch. The client's records match the log at
    * most up to this end offset.
    */
   diverging:
     | EpochEnd
     | undefined;
   /**
-   * Complete batches in sequence. The first one may begin before fetch_offset. It is returned even if it is larger than
-   * max_bytes (KIP-74).
+   * Complete, consecutive batches. The first batch may begin before fetch_offset, and is returned even if it is larger
+   * than max_bytes (KIP-74).
    */
   records: Uint8Array[];
   /** Only with read_committed: records of these transactions are among `records` and must be skipped. */
   abortedTransactions: AbortedTransaction[];
 }
 
-/** The transactional batches of the producer from first_offset on, up to its next ABORT marker. */
+/** The producer's transactional batches from first_offset up to its next ABORT marker. */
 export interface AbortedTransaction {
   producerId: number;
   firstOffset: number;
 }
 
-/** The largest leader epoch of a log that is not above the requested one, and the offset where it ends (KIP-279). */
+/** The largest leader epoch of a log that does not exceed the requested epoch, and its end offset (KIP-279). */
 export interface EpochEnd {
   epoch: number;
   endOffset: number;
@@ -300,7 +300,10 @@ export interface CreateTopicsRequest {
   topics: NewTopic[];
   timeoutMs: number;
   validateOnly: boolean;
-  /** Only from broker to controller: creates an internal topic (__consumer_offsets). Ignored in requests of clients. */
+  /**
+   * Used only from a broker to the controller, to create an internal topic (__consumer_offsets). Ignored in client
+   * requests.
+   */
   forBrokers?: boolean | undefined;
 }
 
@@ -443,8 +446,8 @@ export interface AlterConfigsResponse {
 export interface AlterUserScramCredentialsRequest {
   alterations: ScramAlteration[];
   /**
-   * Only from broker to controller: random bytes, which the cluster keeps with its first user. Ignored in requests of
-   * clients.
+   * Used only from a broker to the controller: random bytes that the cluster stores with its first user. Ignored in
+   * client requests.
    */
   secret?: Uint8Array | undefined;
 }
@@ -457,12 +460,12 @@ export interface ScramAlteration {
   remove: boolean;
   iterations: number;
   salt: Uint8Array;
-  /** PBKDF2 of password and salt. It is worth as much as the password. */
+  /** PBKDF2 of the password and the salt. It is as sensitive as the password. */
   saltedPassword: Uint8Array;
 }
 
 export interface AlterUserScramCredentialsResponse {
-  /** One for each user, in the order of the request. All changes of a user are made, or none. */
+  /** One result for each user, in the order of the request. The changes of one user are applied atomically. */
   users: UserResult[];
 }
 
@@ -479,7 +482,7 @@ export interface DescribeUserScramCredentialsRequest {
 
 export interface DescribeUserScramCredentialsResponse {
   users: UserScramCredentials[];
-  /** Of the whole request. */
+  /** Error of the whole request. */
   errorCode: number;
   errorMessage: string;
 }
@@ -497,8 +500,8 @@ export interface ScramCredentialInfo {
 }
 
 /**
- * Moves partitions to other brokers (KIP-455). Answered when the reassignments have started or are cancelled;
- * ListPartitionReassignments returns their progress.
+ * Moves partitions to other brokers (KIP-455). The broker responds when the reassignments have started or have been
+ * cancelled. ListPartitionReassignments returns their progress.
  */
 export interface AlterPartitionReassignmentsRequest {
   partitions: PartitionReassignment[];
@@ -605,7 +608,7 @@ export interface LogDir {
   path: string;
   errorCode: number;
   replicas: LogDirReplica[];
-  /** Of the disk, -1 when unknown. Brokers before 0.2 leave both out. */
+  /** Capacity of the disk, or -1 if unknown. Release 0.1.0 omits both fields. */
   totalBytes: number;
   usableBytes: number;
 }
@@ -640,11 +643,11 @@ export interface ActiveProducer {
   lastSequence: number;
   /** Time of the producer's last appended batch, in milliseconds since the epoch. */
   lastTimestamp: number;
-  /** Of the coordinator that wrote the last marker; -1 without one. */
+  /** Epoch of the coordinator that wrote the last marker, or -1 if there is no marker. */
   coordinatorEpoch?:
     | number
     | undefined;
-  /** Where the open transaction begins; -1 without one. */
+  /** First offset of the open transaction, or -1 if no transaction is open. */
   transactionStartOffset?: number | undefined;
 }
 
@@ -661,22 +664,22 @@ export interface ReadReplicaResponse {
   errorCode: number;
   errorMessage: string;
   logStartOffset: number;
-  /** As far as this replica knows it. No batch beyond it is returned. */
+  /** The high watermark that this replica knows. No batch after it is returned. */
   highWatermark: number;
   /** Compaction may have removed records that other replicas still have. */
   isCompacted: boolean;
-  /** Complete batches, from the one that contains the offset on. */
+  /** Complete batches, starting with the batch that contains the offset. */
   records: Uint8Array;
   /** The offset at which the next read continues. After corruption, the end of the segment. */
   nextOffset: number;
-  /** Why the batch at the offset cannot be read; empty if it can. */
+  /** The reason why the batch at the offset cannot be read. Empty if the batch is readable. */
   corruption: string;
 }
 
 export interface UnregisterBrokerRequest {
   brokerId: number;
   timeoutMs: number;
-  /** Only from broker to controller: the request is not forwarded again. */
+  /** Used only from a broker to the controller, which does not forward the request again. */
   toController?: boolean | undefined;
 }
 
@@ -755,7 +758,7 @@ export interface DeleteAclsResponse {
 }
 
 export interface DeletedAcls {
-  /** REQUEST_TIMED_OUT with `acls`: they were deleted, but some brokers may still decide by them. */
+  /** REQUEST_TIMED_OUT with `acls` means that the ACLs were deleted, but some brokers may still enforce them. */
   errorCode: number;
   errorMessage: string;
   acls: Acl[];
@@ -7645,9 +7648,9 @@ export const BrokerDefinition = {
   fullName: "naru.broker.v1.Broker",
   methods: {
     /**
-     * Appends batches. Requests of one stream are appended in the order in which they were sent. Each is answered when
-     * its acks are complete; responses are matched by correlation_id. A request with acks=0 has no response; if its
-     * records are rejected, the stream ends.
+     * Appends batches. The requests of one stream are appended in the order in which they were sent. The broker responds
+     * to a request when its acks are complete, and the client matches responses by correlation_id. A request with acks=0
+     * has no response. If its records are rejected, the stream ends.
      */
     produce: {
       name: "Produce",
@@ -7658,10 +7661,10 @@ export const BrokerDefinition = {
       options: {},
     },
     /**
-     * Reads batches. The stream is a session: a partition stays in it until a response returns records, an error or a
-     * divergence for it. To read more, the client then names it again. So a request lists only new partitions, and a
-     * response only those that have changed. A request with want_data gets one response, and only one such request may be
-     * pending. Other requests only update the session and get no response.
+     * Reads batches. The stream is a fetch session: a partition stays in the session until a response returns records, an
+     * error or a divergence for it. To read more, the client adds the partition again. A request therefore lists only new
+     * partitions, and a response lists only changed partitions. A request with want_data receives one response, and only
+     * one such request may be pending. Other requests only update the session and receive no response.
      */
     fetch: {
       name: "Fetch",
@@ -7672,8 +7675,9 @@ export const BrokerDefinition = {
       options: {},
     },
     /**
-     * Logs in, on a listener that asks for it: there, every other call is refused before. The client calls it until an
-     * answer says that it is authenticated, and again on the same connection before its login expires.
+     * Authenticates the client. A listener that requires authentication rejects every other call until this call has
+     * succeeded. The client repeats the call until a response reports that it is authenticated, and re-authenticates on
+     * the same connection before its session expires.
      */
     authenticate: {
       name: "Authenticate",
@@ -7683,7 +7687,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Assigns an id to an idempotent producer (KIP-98). No id is assigned twice, by any broker or after a restart. */
+    /** Assigns an id to an idempotent producer (KIP-98). Ids are unique across all brokers and restarts. */
     initProducerId: {
       name: "InitProducerId",
       requestType: InitProducerIdRequest as typeof InitProducerIdRequest,
@@ -7781,7 +7785,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Sets and removes the passwords of users (KIP-554). The client hashes them. */
+    /** Sets and removes the passwords of users (KIP-554). The client hashes the passwords. */
     alterUserScramCredentials: {
       name: "AlterUserScramCredentials",
       requestType: AlterUserScramCredentialsRequest as typeof AlterUserScramCredentialsRequest,
@@ -7815,8 +7819,8 @@ export const BrokerDefinition = {
       options: {},
     },
     /**
-     * Raises the log start offset of partitions that this broker leads. Answered when every live replica has done so
-     * (KIP-107).
+     * Advances the log start offset of partitions that this broker leads. The broker responds when every live replica has
+     * advanced it (KIP-107).
      */
     deleteRecords: {
       name: "DeleteRecords",
@@ -7835,7 +7839,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Returns the state that the partitions on this broker keep of idempotent producers (KIP-664). */
+    /** Returns the idempotent producer state of the partitions on this broker (KIP-664). */
     describeProducers: {
       name: "DescribeProducers",
       requestType: DescribeProducersRequest as typeof DescribeProducersRequest,
@@ -7844,7 +7848,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Reads committed batches from the disk of this broker's replica, also of a follower, to compare replicas. */
+    /** Reads committed batches from the disk of this broker's replica, whether leader or follower, to compare replicas. */
     readReplica: {
       name: "ReadReplica",
       requestType: ReadReplicaRequest as typeof ReadReplicaRequest,
@@ -7853,7 +7857,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** ACLs say which clients may do what. Without an authorizer, all three are answered with SECURITY_DISABLED. */
+    /** ACLs define the permissions of clients. Without an authorizer, all three calls return SECURITY_DISABLED. */
     describeAcls: {
       name: "DescribeAcls",
       requestType: DescribeAclsRequest as typeof DescribeAclsRequest,
@@ -7862,7 +7866,7 @@ export const BrokerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Changes are answered when all live brokers decide by them. */
+    /** The broker responds to a change when all live brokers enforce it. */
     createAcls: {
       name: "CreateAcls",
       requestType: CreateAclsRequest as typeof CreateAclsRequest,

@@ -11,25 +11,25 @@ export const protobufPackage = "naru.broker.v1";
 
 export const protobufFileName = "naru/broker/v1/quotas.proto";
 
-/** Limits for clients (KIP-546). */
+/** Client quotas (KIP-546). */
 
-/** A part of what a quota applies to. The types are "user", "client-id" and "ip". */
+/** A component of the entity to which a quota applies. The types are "user", "client-id" and "ip". */
 export interface QuotaEntityPart {
   type: string;
-  /** Missing: all that have no quota of their own. */
+  /** Unset for the default, which applies to all entities without a quota of their own. */
   name?: string | undefined;
 }
 
 export interface DescribeClientQuotasRequest {
   filters: QuotaFilter[];
-  /** Only entities that have no other parts than those in the filters. */
+  /** Matches only entities that have no components other than those in the filters. */
   strict: boolean;
 }
 
-/** Entities with a part of this type. */
+/** Matches entities with a component of this type. */
 export interface QuotaFilter {
   type: string;
-  /** 0: with this name; 1: the default; 2: with any name, or the default. */
+  /** 0 matches this name, 1 matches the default, and 2 matches any name or the default. */
   match: number;
   name: string;
 }
@@ -42,7 +42,7 @@ export interface DescribeClientQuotasResponse {
 
 export interface ClientQuotas {
   entity: QuotaEntityPart[];
-  /** By Kafka's names, such as "producer_byte_rate". */
+  /** The keys are Kafka's names, such as "producer_byte_rate". */
   limits: { [key: string]: number };
 }
 

@@ -46,7 +46,10 @@ export interface JoinTransactionRequest {
   producerId: number;
   producerEpoch: number;
   topics: TransactionTopic[];
-  /** The client has registered the partitions itself, as in Kafka's first transaction protocol. Otherwise this call does. */
+  /**
+   * Set if the client has registered the partitions itself, as in Kafka's first transaction protocol. Otherwise this
+   * call registers them.
+   */
   isRegistered: boolean;
 }
 
@@ -69,23 +72,23 @@ export interface TransactionMarker {
   topic: string;
   topicId: string;
   partition: number;
-  /** The leader epoch in which the marker may be written. A copy that arrives in a later one is refused. */
+  /** The leader epoch in which the marker may be written. A duplicate that arrives in a later epoch is rejected. */
   leaderEpoch: number;
   producerId: number;
   producerEpoch: number;
   committed: boolean;
   /**
-   * The leader epoch of the coordinator, and the number that it has given to the end of this transaction. A copy that
-   * arrives after a later end is not written.
+   * The leader epoch of the coordinator, and the number that the coordinator assigned to the end of this transaction. A
+   * duplicate that arrives after the end of a later transaction is not written.
    */
   coordinatorEpoch: number;
   number: number;
-  /** The epoch is above that of the records. */
+  /** The marker's producer epoch is higher than the epoch of the records. */
   raisesEpoch: boolean;
 }
 
 export interface WriteTransactionMarkersResponse {
-  /** One for each marker of the request. */
+  /** One error code for each marker of the request. */
   errorCodes: number[];
 }
 
@@ -96,7 +99,7 @@ export interface ReplicaFetchRequest {
   brokerEpoch: number;
   wantData: boolean;
   maxWaitMs: number;
-  /** Maximum bytes of records in a response, and of one partition in it. */
+  /** Maximum bytes of records per response, and per partition in a response. */
   maxBytes: number;
   partitionMaxBytes: number;
   /** Partitions to remove from the session. Applied before `partitions`. */
@@ -119,11 +122,11 @@ export interface ReplicaPartitionFetch {
   /** All records below this offset are on the follower's disk (fdatasync); at most fetch_offset. */
   flushedOffset: number;
   /**
-   * Epoch of the follower's last batch; -1 if the log is empty. If the logs diverge, the leader returns where to
-   * truncate (KIP-595's rule).
+   * Epoch of the follower's last batch, or -1 if the log is empty. If the logs diverge, the leader returns the
+   * truncation point (KIP-595's rule).
    */
   lastFetchedEpoch: number;
-  /** A deletion of records is complete when no live replica has them any more (KIP-107). */
+  /** A deletion of records is complete when every live replica has removed them (KIP-107). */
   logStartOffset: number;
 }
 
@@ -151,8 +154,9 @@ export interface ReplicaPartitionFetched {
   /** Complete batches that directly continue the follower's log. */
   records: Uint8Array[];
   /**
-   * With `diverging` or OFFSET_OUT_OF_RANGE: the leader has something in place of the follower's records, namely batches
-   * of a later epoch from before its election, or records that it has committed itself. Otherwise it merely lacks them.
+   * Used with `diverging` or OFFSET_OUT_OF_RANGE. True if the leader has other data in place of the follower's records:
+   * batches of a later epoch from before its election, or records that it has committed itself. False if the leader
+   * only lacks the follower's records.
    */
   superseded: boolean;
   /**
@@ -1460,14 +1464,14 @@ export const ReplicationDefinition = {
   fullName: "naru.broker.v1.Replication",
   methods: {
     /**
-     * A follower's fetch stream; there is one for each pair of follower and leader broker. The stream is the session: the
-     * leader remembers the last state that the follower sent for each partition. So a request lists only partitions that
-     * are new or have advanced, and a response only those that have changed. A session ends with its stream; the next one
-     * starts empty.
+     * A follower's fetch stream. Each pair of follower and leader broker has one stream. The stream is the fetch session:
+     * the leader stores the last state that the follower sent for each partition. A request therefore lists only
+     * partitions that are new or have advanced, and a response lists only changed partitions. A session ends with its
+     * stream, and the next session starts empty.
      *
-     * A request with want_data gets one response, and only one such request may be pending. Other requests only update
-     * the session and get no response. A partition that is returned with an error or a divergence has left the session;
-     * the follower names it again when it wants to continue.
+     * A request with want_data receives one response, and only one such request may be pending. Other requests only
+     * update the session and receive no response. A partition that is returned with an error or a divergence has left the
+     * session, and the follower adds it again to continue.
      */
     fetch: {
       name: "Fetch",
@@ -1480,7 +1484,7 @@ export const ReplicationDefinition = {
   },
 } as const;
 
-/** Requests that only the controller can execute. Brokers forward those of their clients here. */
+/** Requests that only the controller can execute. Brokers forward such client requests to this service. */
 export type ControllerDefinition = typeof ControllerDefinition;
 export const ControllerDefinition = {
   name: "Controller",
@@ -1562,13 +1566,13 @@ export const ControllerDefinition = {
   },
 } as const;
 
-/** What every broker answers to the others. */
+/** Requests that every broker serves for the other brokers. */
 export type PeerDefinition = typeof PeerDefinition;
 export const PeerDefinition = {
   name: "Peer",
   fullName: "naru.broker.v1.Peer",
   methods: {
-    /** Answered when the broker decides by all changes up to `zxid`, or after `timeout_ms`. */
+    /** The broker responds when it has applied all changes up to `zxid`, or after `timeout_ms`. */
     awaitMetadata: {
       name: "AwaitMetadata",
       requestType: AwaitMetadataRequest as typeof AwaitMetadataRequest,
@@ -1577,7 +1581,7 @@ export const PeerDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A leader asks the coordinator of a transaction whether it may append the first records to some partitions. */
+    /** A leader asks the transaction coordinator whether it may append a transaction's first records to some partitions. */
     joinTransaction: {
       name: "JoinTransaction",
       requestType: JoinTransactionRequest as typeof JoinTransactionRequest,
@@ -1587,8 +1591,8 @@ export const PeerDefinition = {
       options: {},
     },
     /**
-     * The coordinator of some transactions ends them in the partitions that this broker leads. Answered when the markers
-     * are replicated.
+     * A transaction coordinator ends transactions in the partitions that this broker leads. The broker responds when the
+     * markers are replicated.
      */
     writeTransactionMarkers: {
       name: "WriteTransactionMarkers",

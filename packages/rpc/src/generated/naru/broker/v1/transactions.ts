@@ -31,7 +31,7 @@ export interface EndTransactionRequest {
 export interface EndTransactionResponse {
   errorCode: number;
   errorMessage: string;
-  /** What the producer is in its next transaction. */
+  /** The producer's id and epoch for its next transaction. */
   next: Producer | undefined;
 }
 
@@ -40,7 +40,10 @@ export interface CommitTransactionOffsetsRequest {
   producer:
     | Producer
     | undefined;
-  /** The member that has consumed the records: refused if the group has given its partitions to another one. */
+  /**
+   * Identifies the member that consumed the records. The commit is rejected if the group has reassigned the member's
+   * partitions.
+   */
   commit: OffsetCommitRequest | undefined;
 }
 
@@ -48,16 +51,16 @@ export interface CommitTransactionOffsetsRequest {
 export interface ListTransactionsRequest {
   states: string[];
   producerIds: number[];
-  /** Only transactions that are open for at least this time. */
+  /** Matches only transactions that have been open for at least this long. */
   durationMs: number;
-  /** Only transactional ids that match the whole pattern, in RE2's syntax. */
+  /** Matches only transactional ids that match the whole pattern, in RE2 syntax. */
   pattern: string;
 }
 
 export interface ListTransactionsResponse {
   errorCode: number;
   errorMessage: string;
-  /** States of the request that do not exist. */
+  /** The states in the request that do not exist. */
   unknownStates: string[];
   transactions: ListedTransaction[];
 }
@@ -105,14 +108,14 @@ export interface PartitionMarker {
     | undefined;
   /** False: the transaction is aborted. */
   committed: boolean;
-  /** At least that of the producer's last marker in this partition. */
+  /** Must be at least the coordinator epoch of the producer's last marker in this partition. */
   coordinatorEpoch: number;
-  /** The epoch is above that of the records. */
+  /** The marker's producer epoch is higher than the epoch of the records. */
   raisesEpoch: boolean;
 }
 
 export interface WriteMarkersResponse {
-  /** One for each marker of the request. */
+  /** One result for each marker of the request. */
   results: MarkerResult[];
 }
 
@@ -1116,8 +1119,8 @@ export const TransactionsDefinition = {
   fullName: "naru.broker.v1.Transactions",
   methods: {
     /**
-     * Commits or aborts. Answered when the decision is replicated; consumers see the result moments later. A repeated
-     * request gets the same answer.
+     * Commits or aborts a transaction. The coordinator responds when the decision is replicated, and consumers see the
+     * result shortly afterwards. A retried request receives the same response.
      */
     endTransaction: {
       name: "EndTransaction",
@@ -1127,7 +1130,7 @@ export const TransactionsDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Commits offsets of a group that take effect together with the transaction. For the coordinator of the group. */
+    /** Commits offsets of a group as part of the transaction. Must be sent to the group coordinator. */
     commitTransactionOffsets: {
       name: "CommitTransactionOffsets",
       requestType: CommitTransactionOffsetsRequest as typeof CommitTransactionOffsetsRequest,
@@ -1153,8 +1156,8 @@ export const TransactionsDefinition = {
       options: {},
     },
     /**
-     * Ends transactions that no coordinator knows, in partitions that this broker leads. Answered when the markers are
-     * replicated. Of any other transaction it would end only a part.
+     * Ends hanging transactions, which no coordinator knows, in partitions that this broker leads. The broker responds
+     * when the markers are replicated. Any other transaction would be ended only partially.
      */
     writeMarkers: {
       name: "WriteMarkers",

@@ -66,14 +66,17 @@ export interface Connect {
   /** The password from Connected; required to resume a session. */
   password: Uint8Array;
   timeoutMs: number;
-  /** The largest zxid that this client has seen. A node that is behind it refuses the session (ZooKeeper's rule, Z9). */
+  /**
+   * The largest zxid that this client has seen. A node that has not reached it rejects the session (ZooKeeper's rule,
+   * Z9).
+   */
   lastZxid: number;
   /**
-   * The term from the last Connected. With last_zxid it tells a coordinator without a leader whether its log contains
-   * everything that this client has seen.
+   * The term from the last Connected. With last_zxid, it allows a coordinator without a leader to determine whether its
+   * log contains every change that this client has seen.
    */
   lastTerm: number;
-  /** A leader that this client cannot reach. A follower of that leader relays the stream instead of refusing it. */
+  /** A leader that this client cannot reach. A follower of that leader relays the stream instead of rejecting it. */
   unreachableLeaderId: number;
   /** Only for Quorum.Relay: the subject of the client's certificate, whose permissions the leader applies. */
   relayedSubject?: string | undefined;
@@ -103,7 +106,7 @@ export interface Create {
   data: Uint8Array;
   /** The znode is deleted when the session ends. */
   ephemeral: boolean;
-  /** Appends a counter of the parent with ten digits to the name. */
+  /** Appends the parent's ten-digit sequence number to the name. */
   sequential: boolean;
 }
 
@@ -193,7 +196,7 @@ export interface Connected {
   zxid: number;
   term: number;
   leaderId: number;
-  /** Set if the stream is relayed: where the leader serves clients directly. */
+  /** Set if the stream is relayed: the address at which the leader serves clients directly. */
   leaderAddress: string;
 }
 
@@ -345,7 +348,10 @@ export interface StatusResponse {
    * consensus).
    */
   isChanging: boolean;
-  /** No leader has confirmed this node's log since the node started. An election that depends on it needs one more vote. */
+  /**
+   * No leader has confirmed this node's log since the node started. An election that depends on this node needs one
+   * more vote.
+   */
   isUnconfirmed: boolean;
 }
 
@@ -3173,10 +3179,10 @@ export const CoordinatorDefinition = {
   fullName: "naru.coordinator.v1.Coordinator",
   methods: {
     /**
-     * A session. The first message (Connect) opens or resumes it, any message keeps it alive, and it ends with Close or
-     * by expiry. Only the leader serves sessions; other nodes return Refused with the leader that they know, or relay the
-     * stream to it if Connect asks for that. Requests may be pipelined. Results arrive in the order of the requests, and
-     * the event of a watch arrives before any result that already reflects its change.
+     * A session. The first message (Connect) opens or resumes the session, and every message keeps it alive. It ends with
+     * Close or when it expires. Only the leader serves sessions. Other nodes return Refused with the leader that they
+     * know, or relay the stream to the leader if Connect requests that. Requests may be pipelined. Results arrive in the
+     * order of the requests, and a watch event arrives before any result that already reflects its change.
      */
     session: {
       name: "Session",
@@ -3186,7 +3192,7 @@ export const CoordinatorDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Returns the identity and state of this node. Every node answers. */
+    /** Returns the identity and state of this node. Every node serves this call. */
     status: {
       name: "Status",
       requestType: StatusRequest as typeof StatusRequest,

@@ -89,7 +89,7 @@ export namespace RaftMessage_Kind {
 
 /** Whether the sender is known to hold every vote and entry that it has acknowledged. */
 export const RaftMessage_Standing = {
-  /** STANDING_UNSPECIFIED - A sender of an earlier release. It counts as confirmed. */
+  /** STANDING_UNSPECIFIED - The sender runs an earlier release, and counts as confirmed. */
   STANDING_UNSPECIFIED: 0,
   STANDING_CONFIRMED: 1,
   /** STANDING_UNCONFIRMED - No leader has verified the sender's log since it started. */

@@ -181,8 +181,8 @@ export const CallsDefinition = {
   fullName: "naru.rpc.v1.Calls",
   methods: {
     /**
-     * Each request is a call of a unary method. Answers come in any order. What a call does and returns is the same as on a
-     * stream of its own; it only costs less.
+     * Each request is a call of a unary method. Responses arrive in any order. A call has the same effect and result as
+     * on a stream of its own, at a lower cost.
      */
     share: {
       name: "Share",
