@@ -163,7 +163,7 @@ export class SharedListener {
     if (!this.#count(remote)) return undefined;
     const end = (error: NetworkError | undefined): void => {
       quota.closed(remote.host, this.#options);
-      if (error !== undefined) this.#refuse({ remote }, `TLS handshake failed: ${tlsCauseOf(error.cause ?? error)}`);
+      if (error !== undefined) this.#reject({ remote }, `TLS handshake failed: ${tlsCauseOf(error.cause ?? error)}`);
     };
     const arrival = this.#arrived(remote.host);
     if (arrival.waitMs === 0) return end;
@@ -180,7 +180,7 @@ export class SharedListener {
     const { quota, timers } = this.#options;
     const shortage = quota.shortageAt(this.#options);
     if (shortage !== undefined) {
-      const onRefused = (): void => this.#refuseForShortage(connection, shortage);
+      const onRefused = (): void => this.#rejectForShortage(connection, shortage);
       const provisional = new ProvisionalConnection(connection, shortage, timers, onRefused);
       this.#provisionals.set(connection, provisional);
       quota.addProvisional(provisional);
@@ -201,7 +201,7 @@ export class SharedListener {
     const shortage = servesBrokers ? undefined : quota.shortageAt(this.#options);
     if (shortage === undefined) return true;
     quota.closed(remote.host, this.#options);
-    this.#refuseForShortage({ remote }, shortage);
+    this.#rejectForShortage({ remote }, shortage);
     return false;
   }
 
@@ -214,12 +214,12 @@ export class SharedListener {
     const [connection, stopCounting] = oldest;
     this.#silent.delete(connection);
     stopCounting();
-    this.#refuseForShortage(connection, `sent nothing, and ${shortage}`);
+    this.#rejectForShortage(connection, `sent nothing, and ${shortage}`);
     connection.destroy();
   }
 
-  #refuseForShortage(connection: Pick<Connection, 'remote'>, reason: string): void {
-    this.#options.quota.refusedForShortage();
+  #rejectForShortage(connection: Pick<Connection, 'remote'>, reason: string): void {
+    this.#options.quota.rejectedForShortage();
     this.#warn(connection, reason);
   }
 
@@ -261,7 +261,7 @@ export class SharedListener {
     const principal = tls === undefined ? anonymous : tls.principalOf(connection.peer);
     if (principal === undefined) {
       quota.closed(connection.remote.host, this.#options);
-      this.#refuse(connection, `no rule in ssl.principal.mapping.rules matches '${connection.peer?.subject}'`);
+      this.#reject(connection, `no rule in ssl.principal.mapping.rules matches '${connection.peer?.subject}'`);
       connection.destroy();
       return;
     }
@@ -306,7 +306,7 @@ export class SharedListener {
   }
 
   #rejectTls(connection: Connection, onClose: () => void): void {
-    this.#refuse(connection, 'a TLS handshake on a port without TLS');
+    this.#reject(connection, 'a TLS handshake on a port without TLS');
     const deadline = this.#options.timers.after(lingerMs, () => connection.destroy());
     const closed = (): void => {
       deadline.cancel();
@@ -328,7 +328,7 @@ export class SharedListener {
       return;
     }
     const closesExpired = protocol === 'grpc';
-    const onRefused = (reason: string): void => this.#refuse(connection, reason);
+    const onRefused = (reason: string): void => this.#reject(connection, reason);
     const stop = requireAuthentication(connection, session, {
       rules,
       clock,
@@ -345,7 +345,7 @@ export class SharedListener {
   }
 
   /** Logs and audits a client that failed to authenticate. */
-  #refuse(connection: Pick<Connection, 'remote'>, reason: string): void {
+  #reject(connection: Pick<Connection, 'remote'>, reason: string): void {
     const { audit, name: listener } = this.#options;
     audit?.connectionRefused({ host: connection.remote.host, listener, reason });
     this.#warn(connection, reason);

@@ -280,7 +280,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#receivedMs ??= this.#lastActiveMs;
     const { min, max } = api.versions;
     if (start.apiVersion >= min && start.apiVersion <= max) this.#serve(api, start, reader, frame.length);
-    else if (start.apiKey === apiVersionsKey) this.#refuseApiVersions(api, start);
+    else if (start.apiKey === apiVersionsKey) this.#rejectApiVersions(api, start);
     else throw new ProtocolError('unsupported', `${api.api.name} version ${start.apiVersion} is not served`);
   }
 
@@ -351,7 +351,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   }
 
   /** Responds with version 0, which every client can read. The connection stays open. */
-  #refuseApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
+  #rejectApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
     const slot = this.#admit(api, 0, correlationId, 0);
     const response = unsupportedApiVersions(this.#options.registry.values());
     this.#complete(slot, { kind: 'response', response: response as never });

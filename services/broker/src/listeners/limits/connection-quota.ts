@@ -84,7 +84,7 @@ export class ConnectionQuota {
   }
 
   /** Called when a connection is rejected for the reason that `shortageAt` returned. */
-  refusedForShortage(): void {
+  rejectedForShortage(): void {
     this.#descriptors?.noteRefusal();
   }
 

@@ -16,14 +16,14 @@ export class ProvisionalConnection {
   /** Whether the connection has been accepted, rejected or closed. */
   isOver = false;
   readonly #reason: string;
-  readonly #refuse: () => void;
+  readonly #reject: () => void;
   readonly #deadline: Timer;
   #hasPassed = false;
 
   /** `onRefused` is called when the connection is closed for `reason`. */
   constructor(connection: Connection, reason: string, timers: Timers, onRefused: () => void) {
     this.#reason = reason;
-    this.#refuse = () => {
+    this.#reject = () => {
       onRefused();
       connection.destroy();
     };
@@ -33,7 +33,7 @@ export class ProvisionalConnection {
   /** Closes the connection. */
   fail(): void {
     this.end();
-    this.#refuse();
+    this.#reject();
   }
 
   /** Called when the connection has closed. */

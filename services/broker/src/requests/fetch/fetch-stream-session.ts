@@ -201,7 +201,7 @@ export class FetchStreamSession implements Expiring {
       const isEarly = outcome !== 'fenced-leader-epoch' && outcome !== 'storage-failed';
       const mayWait = isEarly && waitedFor === undefined;
       if (mayWait && replicas.leadership.isDue(requested.topic, requested.partition)) this.#expect(requested);
-      else this.#refuse(requested, outcome as Exclude<typeof outcome, 'leader' | 'partition'>);
+      else this.#reject(requested, outcome as Exclude<typeof outcome, 'leader' | 'partition'>);
       return;
     }
     const { partition } = found;
@@ -246,7 +246,7 @@ export class FetchStreamSession implements Expiring {
   #confirm(requested: broker.PartitionFetch, partition: Partition): void {
     this.#waiting.awaitConfirmation(requested, partition, (isLeader) => {
       if (isLeader) this.#add(requested, 'confirmation');
-      else this.#refuse(requested, 'not-leader');
+      else this.#reject(requested, 'not-leader');
       this.#options.turnEnd.schedule(this.#respondIfDue);
     });
   }
@@ -280,7 +280,7 @@ export class FetchStreamSession implements Expiring {
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
   }
 
-  #refuse(requested: broker.PartitionFetch, outcome: Outcome): void {
+  #reject(requested: broker.PartitionFetch, outcome: Outcome): void {
     const hint = this.#options.replicas.leaderOf(requested.topic, requested.partition);
     this.#failed.push({ ...emptyResult(requested, undefined), errorCode: codeOf[outcome], ...hint });
   }
@@ -322,7 +322,7 @@ export class FetchStreamSession implements Expiring {
   #leaderLost(entry: StreamPartition): void {
     this.#remove(entry);
     const check = entry.partition.checkLeader(entry.requested.currentLeaderEpoch);
-    this.#refuse(entry.requested, check === 'leader' ? 'not-leader' : check);
+    this.#reject(entry.requested, check === 'leader' ? 'not-leader' : check);
   }
 
   #responseBytesMax(want: broker.FetchRequest): number {
@@ -459,7 +459,7 @@ export class FetchStreamSession implements Expiring {
     }
     this.#unreported.clear();
     // A response in Kafka's protocol must contain all requested partitions.
-    for (const requested of this.#waiting.removeAll()) this.#refuse(requested, 'not-leader');
+    for (const requested of this.#waiting.removeAll()) this.#reject(requested, 'not-leader');
     results.push(...this.#failed);
     this.#failed = [];
     this.#options.send(results, bytes);

@@ -13,8 +13,8 @@ export const heartbeatRule: Rule<groups.HeartbeatRequest, groups.HeartbeatRespon
 );
 
 /**
- * Heartbeat: extends the member's session and reports whether the group is rebalancing. The response may be delayed until
- * a rebalance starts.
+ * Heartbeat: extends the member's session and reports whether the group is rebalancing. The response may be delayed
+ * until a rebalance starts.
  */
 export async function heartbeat(
   deps: GroupDependencies,

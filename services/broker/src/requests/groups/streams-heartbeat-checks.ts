@@ -51,7 +51,7 @@ function fieldProblem(heartbeat: StreamsHeartbeat): string | undefined {
   if (topology === undefined || rebalanceTimeoutMs === undefined || !processId) {
     return 'A member must join with a topology, a process id and a rebalance timeout.';
   }
-  return owned?.size === 0 ? undefined : 'A member must join with empty task lists.';
+  return owned?.size === 0 ? undefined : 'A member must join with empty lists of tasks.';
 }
 
 function nameProblem(topology: Topology): string | undefined {
