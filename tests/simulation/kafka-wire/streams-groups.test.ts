@@ -208,7 +208,7 @@ test('wrong heartbeats are refused with a reason and change nothing', async () =
   await twoMembers();
   const before = await described();
   const wrong: readonly (readonly [Request, keyof typeof errorCodes, RegExp])[] = [
-    [{ topology: null }, 'INVALID_REQUEST', /joins with a topology/],
+    [{ topology: null }, 'INVALID_REQUEST', /must join with a topology/],
     [{ instanceId: 'i' }, 'INVALID_REQUEST', /static/],
     [{ standbyTasks: null }, 'INVALID_REQUEST', /all three/],
     [owning('active:0/0'), 'INVALID_REQUEST', /empty lists/],
