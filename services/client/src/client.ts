@@ -18,7 +18,7 @@ import { deadLetterWriter } from './consumer/dead-letter.ts';
 import {
   type DeserializationErrorHandler,
   type DeserializationPolicy,
-  PolicedDeserializers,
+  GuardedDeserializers,
 } from './consumer/deserialization.ts';
 import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
 import type { DeadLetterWriter } from './consumer/record-runner.ts';
@@ -141,7 +141,7 @@ export class Client {
       key: having('deserialize', key) ?? serdeOf<K>('key.deserializer', config['key.deserializer']),
       value: having('deserialize', value) ?? serdeOf<V>('value.deserializer', config['value.deserializer']),
     };
-    const deserializers = new PolicedDeserializers(parts, onDeserializationError, {
+    const deserializers = new GuardedDeserializers(parts, onDeserializationError, {
       logger: this.#logger,
       clientId: config['client.id'],
       groupId: config['group.id'],

@@ -38,7 +38,7 @@ describe('configuration', () => {
     expect(isOn({ enableIdempotence: undefined, acks: '1' })).toBe(false);
   });
 
-  test('a codec that this version of Node.js does not have is refused immediately, with a solution', () => {
+  test('a codec that this version of Node.js does not have is rejected immediately, with a solution', () => {
     const { zstdCompressSync } = zlib;
     try {
       Object.assign(zlib, { zstdCompressSync: undefined });
@@ -54,7 +54,7 @@ describe('configuration', () => {
     expect([config['request.timeout.ms'], config['client.id']]).toEqual([2, 'c']);
   });
 
-  test('a producer setting is refused for a consumer', () => {
+  test('a producer setting is rejected for a consumer', () => {
     expect(() => parseConsumerConfig({}, { lingerMs: 5 } as never)).toThrow(ConfigError);
   });
 });
@@ -69,14 +69,14 @@ describe('auto.offset.reset', () => {
   });
 
   test.each(['by_duration:', 'by_duration:P', 'by_duration:PT', 'by_duration:1h', 'Latest', ''])(
-    '%j is refused',
+    '%j is rejected',
     (text) => {
       expect(() => parseResetPolicy(text)).toThrow(/auto\.offset\.reset/);
     },
   );
 });
 
-test('with group.protocol=consumer, settings that the coordinator determines are refused (KIP-848)', () => {
+test('with group.protocol=consumer, settings that the coordinator determines are rejected (KIP-848)', () => {
   const parse = (input: object) => parseConsumerConfig({}, { groupId: 'g', ...input });
   expect(parse({ groupProtocol: 'consumer', groupRemoteAssignor: 'range' })).toMatchObject({
     'group.protocol': 'consumer',

@@ -24,29 +24,32 @@ import { supportedSettings, withoutTransactions } from './unsupported-settings.t
 
 /** Settings of every client. Names, defaults and meaning are those of Kafka 4.x. */
 const commonSettings = {
-  'bootstrap.servers': { type: 'list', doc: 'host:port of one or more brokers, tried in this order until one answers' },
+  'bootstrap.servers': {
+    type: 'list',
+    doc: 'host:port of one or more brokers, tried in this order until one responds',
+  },
   protocol: {
     type: 'string',
     default: 'auto',
     oneOf: ['auto', 'naru', 'kafka'],
-    doc: "naru: gRPC; kafka: Kafka's protocol, as Apache Kafka needs it; auto: gRPC unless the broker speaks only Kafka's",
+    doc: "naru: gRPC; kafka: Kafka's protocol, which Apache Kafka requires; auto: gRPC unless the broker speaks only Kafka's",
   },
   'client.id': { type: 'string', default: 'naru', doc: 'Name of the application, in logs and for quotas' },
-  'request.timeout.ms': { type: 'int', default: 30_000, min: 1, doc: 'Time limit for the answer to one request' },
+  'request.timeout.ms': { type: 'int', default: 30_000, min: 1, doc: 'Time limit for the response to a request' },
   'default.api.timeout.ms': { type: 'int', default: 60_000, min: 1, doc: 'Time limit for a call, retries included' },
-  'retry.backoff.ms': { type: 'long', default: 100, min: 0, doc: 'Pause before the first retry; doubles each time' },
-  'retry.backoff.max.ms': { type: 'long', default: 1_000, min: 0, doc: 'Longest pause before a retry' },
+  'retry.backoff.ms': { type: 'long', default: 100, min: 0, doc: 'Backoff before the first retry; doubles each time' },
+  'retry.backoff.max.ms': { type: 'long', default: 1_000, min: 0, doc: 'Maximum backoff before a retry' },
   'reconnect.backoff.ms': {
     type: 'long',
     default: 50,
     min: 0,
-    doc: 'Pause before the first reconnection attempt; doubles each time',
+    doc: 'Backoff before the first reconnection attempt; doubles each time',
   },
   'reconnect.backoff.max.ms': {
     type: 'long',
     default: 1_000,
     min: 0,
-    doc: 'Longest pause before a reconnection attempt',
+    doc: 'Maximum backoff before a reconnection attempt',
   },
   'socket.connection.setup.timeout.ms': {
     type: 'long',
@@ -60,21 +63,21 @@ const commonSettings = {
     oneOf: ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'],
     anyCase: true,
     default: 'PLAINTEXT',
-    doc: 'SSL: connections to brokers are encrypted; SASL_PLAINTEXT, SASL_SSL: the client logs in',
+    doc: 'SSL: connections to brokers are encrypted; SASL_PLAINTEXT, SASL_SSL: the client authenticates with SASL',
   },
   ...sslSettings,
   'sasl.mechanism': {
     type: 'string',
     oneOf: saslMechanisms,
     anyCase: true,
-    doc: 'How the client logs in, with security.protocol=SASL_SSL or SASL_PLAINTEXT',
+    doc: 'SASL mechanism with which the client authenticates, with security.protocol=SASL_SSL or SASL_PLAINTEXT',
   },
   'sasl.username': { type: 'string', doc: 'Name of the user, instead of sasl.jaas.config' },
   'sasl.password': { type: 'string', isSecret: true, doc: 'Password of the user, instead of sasl.jaas.config' },
   'sasl.jaas.config': {
     type: 'string',
     isSecret: true,
-    doc: 'User and password as Java writes them: `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="…";`',
+    doc: 'User name and password in the JAAS format of Java clients: `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="…";`',
   },
   ...oauthBearerSettings,
 } as const satisfies Settings;
@@ -93,18 +96,18 @@ const producerSettings = {
   'enable.idempotence': {
     type: 'boolean',
     default: true,
-    doc: 'Retries cause no duplicates and keep the order; needs acks=all, retries and at most 5 requests in flight',
+    doc: 'Ensures that retries write no duplicates and preserve order; requires acks=all, retries and at most 5 requests in flight',
   },
   'transactional.id': {
     type: 'string',
     default: '',
-    doc: 'Lets the producer write in transactions; another producer with the same id ends those of this one',
+    doc: 'Enables transactions; a new producer with the same id fences this producer',
   },
   'transaction.timeout.ms': {
     type: 'int',
     default: 60_000,
     min: 1,
-    doc: 'The brokers abort a transaction that is open for longer; at most their transaction.max.timeout.ms',
+    doc: 'Time after which the brokers abort an open transaction; must not exceed their transaction.max.timeout.ms',
   },
   'batch.size': {
     type: 'int',
@@ -129,7 +132,7 @@ const producerSettings = {
     type: 'int',
     default: 1_048_576,
     min: 1,
-    doc: 'Largest request in bytes, and so the largest record',
+    doc: 'Maximum size of a request in bytes, which also limits the size of a record',
   },
   'compression.type': {
     type: 'string',
@@ -155,7 +158,7 @@ const producerSettings = {
     type: 'int',
     default: 5,
     min: 1,
-    doc: 'Open requests per broker; a partition is in only one of them at a time, which keeps its records in order',
+    doc: 'Maximum number of requests in flight per broker; a partition is in only one of them at a time, which keeps its records in order',
   },
   retries: {
     type: 'int',
@@ -187,15 +190,30 @@ const producerSettings = {
 
 const consumerSettings = {
   ...commonSettings,
-  'fetch.min.bytes': { type: 'int', default: 1, min: 0, doc: 'A fetch is answered when this many bytes are available' },
-  'fetch.max.wait.ms': { type: 'int', default: 500, min: 0, doc: 'A fetch is answered after this time at the latest' },
+  'fetch.min.bytes': {
+    type: 'int',
+    default: 1,
+    min: 0,
+    doc: 'The broker responds to a fetch when this many bytes are available',
+  },
+  'fetch.max.wait.ms': {
+    type: 'int',
+    default: 500,
+    min: 0,
+    doc: 'Maximum time that the broker waits for fetch.min.bytes',
+  },
   'fetch.max.bytes': {
     type: 'int',
     default: 52_428_800,
     min: 1,
-    doc: 'Bytes of all partitions that are fetched ahead of the application',
+    doc: 'Maximum number of bytes that are prefetched across all partitions',
   },
-  'max.partition.fetch.bytes': { type: 'int', default: 1_048_576, min: 1, doc: 'Bytes of one partition in one answer' },
+  'max.partition.fetch.bytes': {
+    type: 'int',
+    default: 1_048_576,
+    min: 1,
+    doc: 'Maximum number of bytes per partition in a fetch response',
+  },
   'max.poll.records': { type: 'int', default: 500, min: 1, doc: 'Maximum number of records that one poll returns' },
   'auto.offset.reset': {
     type: 'string',

@@ -60,10 +60,10 @@ describe('failed calls', () => {
     expect(errorFromRpc(new RpcError('resource-exhausted', 'too many requests')).retriable).toBe(true);
   });
 
-  test('a broker of an earlier release: the message names the cause and the cure', () => {
+  test('a broker of an earlier release: the message names the cause and the fix', () => {
     const cause = new RpcError('unimplemented', 'no such method: /naru.broker.v1.Broker/AlterClientQuotas');
     expect(errorFromRpc(cause, { broker: 2 }).message).toBe(
-      'the broker does not know AlterClientQuotas: it has an earlier release; upgrade it first (broker 2)',
+      'the broker does not know AlterClientQuotas: it runs an earlier release; upgrade it first (broker 2)',
     );
   });
 

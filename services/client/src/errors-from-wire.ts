@@ -111,8 +111,8 @@ export function errorFromRpc(cause: unknown, context: errors.ErrorOptions = {}):
       return new (tooLarge.test(cause.message) ? errors.RecordTooLargeError : errors.BrokerBusyError)(message, options);
     }
     if (cause.code === 'unauthenticated') {
-      const cure = "set 'sasl', or 'security.protocol' with 'sasl.mechanism' and 'sasl.jaas.config'";
-      return new errors.AuthenticationError(`${message}: ${cure}`, options);
+      const fix = "set 'sasl', or 'security.protocol' with 'sasl.mechanism' and 'sasl.jaas.config'";
+      return new errors.AuthenticationError(`${message}: ${fix}`, options);
     }
     if (cause.code === 'unimplemented') return new errors.UnsupportedVersionError(unknownCall(cause, context), options);
   }
@@ -123,7 +123,7 @@ export function errorFromRpc(cause: unknown, context: errors.ErrorOptions = {}):
 function unknownCall({ message }: RpcError, context: errors.ErrorOptions): string {
   const name = /^no such method: .*\/(\w+)$/.exec(message)?.[1];
   if (name === undefined) return describe(message, context);
-  return describe(`the broker does not know ${name}: it has an earlier release; upgrade it first`, context);
+  return describe(`the broker does not know ${name}: it runs an earlier release; upgrade it first`, context);
 }
 
 /**

@@ -38,13 +38,13 @@ describe('settings', () => {
     expect(make).toThrow(`${name} takes settings`);
   });
 
-  test("a number in place of options, as in Java's calls, is refused", async () => {
+  test("a number in place of options, as in Java's calls, is rejected", async () => {
     const calls = [client.producer(), client.consumer(), client].map((one) => one.close(untyped(5_000)));
     for (const call of calls) await expect(call).rejects.toThrow('{ timeoutMs: 5_000 }');
     await expect(client.admin().listTopics(untyped(5_000))).rejects.toThrow('{ timeoutMs: 5_000 }');
   });
 
-  test('an invalid address is refused immediately', () => {
+  test('an invalid address is rejected immediately', () => {
     expect(() => new Client({ bootstrapServers: 'http://a:9092' })).toThrow('host:port');
   });
 
@@ -65,7 +65,7 @@ describe('settings', () => {
     expect(() => client.consumer(untyped({ groupId: 'g', [key]: true }))).toThrow(hint);
   });
 
-  test('an object without the methods of a serializer or deserializer is refused', () => {
+  test('an object without the methods of a serializer or deserializer is rejected', () => {
     expect(() => client.producer({ value: untyped(JSON) })).toThrow(ConfigError);
     expect(() => client.consumer({ key: untyped({ serialize: () => null }) })).toThrow("'deserialize'");
   });
@@ -146,18 +146,18 @@ describe('send', () => {
 });
 
 describe('reading', () => {
-  test('a single topic in place of a list is refused', () => {
+  test('a single topic in place of a list is rejected', () => {
     const consumer = client.consumer({ groupId: 'g' });
     expect(() => consumer.subscribe(untyped('topic'))).toThrow("a list: ['topic']");
     expect(() => consumer.subscribe(untyped({ topics: ['t'], fromBeginning: true }))).toThrow(IllegalStateError);
     expect(() => consumer.subscribe(untyped([{ topic: 't' }]))).toThrow(IllegalStateError);
   });
 
-  test('an invalid topic name is refused', () => {
+  test('an invalid topic name is rejected', () => {
     expect(() => client.consumer({ groupId: 'g' }).subscribe(['fine', 'a b'])).toThrow(InvalidTopicError);
   });
 
-  test('invalid partitions are refused', () => {
+  test('invalid partitions are rejected', () => {
     expect(() => client.consumer().assign(untyped('t'))).toThrow(IllegalStateError);
     expect(() => client.consumer().assign(untyped([{ topic: 't', partitions: [0] }]))).toThrow(IllegalStateError);
   });
@@ -205,7 +205,7 @@ describe('reading', () => {
     expect(await cluster.run(consumer.position({ topic: 't', partition: 0 }))).toBe(3n);
   });
 
-  test('offsetsForTimes refuses a Date', async () => {
+  test('offsetsForTimes rejects a Date', async () => {
     const query = { topic: 't', partition: 0, timestamp: untyped(new Date(7)) };
     await expect(client.consumer().offsetsForTimes([query])).rejects.toThrow('is not a time in milliseconds');
   });
@@ -235,13 +235,13 @@ test('errors can be written as JSON, with their messages and fields', () => {
 });
 
 describe('administration', () => {
-  test('listOffsets refuses a Date', async () => {
+  test('listOffsets rejects a Date', async () => {
     const spec = untyped({ timestamp: new Date(7) });
     const listed = client.admin().listOffsets([{ topic: 't', partition: 0, spec }]);
     await expect(cluster.run(listed)).rejects.toThrow('{"timestamp":"1970-01-01T00:00:00.007Z"} is not an offset');
   });
 
-  test('listOffsets refuses an unknown offset specification', async () => {
+  test('listOffsets rejects an unknown offset specification', async () => {
     const listed = client.admin().listOffsets([{ topic: 't', partition: 0, spec: untyped('lates') }]);
     await expect(cluster.run(listed)).rejects.toThrow("'latest', 'earliest', 'max-timestamp' or { timestamp }");
   });
@@ -251,7 +251,7 @@ describe('administration', () => {
     expect(topic).toMatchObject({ error: { message: 'topic missing does not exist' } });
   });
 
-  test.each([[-1], [1.5], ['x']])('alterGroupOffsets refuses %s as an offset', async (offset) => {
+  test.each([[-1], [1.5], ['x']])('alterGroupOffsets rejects %s as an offset', async (offset) => {
     const altered = client.admin().alterGroupOffsets('g', [{ topic: 't', partition: 0, offset: untyped(offset) }]);
     await expect(cluster.run(altered)).rejects.toThrow(`${offset} is not an offset`);
   });

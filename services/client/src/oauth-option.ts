@@ -9,7 +9,7 @@ type Token = string | { readonly value: string };
 export const oauthBearerSettings = {
   'sasl.oauthbearer.token.endpoint.url': {
     type: 'string',
-    doc: 'With OAUTHBEARER: where the client gets its tokens (client credentials grant), or a file with a token as file:///path',
+    doc: 'With OAUTHBEARER: the token endpoint (client credentials grant), or a file that contains a token, as file:///path',
   },
   'sasl.oauthbearer.client.credentials.client.id': {
     type: 'string',
@@ -22,12 +22,12 @@ export const oauthBearerSettings = {
   },
   'sasl.oauthbearer.scope': {
     type: 'string',
-    doc: 'Scope that the client asks for, instead of scope in sasl.jaas.config',
+    doc: 'Scope that the client requests, instead of scope in sasl.jaas.config',
   },
   'sasl.oauthbearer.header.urlencode': {
     type: 'boolean',
     default: false,
-    doc: 'Whether id and secret are URL-encoded, as RFC 6749 wants it and some issuers do not',
+    doc: 'Whether the client id and secret are URL-encoded; RFC 6749 requires this, but some issuers do not support it',
   },
 } as const satisfies Settings;
 
@@ -71,7 +71,7 @@ function originOf(values: OauthBearerSettings): TokenOrigin {
   if (provider !== undefined) return { kind: 'provider', provider };
   if (!text) {
     const other = "or, in a program, sasl: { mechanism: 'oauthbearer', oauthBearerProvider: async () => token }";
-    throw new ConfigError(urlKey, `to log in with OAUTHBEARER, set '${urlKey}', ${other}`);
+    throw new ConfigError(urlKey, `to authenticate with OAUTHBEARER, set '${urlKey}', ${other}`);
   }
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === 'file:') return { kind: 'file', path: decodeURIComponent(url.pathname) };

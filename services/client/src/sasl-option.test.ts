@@ -25,13 +25,13 @@ test.each<[CommonConfigInput, string, string]>([
     'SASL_PLAINTEXT',
     'SCRAM-SHA-256',
   ],
-])('%j logs in with %s', (input, protocol, mechanism) => {
+])('%j authenticates with %s', (input, protocol, mechanism) => {
   const config = parseCommonConfig(input);
   expect(config['security.protocol']).toBe(protocol);
   expect(credentialsOf(config)).toEqual({ mechanism, ...alice });
 });
 
-test('a client without a login has no credentials, whatever else its file says', () => {
+test('a client without SASL has no credentials, whatever else its file says', () => {
   expect(credentialsOf(parseCommonConfig({ 'security.protocol': 'SSL', 'sasl.mechanism': 'PLAIN' }))).toBeUndefined();
 });
 
@@ -44,14 +44,14 @@ test.each([
     { securityProtocol: 'SASL_SSL', saslMechanism: 'PLAIN', saslJaasConfig: jaas('scram.ScramLoginModule') },
     'PlainLoginModule required',
   ],
-])('%j is refused with the form to write', (input, message) => {
+])('%j is rejected with the correct form', (input, message) => {
   expect(() => parseCommonConfig(input as never)).toThrow(ConfigError);
   expect(() => parseCommonConfig(input as never)).toThrow(message);
   expect(() => parseCommonConfig(input as never)).not.toThrow('secret');
 });
 
 describe('OAUTHBEARER', () => {
-  const login = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' };
+  const oauth = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' };
   const url = { 'sasl.oauthbearer.token.endpoint.url': 'https://issuer.example/token' };
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
   const originOf = (input: CommonConfigInput) => {
@@ -72,22 +72,22 @@ describe('OAUTHBEARER', () => {
       'sasl.oauthbearer.scope': 'logs',
     };
     const expected = { kind: 'server', clientId: 'orders', clientSecret: 'secret', scope: 'logs' };
-    expect(originOf({ ...login, ...url, ...secret })).toMatchObject({ ...expected, tls: {} });
+    expect(originOf({ ...oauth, ...url, ...secret })).toMatchObject({ ...expected, tls: {} });
     const options = 'clientId="orders" clientSecret="secret" scope="logs" ssl.truststore.location="/ca.pem"';
-    const older = { ...login, ...url, 'sasl.jaas.config': `${module} required ${options};` };
+    const older = { ...oauth, ...url, 'sasl.jaas.config': `${module} required ${options};` };
     expect(originOf(older)).toMatchObject({ ...expected, tls: { 'ssl.truststore.location': '/ca.pem' } });
     const file = { 'sasl.oauthbearer.token.endpoint.url': 'file:///run/my%20token' };
-    expect(originOf({ ...login, ...file })).toEqual({ kind: 'file', path: '/run/my token' });
+    expect(originOf({ ...oauth, ...file })).toEqual({ kind: 'file', path: '/run/my token' });
   });
 
   test.each<[object, string]>([
-    [login, "set 'sasl.oauthbearer.token.endpoint.url', or, in a program"],
-    [{ ...login, ...url }, "needs 'sasl.oauthbearer.client.credentials.client.id'"],
-    [{ ...login, 'sasl.oauthbearer.token.endpoint.url': '/run/token' }, 'write https://… or file:///path'],
-    [{ ...login, ...url, 'sasl.jaas.config': jaas('plain.PlainLoginModule') }, 'OAuthBearerLoginModule required'],
+    [oauth, "set 'sasl.oauthbearer.token.endpoint.url', or, in a program"],
+    [{ ...oauth, ...url }, "needs 'sasl.oauthbearer.client.credentials.client.id'"],
+    [{ ...oauth, 'sasl.oauthbearer.token.endpoint.url': '/run/token' }, 'write https://… or file:///path'],
+    [{ ...oauth, ...url, 'sasl.jaas.config': jaas('plain.PlainLoginModule') }, 'OAuthBearerLoginModule required'],
     [{ sasl: { mechanism: 'oauthbearer', ...alice } }, 'oauthBearerProvider: async () => token'],
-    [{ sasl: { mechanism: 'plain', ...alice, oauthBearerProvider: () => '' } }, 'to log in with a token'],
-  ])('%j is refused with what to write', (input, message) => {
+    [{ sasl: { mechanism: 'plain', ...alice, oauthBearerProvider: () => '' } }, 'to authenticate with a token'],
+  ])('%j is rejected with the correct form', (input, message) => {
     expect(() => parseCommonConfig(input)).toThrow(ConfigError);
     expect(() => parseCommonConfig(input)).toThrow(message);
   });

@@ -44,7 +44,7 @@ export function settingsOfSaslOption({ sasl, ...settings }: Input): Input {
   const { mechanism, username, password, oauthBearerProvider } = sasl as Record<(typeof optionNames)[number], unknown>;
   const isToken = isTokenMechanism(mechanism);
   if (isToken ? typeof oauthBearerProvider !== 'function' || username || password : oauthBearerProvider !== undefined)
-    throw new ConfigError('sasl', `to log in with a token, 'sasl' must be ${tokenForm}`);
+    throw new ConfigError('sasl', `to authenticate with a token, 'sasl' must be ${tokenForm}`);
   if (typeof mechanism !== 'string' || (!isToken && (typeof username !== 'string' || typeof password !== 'string')))
     throw new ConfigError('sasl', wanted);
   const named = Object.fromEntries(Object.entries(settings).map(([key, value]) => [camelCase(key), value]));
@@ -94,7 +94,7 @@ export function credentialsOf(values: SaslValues): Credentials | undefined {
   const mechanism = saslMechanisms.find((name) => name === values['sasl.mechanism']);
   if (mechanism === undefined) {
     const names = saslMechanisms.join(', ');
-    throw new ConfigError('sasl.mechanism', `to log in, set 'sasl.mechanism' to one of ${names}`);
+    throw new ConfigError('sasl.mechanism', `to authenticate, set 'sasl.mechanism' to one of ${names}`);
   }
   if (mechanism === 'OAUTHBEARER') return tokenCredentialsOf(values);
   const [username, password] = [values['sasl.username'], values['sasl.password']];

@@ -59,7 +59,7 @@ describe('a problem is logged within two seconds and again while it lasts, and h
       expect(text).toMatch(/^no broker could be reached: b1:9092 \(connection refused\), b2:9092/);
   });
 
-  test('a request for metadata that is under way is no problem', async () => {
+  test('a request for metadata that is in flight is not reported as a problem', async () => {
     const producer = client.producer();
     let isSent = false;
     producer.send({ topic: 't', value: 'v' }, () => {
@@ -101,7 +101,7 @@ describe('a problem is logged within two seconds and again while it lasts, and h
     expect(await saidWithin(2)).toEqual(['no topic matches /^x/; the group waits for one']);
   });
 
-  test('a broker keeps refusing records, and the timeout names its last error', async () => {
+  test('a broker keeps rejecting records, and the timeout names its last error', async () => {
     cluster.onProduce = () => ({ kind: 'refuse', code: errorCodes.KAFKA_STORAGE_ERROR });
     const producer = client.producer({ deliveryTimeoutMs: 40_000 });
     const sent = producer.send({ topic: 't', value: 'v' }).catch((error: Error) => error);
@@ -112,10 +112,10 @@ describe('a problem is logged within two seconds and again while it lasts, and h
     expect((error as Error).message).toMatch(/delivery\.timeout\.ms.*the last error: The log directory failed/);
   });
 
-  test('a broker does not answer', async () => {
+  test('a broker does not respond', async () => {
     cluster.onProduce = () => ({ kind: 'silence', append: false });
     client.producer().send({ topic: 't', value: 'v' }, ignore);
-    expect(await saidWithin(4)).toEqual(['records are waiting: broker 1 has not answered yet']);
+    expect(await saidWithin(4)).toEqual(['records are waiting: broker 1 has not responded yet']);
   });
 
   test('a partition has no leader, for producers and consumers', async () => {

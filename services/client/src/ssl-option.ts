@@ -25,7 +25,7 @@ const settingNames: Readonly<Record<keyof SslFiles, string>> = {
 };
 
 const otherOptions: Readonly<Record<string, string>> = {
-  rejectUnauthorized: "give the certificate of the brokers' authority as 'ca'",
+  rejectUnauthorized: "pass the certificate of the brokers' CA as 'ca'",
   checkServerIdentity: "set 'ssl.endpoint.identification.algorithm' to '' to accept any name",
   servername: "set 'ssl.endpoint.identification.algorithm' to '' to accept any name",
   pfx: "name the file in 'ssl.keystore.location'",
@@ -39,7 +39,7 @@ export function settingsOfSslOption({ ssl, ...settings }: Input): Input {
   const { securityProtocol, 'security.protocol': written = securityProtocol, ...others } = settings;
   const protocol = String(written ?? 'SSL').toUpperCase();
   if (!protocol.endsWith('SSL')) {
-    throw new ConfigError('ssl', `'ssl' and security.protocol=${protocol} exclude each other: remove one of them`);
+    throw new ConfigError('ssl', `'ssl' and security.protocol=${protocol} are mutually exclusive: remove one of them`);
   }
   if (ssl !== true && (typeof ssl !== 'object' || Array.isArray(ssl))) {
     throw new ConfigError('ssl', "'ssl' must be true or an object, such as { ca: '-----BEGIN CERTIFICATE-----…' }");
@@ -50,8 +50,8 @@ export function settingsOfSslOption({ ssl, ...settings }: Input): Input {
 
 function settingOf([name, value]: [string, unknown]): [string, string] {
   if (!Object.hasOwn(settingNames, name)) {
-    const cure = otherOptions[name] ?? `there are ${Object.keys(settingNames).join(', ')}`;
-    throw new ConfigError('ssl', `'ssl.${name}' is not supported: ${cure}`);
+    const fix = otherOptions[name] ?? `there are ${Object.keys(settingNames).join(', ')}`;
+    throw new ConfigError('ssl', `'ssl.${name}' is not supported: ${fix}`);
   }
   const texts = (Array.isArray(value) ? value : [value]).map((text: Text) => {
     return typeof text === 'string' ? text : Buffer.from(text).toString();

@@ -19,15 +19,15 @@ test("a properties file of Kafka's own clients can be used unless it requests un
 });
 
 test.each([
-  [{ 'sasl.mechanism': 'PLAIN' }, "without 'security.protocol' the client does not log in"],
+  [{ 'sasl.mechanism': 'PLAIN' }, "without 'security.protocol' the client does not authenticate"],
   [{ sslTruststoreLocation: 'x' }, "without 'security.protocol' the connection is not encrypted"],
   [{ 'security.protocol': 'SASL_SSL' }, "set 'sasl.mechanism' to one of PLAIN, SCRAM"],
-  [{ 'transaction.two.phase.commit.enable': 'true' }, "another system's commit"],
+  [{ 'transaction.two.phase.commit.enable': 'true' }, 'two-phase commit of another system'],
   [{ transactionalId: 'a', acks: '1' }, 'with a transactional.id acks must be all'],
   [{ transactionalId: 'a', enableIdempotence: false }, 'enable.idempotence must be true'],
   [{ 'interceptor.classes': 'x.Y' }, 'node:diagnostics_channel'],
   [{ 'partitioner.class': 'x.Y' }, 'it must be one of default'],
-])('an unsupported feature is refused with the reason: %j', (input, message) => {
+])('an unsupported feature is rejected with the reason: %j', (input, message) => {
   expect(() => parseProducerConfig({}, input as never)).toThrow(ConfigError);
   expect(() => parseProducerConfig({}, input as never)).toThrow(message);
 });
@@ -57,7 +57,7 @@ test('only producers have a transactional.id, and its timeout may be in a file f
   );
 });
 
-test('a transactional producer sends at once, unless linger.ms is set', () => {
+test('a transactional producer sends immediately, unless linger.ms is set', () => {
   const lingerOf = (input: object): number => parseProducerConfig({}, input)['linger.ms'];
   const transactionalId = 'a';
   expect([lingerOf({}), lingerOf({ transactionalId }), lingerOf({ transactionalId, lingerMs: 5 })]).toEqual([5, 0, 5]);
@@ -77,7 +77,7 @@ test("all problems are reported together: KafkaJS's names, unknown names, invali
     acks: '1',
   };
   const parse = () => parseProducerConfig({}, settings as never);
-  for (const part of ["'client.rack'", 'does not log in', "'linger.ms'", "'retries'", 'acks must be all']) {
+  for (const part of ["'client.rack'", 'does not authenticate', "'linger.ms'", "'retries'", 'acks must be all']) {
     expect(parse).toThrow(part);
   }
   expect(parse).toThrow(/^5 settings cannot be used/);

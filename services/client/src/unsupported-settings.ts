@@ -22,9 +22,12 @@ const withoutEffect = `
  * Settings that request unsupported features. They are rejected, because ignoring them would change the behaviour of
  * the application.
  */
-const refused: readonly (readonly [pattern: RegExp, reason: string])[] = [
+const rejected: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^(ssl\.engine\.factory|sasl\.client\.callback\.handler)\.class$/, 'Java classes cannot be loaded'],
-  [/^transaction\.two\.phase\.commit\.enable$/, "transactions cannot take part in another system's commit"],
+  [
+    /^transaction\.two\.phase\.commit\.enable$/,
+    'transactions cannot participate in a two-phase commit of another system',
+  ],
   [/^interceptor\.classes$/, 'interceptors are not supported; use node:diagnostics_channel instead'],
   [/^config\.providers$/, 'only the files of command-line tools can have providers: set the values themselves'],
   [/^bootstrap\.controllers$/, "every broker finds the controller: set 'bootstrap.servers'"],
@@ -56,7 +59,7 @@ const kafkaJsNames: Readonly<Record<string, string>> = {
   partitionsConsumedConcurrently: "use 'concurrency' of consumer.run",
   rackId: "use 'client.rack'",
   readUncommitted: "use 'isolation.level'",
-  reauthenticationThreshold: 'not needed: the client logs in again in time',
+  reauthenticationThreshold: 'not needed: the client re-authenticates before its session expires',
   rebalanceTimeout: "use 'rebalance.timeout.ms'",
   requestTimeout: "use 'request.timeout.ms'",
   retry: "use 'retry.backoff.ms' and 'retry.backoff.max.ms'; a producer retries for 'delivery.timeout.ms'",
@@ -93,7 +96,7 @@ export function supportedSettings(input: Input, problems: ProblemCollector): Inp
     if (isInert(name)) return false;
     // As in Kafka, the TLS and SASL settings are ignored if neither is enabled.
     if (isPlaintext && /^(ssl|sasl)\./.test(name)) return false;
-    const [, reason] = refused.find(([pattern]) => pattern.test(name)) ?? [];
+    const [, reason] = rejected.find(([pattern]) => pattern.test(name)) ?? [];
     if (reason === undefined) return true;
     const isAsked = value !== undefined && value !== null && String(value).trim() !== '' && String(value) !== 'false';
     if (isAsked) {
@@ -129,15 +132,15 @@ export function withoutTransactions(input: Input, problems: ProblemCollector): I
 }
 
 /** Settings that request TLS or SASL. Kafka's clients ignore them unless `security.protocol` is set. */
-const askingForLogin = /^sasl\.(mechanism|username|password|jaas\.config)$/;
+const saslSettings = /^sasl\.(mechanism|username|password|jaas\.config)$/;
 const askingForTls = /^ssl\.((keystore|truststore)\.(location|certificates|certificate\.chain|key))$/;
 
 function checkProtocol(protocol: unknown, input: Input): void {
   if (protocol !== undefined) return;
-  const login = Object.entries(input).find(([key, value]) => askingForLogin.test(dotted(key)) && value);
-  if (login !== undefined) {
-    const reason = "without 'security.protocol' the client does not log in; set it to SASL_SSL or SASL_PLAINTEXT";
-    throw cannotBeUsed(dotted(login[0]), reason);
+  const saslEntry = Object.entries(input).find(([key, value]) => saslSettings.test(dotted(key)) && value);
+  if (saslEntry !== undefined) {
+    const reason = "without 'security.protocol' the client does not authenticate; set it to SASL_SSL or SASL_PLAINTEXT";
+    throw cannotBeUsed(dotted(saslEntry[0]), reason);
   }
   const asking = Object.entries(input).find(([key, value]) => askingForTls.test(dotted(key)) && value);
   if (asking === undefined) return;

@@ -3,8 +3,8 @@
 import type { TopicPartition } from './topic-partition.ts';
 
 /** Throws a `TypeError` with this message unless the condition holds. */
-export function mustBe(isRight: boolean, usage: string): void {
-  if (!isRight) throw new TypeError(usage);
+export function mustBe(isValid: boolean, usage: string): void {
+  if (!isValid) throw new TypeError(usage);
 }
 
 /** Also accepts the empty string, because the brokers decide which names are valid. */
@@ -17,8 +17,8 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 }
 
 /** Whether the value is a list in which every item is valid. */
-export function isListOf(isRight: (item: never) => boolean, value: unknown): boolean {
-  return Array.isArray(value) && value.every((item) => isRight(item as never));
+export function isListOf(isValid: (item: never) => boolean, value: unknown): boolean {
+  return Array.isArray(value) && value.every((item) => isValid(item as never));
 }
 
 export function isCount(value: unknown): value is number {
@@ -40,8 +40,8 @@ export function checkPartitions(call: string, partitions: unknown, more = ''): v
 /** Checks the last argument of a call. Java has a Duration there, which would be silently ignored. */
 export function checkOptions(call: string, options: unknown): void {
   const { timeoutMs } = Object(options) as { readonly timeoutMs?: unknown };
-  const isRight = isObject(options) && (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0));
-  mustBe(isRight, `${call} takes options at the end: { timeoutMs: 5_000 }`);
+  const isValid = isObject(options) && (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0));
+  mustBe(isValid, `${call} takes options at the end: { timeoutMs: 5_000 }`);
 }
 
 export function checkTopic(call: string, topic: unknown): void {

@@ -22,7 +22,7 @@ const short: NewAcl = {
   pattern: { type: 'topic', name: 'orders' },
   entry: { principal: 'User:alice', operation: 'read' },
 };
-const behind = { errorCode: errorCodes.REQUEST_TIMED_OUT, errorMessage: '1 ACLs were deleted, but broker 3 …' };
+const later = { errorCode: errorCodes.REQUEST_TIMED_OUT, errorMessage: '1 ACLs were deleted, but broker 3 …' };
 
 async function setUp() {
   const requests: unknown[] = [];
@@ -36,7 +36,7 @@ async function setUp() {
       requests.push(request);
       return { results: request.acls.map(() => ({ errorCode: 0, errorMessage: '' })) };
     }),
-    unary(brokerMethods.deleteAcls, () => ({ results: [{ ...behind, acls: [stored] }] })),
+    unary(brokerMethods.deleteAcls, () => ({ results: [{ ...later, acls: [stored] }] })),
   ]);
   return { cluster, requests, admin: cluster.client().admin({ defaultApiTimeoutMs: 5_000 }) };
 }
@@ -59,10 +59,10 @@ test('a deletion that some brokers have not confirmed has an error and the delet
   const { cluster, admin } = await setUp();
   const [outcome] = await cluster.run(admin.deleteAcls([{ entry: { principal: 'User:alice' } }]));
   expect(outcome?.error).toBeInstanceOf(TimeoutError);
-  expect(outcome).toMatchObject({ acls: [binding], error: { message: behind.errorMessage } });
+  expect(outcome).toMatchObject({ acls: [binding], error: { message: later.errorMessage } });
 });
 
-test('arguments of another shape are refused, also those that would match too much', async () => {
+test('arguments of another shape are rejected, also those that would match too much', async () => {
   const { admin } = await setUp();
   const kafkaJs = { resourceType: 2, resourceName: 'orders', principal: 'User:alice' };
   for (const wrong of [{ acl: [kafkaJs] }, [kafkaJs], [{ ...short, entry: {} }]]) {

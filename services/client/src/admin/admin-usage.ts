@@ -12,7 +12,7 @@ export function checkGroup(call: string, groupId: unknown): void {
 
 export function checkNewTopics(topics: unknown): void {
   const isNumber = (value: unknown): boolean => Number.isSafeInteger(value ?? 0);
-  const isRight = (topic: unknown): boolean => {
+  const isValid = (topic: unknown): boolean => {
     if (!isObject(topic) || !isText(topic.name) || !isObject(topic.configs ?? {})) return false;
     // KafkaJS's field names would be ignored, so the topic would be created with the wrong partitions and settings.
     const isKafkaJs = ['numPartitions', 'replicaAssignment', 'configEntries'].some((name) =>
@@ -21,12 +21,12 @@ export function checkNewTopics(topics: unknown): void {
     return !isKafkaJs && isNumber(topic.partitions) && isNumber(topic.replicationFactor);
   };
   const form = "[{ name: 'orders', partitions: 3, replicationFactor: 3, configs: { 'retention.ms': 60_000 } }]";
-  mustBe(isListOf(isRight, topics), `createTopics takes a list of topics: ${form}`);
+  mustBe(isListOf(isValid, topics), `createTopics takes a list of topics: ${form}`);
 }
 
 export function checkNewPartitions(topics: unknown): void {
-  const isRight = (one: unknown): boolean => isObject(one) && isText(one.topic) && isCount(one.count);
-  mustBe(isListOf(isRight, topics), "createPartitions takes a list: [{ topic: 'orders', count: 6 }]");
+  const isValid = (one: unknown): boolean => isObject(one) && isText(one.topic) && isCount(one.count);
+  mustBe(isListOf(isValid, topics), "createPartitions takes a list: [{ topic: 'orders', count: 6 }]");
 }
 
 function isResource(value: unknown): boolean {
@@ -40,42 +40,42 @@ export function checkResources(resources: unknown): void {
 }
 
 export function checkAlterations(alterations: unknown): void {
-  const isRight = (one: unknown): boolean => {
+  const isValid = (one: unknown): boolean => {
     if (!isObject(one) || !isResource(one.resource)) return false;
     const { set, remove } = one;
     return (set === undefined || isObject(set)) && (remove === undefined || isListOf(isText, remove));
   };
   const form =
     "[{ resource: { type: 'topic', name: 'orders' }, set: { 'retention.ms': 60_000 }, remove: ['cleanup.policy'] }]";
-  mustBe(isListOf(isRight, alterations), `incrementalAlterConfigs takes a list of changes: ${form}`);
+  mustBe(isListOf(isValid, alterations), `incrementalAlterConfigs takes a list of changes: ${form}`);
 }
 
 export function checkMembers(members: unknown): void {
-  const isRight = (one: unknown): boolean => isObject(one) && (isText(one.memberId) || isText(one.groupInstanceId));
+  const isValid = (one: unknown): boolean => isObject(one) && (isText(one.memberId) || isText(one.groupInstanceId));
   const form = "removeMembersFromConsumerGroup('billing', [{ groupInstanceId: 'one' }])";
-  mustBe(isListOf(isRight, members), `a member is named by its 'memberId' or 'groupInstanceId': ${form}`);
+  mustBe(isListOf(isValid, members), `a member is named by its 'memberId' or 'groupInstanceId': ${form}`);
 }
 
 const aclForm =
   "[{ pattern: { type: 'topic', name: 'orders' }, entry: { principal: 'User:alice', operation: 'read' } }]";
 
 export function checkAcls(acls: unknown): void {
-  const isRight = ({ pattern, entry }: Readonly<Record<string, unknown>>): boolean => {
+  const isValid = ({ pattern, entry }: Readonly<Record<string, unknown>>): boolean => {
     if (!isObject(pattern) || !isObject(entry)) return false;
     return [pattern.type, pattern.name, entry.principal, entry.operation].every(isText) && areTexts(pattern, entry);
   };
-  mustBe(isListOf(isObject, acls) && isListOf(isRight, acls), `createAcls takes a list of ACLs: ${aclForm}`);
+  mustBe(isListOf(isObject, acls) && isListOf(isValid, acls), `createAcls takes a list of ACLs: ${aclForm}`);
 }
 
 /** An unknown field would be ignored, and the filter would match more than it should. */
 export function checkAclFilters(call: string, filters: unknown): void {
   const has = (names: readonly string[], value: unknown = {}): boolean =>
     isObject(value) && Object.keys(value).every((name) => names.includes(name)) && areTexts(value);
-  const isRight = ({ pattern, entry, ...rest }: Readonly<Record<string, unknown>>): boolean =>
+  const isValid = ({ pattern, entry, ...rest }: Readonly<Record<string, unknown>>): boolean =>
     Object.keys(rest).length === 0 &&
     has(['type', 'name', 'patternType'], pattern) &&
     has(['principal', 'host', 'operation', 'permissionType'], entry);
-  mustBe(isListOf(isObject, filters) && isListOf(isRight, filters), `${call} takes filters: ${aclForm}`);
+  mustBe(isListOf(isObject, filters) && isListOf(isValid, filters), `${call} takes filters: ${aclForm}`);
 }
 
 function areTexts(...values: readonly Readonly<Record<string, unknown>>[]): boolean {
@@ -83,21 +83,21 @@ function areTexts(...values: readonly Readonly<Record<string, unknown>>[]): bool
 }
 
 export function checkReassignments(targets: unknown): void {
-  const isRight = (one: unknown): boolean => {
+  const isValid = (one: unknown): boolean => {
     if (!isPartition(one)) return false;
     const { replicas } = one as { readonly replicas?: unknown };
     return replicas === undefined || replicas === null || isListOf(isCount, replicas);
   };
   const form = "[{ topic: 'orders', partition: 0, replicas: [1, 2, 3] }]";
-  mustBe(isListOf(isRight, targets), `alterPartitionReassignments takes a list of partitions: ${form}`);
+  mustBe(isListOf(isValid, targets), `alterPartitionReassignments takes a list of partitions: ${form}`);
 }
 
 export function checkRecordsToDelete(targets: unknown): void {
-  const isRight = (one: unknown): boolean => {
+  const isValid = (one: unknown): boolean => {
     if (!isPartition(one)) return false;
     const { beforeOffset } = one as { readonly beforeOffset?: unknown };
     return typeof beforeOffset === 'bigint' || Number.isSafeInteger(beforeOffset);
   };
   const form = "[{ topic: 'orders', partition: 0, beforeOffset: 5n }]";
-  mustBe(isListOf(isRight, targets), `deleteRecords takes a list of partitions: ${form}`);
+  mustBe(isListOf(isValid, targets), `deleteRecords takes a list of partitions: ${form}`);
 }

@@ -142,7 +142,7 @@ describe('topics', () => {
   });
 });
 
-test('the cluster is described by any broker that answers; unreachable brokers are named', async () => {
+test('the cluster is described by any broker that responds; unreachable brokers are named', async () => {
   const { cluster, admin } = await setUp();
   expect(await cluster.run(admin.describeCluster())).toEqual({
     clusterId: 'scripted',

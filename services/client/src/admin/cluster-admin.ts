@@ -21,11 +21,14 @@ export class ClusterAdmin {
   }
 
   async describe(limit: TimeLimit): Promise<ClusterDescription> {
-    const answer = await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, limit.deadlineMs());
+    const response = await this.#cluster.metadata.fetchWithRetries(
+      { topics: [], allTopics: false },
+      limit.deadlineMs(),
+    );
     return {
-      clusterId: answer.clusterId,
-      controller: answer.controllerId < 0 ? undefined : answer.controllerId,
-      brokers: answer.brokers
+      clusterId: response.clusterId,
+      controller: response.controllerId < 0 ? undefined : response.controllerId,
+      brokers: response.brokers
         .map(({ id, host, port, rack }) => ({ id, host, port, rack: rack === '' ? undefined : rack }))
         .sort((a, b) => a.id - b.id),
     };
@@ -38,11 +41,11 @@ export class ClusterAdmin {
       const error = toError(errorCode, errorMessage);
       return error?.retriable ? error : undefined;
     };
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.unregisterBroker, request, {
+    const response = await this.#cluster.calls.send(toController, brokerMethods.unregisterBroker, request, {
       deadlineMs: limit.deadlineMs(),
       check,
     });
-    const error = toError(answer.errorCode, answer.errorMessage);
+    const error = toError(response.errorCode, response.errorMessage);
     if (error !== undefined) throw error;
   }
 

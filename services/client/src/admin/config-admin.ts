@@ -62,12 +62,12 @@ export class ConfigAdmin {
       })),
       validateOnly: options.validateOnly ?? false,
     };
-    const check = (answer: broker.AlterConfigsResponse): KafkaError | undefined => controllerMoved(answer.results);
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.alterConfigs, request, {
+    const check = (response: broker.AlterConfigsResponse): KafkaError | undefined => controllerMoved(response.results);
+    const response = await this.#cluster.calls.send(toController, brokerMethods.alterConfigs, request, {
       deadlineMs: limit.deadlineMs(),
       check,
     });
-    return answer.results.map((result) => ({
+    return response.results.map((result) => ({
       resource: toResource(result),
       error: toError(result.errorCode, result.errorMessage),
     }));

@@ -27,26 +27,26 @@ import type {
 import { retried } from './retried.ts';
 import { commonState, describedStreamsGroup, inputsOf, withPartitions } from './streams-group-description.ts';
 
-interface Answer {
+interface ErrorFields {
   readonly errorCode: number;
   readonly errorMessage: string;
 }
 
-interface GroupAnswer extends Answer {
+interface GroupResponse extends ErrorFields {
   readonly groupId: string;
 }
 
 /** The response for a group, with the coordinator that sent it. */
 interface Placed<Result> {
-  readonly answer: Result;
+  readonly response: Result;
   readonly place: GroupDescription['coordinator'];
 }
 
 const groupKeyType = 0;
 /** Maximum number of groups in one request. */
-const groupsPerQuestion = 1_000;
+const groupsPerRequest = 1_000;
 /** Marks a commit that does not come from a member of the group. */
-const outsider = { generationId: -1, memberId: '', groupInstanceId: '' };
+const nonMember = { generationId: -1, memberId: '', groupInstanceId: '' };
 
 /** Administration of groups. Each call finds the coordinator and is retried until the deadline. */
 export class GroupAdmin {
@@ -64,10 +64,10 @@ export class GroupAdmin {
     const deadlineMs = limit.deadlineMs();
     const { states = [], types = [] } = filter;
     const request = { states: [...states], types: [...types] };
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       brokerIds.map((id) => retried(this.#cluster, deadlineMs, () => this.#askForList(id, request, deadlineMs))),
     );
-    const listed = answers.flatMap((answer) => answer.groups);
+    const listed = responses.flatMap((response) => response.groups);
     return listed
       .map((group) => ({ ...group, state: commonState(group.state) }))
       .sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
@@ -78,9 +78,9 @@ export class GroupAdmin {
     request: groups.ListGroupsRequest,
     deadlineMs: number,
   ): Promise<groups.ListGroupsResponse> {
-    const answer = await this.#cluster.calls.sendOnce(brokerId, groupMethods.listGroups, request, deadlineMs);
-    if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage, { broker: brokerId });
-    return answer;
+    const response = await this.#cluster.calls.sendOnce(brokerId, groupMethods.listGroups, request, deadlineMs);
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, { broker: brokerId });
+    return response;
   }
 
   /**
@@ -92,13 +92,13 @@ export class GroupAdmin {
     const deadlineMs = limit.deadlineMs();
     const classic = await this.#atCoordinators(groupIds, groupMethods.describeGroups, deadlineMs);
     const described = new Map<string, GroupDescription>();
-    for (const [groupId, { answer, place }] of classic) described.set(groupId, describedClassic(answer, place));
+    for (const [groupId, { response, place }] of classic) described.set(groupId, describedClassic(response, place));
     const dead = [...described.values()].filter(({ state }) => state === 'Dead').map(({ groupId }) => groupId);
     const others = await this.#atCoordinators(dead, groupMethods.consumerGroupDescribe, deadlineMs);
-    for (const [groupId, { answer, place }] of others) {
-      if (answer.errorCode === 0) described.set(groupId, describedByCoordinator(answer, place));
+    for (const [groupId, { response, place }] of others) {
+      if (response.errorCode === 0) described.set(groupId, describedByCoordinator(response, place));
     }
-    const unknown = dead.filter((groupId) => others.get(groupId)?.answer.errorCode === errorCodes.GROUP_ID_NOT_FOUND);
+    const unknown = dead.filter((groupId) => others.get(groupId)?.response.errorCode === errorCodes.GROUP_ID_NOT_FOUND);
     if (unknown.length > 0) {
       for (const group of await this.#streamsGroupsAmong(unknown, deadlineMs)) described.set(group.groupId, group);
     }
@@ -111,10 +111,10 @@ export class GroupAdmin {
   }
 
   async #describeStreams(groupIds: readonly string[], deadlineMs: number): Promise<StreamsGroupDescription[]> {
-    const answers = await this.#atCoordinators(groupIds, groupMethods.streamsGroupDescribe, deadlineMs);
+    const responses = await this.#atCoordinators(groupIds, groupMethods.streamsGroupDescribe, deadlineMs);
     return groupIds.map((groupId) => {
-      const { answer, place } = answers.get(groupId) as Placed<groups.DescribedStreamsGroup>;
-      return describedStreamsGroup(answer, place);
+      const { response, place } = responses.get(groupId) as Placed<groups.DescribedStreamsGroup>;
+      return describedStreamsGroup(response, place);
     });
   }
 
@@ -153,10 +153,10 @@ export class GroupAdmin {
       allPartitions: partitions === undefined,
       requireStable: false,
     };
-    const { answer } = await this.#atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs, (r) => r);
-    const error = toError(answer);
+    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetFetch, request, deadlineMs, (r) => r);
+    const error = toError(response);
     if (error !== undefined) throw error;
-    return answer.offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => {
+    return response.offsets.map(({ topic, partition, offset, leaderEpoch, metadata }) => {
       return { topic, partition, offset: offset < 0 ? undefined : BigInt(offset), leaderEpoch, metadata };
     });
   }
@@ -169,9 +169,9 @@ export class GroupAdmin {
     checkGroup("alterGroupOffsets('billing', offsets)", groupId);
     checkPartitions("alterGroupOffsets('billing', offsets)", offsets, ', offset: 5n');
     const deadlineMs = limit.deadlineMs();
-    const request = { groupId, ...outsider, offsets: offsets.map(wireOffset) };
-    const { answer } = await this.#atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
-    return answer.offsets.map(({ topic, partition, errorCode }) => {
+    const request = { groupId, ...nonMember, offsets: offsets.map(wireOffset) };
+    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetCommit, request, deadlineMs, (r) => r);
+    return response.offsets.map(({ topic, partition, errorCode }) => {
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
     });
   }
@@ -185,10 +185,10 @@ export class GroupAdmin {
     checkPartitions("deleteGroupOffsets('billing', partitions)", partitions);
     const deadlineMs = limit.deadlineMs();
     const request = { groupId, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) };
-    const { answer } = await this.#atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
-    const error = toError(answer);
+    const { response } = await this.#atCoordinator(groupId, groupMethods.offsetDelete, request, deadlineMs, (r) => r);
+    const error = toError(response);
     if (error !== undefined) throw error;
-    return answer.partitions.map(({ topic, partition, errorCode }) => {
+    return response.partitions.map(({ topic, partition, errorCode }) => {
       return { topic, partition, error: toError({ errorCode, errorMessage: '' }, { topic, partition }) };
     });
   }
@@ -196,7 +196,7 @@ export class GroupAdmin {
   async delete(groupIds: readonly string[], limit: TimeLimit): Promise<GroupOutcome[]> {
     checkNames("deleteGroups(['billing'])", groupIds);
     const deleted = await this.#atCoordinators(groupIds, groupMethods.deleteGroups, limit.deadlineMs());
-    return groupIds.map((groupId) => ({ groupId, error: toError(deleted.get(groupId)?.answer as Answer) }));
+    return groupIds.map((groupId) => ({ groupId, error: toError(deleted.get(groupId)?.response as ErrorFields) }));
   }
 
   async removeMembers(
@@ -215,10 +215,10 @@ export class GroupAdmin {
       return { memberId, groupInstanceId, reason: 'removed by an administrator' };
     });
     const request = { groupId, members: leaving };
-    const { answer } = await this.#atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs, (r) => r);
-    const error = toError(answer);
+    const { response } = await this.#atCoordinator(groupId, groupMethods.leaveGroup, request, deadlineMs, (r) => r);
+    const error = toError(response);
     if (error !== undefined) throw error;
-    return answer.members.map(({ memberId, groupInstanceId, errorCode }) => {
+    return response.members.map(({ memberId, groupInstanceId, errorCode }) => {
       const instance = groupInstanceId === '' ? undefined : groupInstanceId;
       return { memberId, groupInstanceId: instance, error: toError({ errorCode, errorMessage: '' }) };
     });
@@ -233,18 +233,18 @@ export class GroupAdmin {
     method: UnaryMethod<Request, Response>,
     request: Request,
     deadlineMs: number,
-    outcomeOf: (answer: Response) => Answer | undefined,
-  ): Promise<{ readonly answer: Response; readonly coordinator: groups.Coordinator }> {
+    outcomeOf: (response: Response) => ErrorFields | undefined,
+  ): Promise<{ readonly response: Response; readonly coordinator: groups.Coordinator }> {
     return retried(this.#cluster, deadlineMs, async () => {
-      const question = { keyType: groupKeyType, keys: [groupId] };
-      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
+      const lookup = { keyType: groupKeyType, keys: [groupId] };
+      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
       const coordinator = coordinators[0] as groups.Coordinator;
       const missing = toError(coordinator);
       if (missing !== undefined) throw missing;
-      const answer = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs);
-      const outcome = outcomeOf(answer);
+      const response = await this.#cluster.calls.sendOnce(coordinator.nodeId, method, request, deadlineMs);
+      const outcome = outcomeOf(response);
       if (outcome !== undefined && isElsewhere(outcome.errorCode)) throw toError(outcome) as KafkaError;
-      return { answer, coordinator };
+      return { response, coordinator };
     });
   }
 
@@ -252,29 +252,29 @@ export class GroupAdmin {
    * Returns the responses of the coordinators by group id. Each coordinator receives one request for all of its groups.
    * Groups that have moved are requested again.
    */
-  async #atCoordinators<Result extends GroupAnswer>(
+  async #atCoordinators<Result extends GroupResponse>(
     groupIds: readonly string[],
     method: UnaryMethod<{ groupIds: string[] }, { groups: Result[] }>,
     deadlineMs: number,
   ): Promise<Map<string, Placed<Result>>> {
-    const answers = new Map<string, Placed<Result>>();
+    const responses = new Map<string, Placed<Result>>();
     const ask = async (coordinator: groups.Coordinator, ids: string[]): Promise<KafkaError | undefined> => {
       const { nodeId: id, host, port } = coordinator;
-      const response = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs);
+      const { groups: results } = await this.#cluster.calls.sendOnce(id, method, { groupIds: ids }, deadlineMs);
       let elsewhere: KafkaError | undefined;
-      for (const [i, answer] of response.groups.entries()) {
-        if (isElsewhere(answer.errorCode)) elsewhere = toError(answer);
-        else answers.set(ids[i] as string, { answer, place: { id, host, port } });
+      for (const [i, response] of results.entries()) {
+        if (isElsewhere(response.errorCode)) elsewhere = toError(response);
+        else responses.set(ids[i] as string, { response, place: { id, host, port } });
       }
       return elsewhere;
     };
     let open = [...new Set(groupIds)];
     while (open.length > 0) {
-      const part = open.slice(0, groupsPerQuestion);
+      const part = open.slice(0, groupsPerRequest);
       await retried(this.#cluster, deadlineMs, async () => {
-        const keys = part.filter((groupId) => !answers.has(groupId));
-        const question = { keyType: groupKeyType, keys };
-        const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
+        const keys = part.filter((groupId) => !responses.has(groupId));
+        const lookup = { keyType: groupKeyType, keys };
+        const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
         const found = coordinators.map((coordinator, i) => ({ coordinator, groupId: keys[i] as string }));
         const known = found.filter(({ coordinator }) => coordinator.errorCode === 0);
         const missing = found.find(({ coordinator }) => coordinator.errorCode !== 0);
@@ -290,9 +290,9 @@ export class GroupAdmin {
         const failure = missing === undefined ? failures.find((error) => error) : toError(missing.coordinator);
         if (failure !== undefined) throw failure;
       });
-      open = open.slice(groupsPerQuestion);
+      open = open.slice(groupsPerRequest);
     }
-    return answers;
+    return responses;
   }
 }
 
@@ -304,6 +304,9 @@ function isElsewhere(code: number): boolean {
   );
 }
 
-function toError({ errorCode, errorMessage }: Answer, where: Partial<TopicPartition> = {}): KafkaError | undefined {
+function toError(
+  { errorCode, errorMessage }: ErrorFields,
+  where: Partial<TopicPartition> = {},
+): KafkaError | undefined {
   return errorCode === 0 ? undefined : errorFromCode(errorCode, errorMessage, where);
 }

@@ -50,8 +50,8 @@ export class KafkaJsAdmin {
     options: AdminCallOptions,
   ): Promise<{ readonly topics: readonly TopicDescription[] }> {
     const { topics } = request;
-    const isRight = isObject(request) && (topics === undefined || isListOf(isText, topics));
-    mustBe(isRight, "fetchTopicMetadata takes { topics }: fetchTopicMetadata({ topics: ['orders'] })");
+    const isValid = isObject(request) && (topics === undefined || isListOf(isText, topics));
+    mustBe(isValid, "fetchTopicMetadata takes { topics }: fetchTopicMetadata({ topics: ['orders'] })");
     const names = topics ?? (await this.#admin.listTopics(options)).map(({ name }) => name);
     const described = names.length === 0 ? [] : await this.#admin.describeTopics(names, options);
     return { topics: described.map(foundOrThrow) };
@@ -82,8 +82,8 @@ export class KafkaJsAdmin {
     options: AdminCallOptions,
   ): Promise<TopicOffsets[]> {
     const { groupId, topics } = Object(request) as typeof request;
-    const isRight = isText(groupId) && (topics === undefined || isListOf(isText, topics));
-    mustBe(isRight, "fetchOffsets takes { groupId, topics }: fetchOffsets({ groupId: 'billing', topics: ['orders'] })");
+    const isValid = isText(groupId) && (topics === undefined || isListOf(isText, topics));
+    mustBe(isValid, "fetchOffsets takes { groupId, topics }: fetchOffsets({ groupId: 'billing', topics: ['orders'] })");
     const partitions = topics === undefined ? undefined : await this.#partitionsOf(topics, options);
     const listed = await this.#admin.listGroupOffsets(groupId, { ...options, partitions });
     const byTopic = groupBy(listed, ({ topic }) => topic);

@@ -30,8 +30,8 @@ export class LogAdmin {
     brokerIds: readonly number[] | undefined,
     limit: TimeLimit,
   ): Promise<ReadonlyMap<number, readonly LogDirDescription[]>> {
-    const isRight = brokerIds === undefined || isListOf(isCount, brokerIds);
-    mustBe(isRight, 'describeLogDirs takes a list of broker ids, which are numbers: describeLogDirs([1, 2])');
+    const isValid = brokerIds === undefined || isListOf(isCount, brokerIds);
+    mustBe(isValid, 'describeLogDirs takes a list of broker ids, which are numbers: describeLogDirs([1, 2])');
     const ids = brokerIds ?? (await liveBrokerIds(this.#cluster, limit));
     const deadlineMs = limit.deadlineMs();
     const described = ids.map(async (id) => [id, await this.#dirsOf(id, deadlineMs)] as const);
@@ -40,8 +40,8 @@ export class LogAdmin {
 
   async #dirsOf(brokerId: number, deadlineMs: number): Promise<LogDirDescription[]> {
     const method = brokerMethods.describeLogDirs;
-    const answer = await this.#cluster.calls.send(toBroker(brokerId), method, { partitions: [] }, { deadlineMs });
-    return answer.directories.map(({ path, errorCode, replicas, totalBytes, usableBytes }) => ({
+    const response = await this.#cluster.calls.send(toBroker(brokerId), method, { partitions: [] }, { deadlineMs });
+    return response.directories.map(({ path, errorCode, replicas, totalBytes, usableBytes }) => ({
       path,
       error: errorCode === 0 ? undefined : errorFromCode(errorCode, '', { broker: brokerId }),
       replicas,
@@ -79,13 +79,13 @@ export class LogAdmin {
       await this.#cluster.metadata.topic(topic, deadlineMs, { partitionsMin: partition + 1 });
       const timeoutMs = Math.max(1, Math.floor(deadlineMs - this.#cluster.nowMs()));
       const partitions = [{ topic, partition, beforeOffset: Number(beforeOffset) }];
-      const answer = await this.#cluster.calls.send(
+      const response = await this.#cluster.calls.send(
         ({ brokers }) => brokers.get(this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1),
         brokerMethods.deleteRecords,
         { partitions, timeoutMs },
         { deadlineMs, check: retriableErrorIn },
       );
-      const [result] = answer.partitions;
+      const [result] = response.partitions;
       const error = result === undefined ? undefined : errorOf(result);
       return error === undefined
         ? { topic, partition, error, lowWatermark: BigInt(result?.lowWatermark ?? -1) }

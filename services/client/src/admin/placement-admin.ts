@@ -38,18 +38,20 @@ export class PlacementAdmin {
       allPartitions: partitions === undefined,
       timeoutMs,
     };
-    const check = (answer: broker.ElectLeadersResponse): KafkaError | undefined =>
-      controllerMoved([answer, ...answer.partitions]);
+    const check = (response: broker.ElectLeadersResponse): KafkaError | undefined =>
+      controllerMoved([response, ...response.partitions]);
     let isOutcomeUnknown = false;
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.electLeaders, request, {
+    const response = await this.#cluster.calls.send(toController, brokerMethods.electLeaders, request, {
       deadlineMs: this.#cluster.nowMs() + timeoutMs,
       check,
       onUnknownOutcome: () => {
         isOutcomeUnknown = true;
       },
     });
-    if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage, {});
-    return answer.partitions.map((result) => toOutcome(result, isOutcomeUnknown ? errorCodes.ELECTION_NOT_NEEDED : 0));
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, {});
+    return response.partitions.map((result) =>
+      toOutcome(result, isOutcomeUnknown ? errorCodes.ELECTION_NOT_NEEDED : 0),
+    );
   }
 
   async reassign(
@@ -65,7 +67,7 @@ export class PlacementAdmin {
     });
     const request = { partitions, timeoutMs, keepReplicationFactor };
     let isOutcomeUnknown = false;
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.alterPartitionReassignments, request, {
+    const response = await this.#cluster.calls.send(toController, brokerMethods.alterPartitionReassignments, request, {
       deadlineMs: this.#cluster.nowMs() + timeoutMs,
       check: ({ partitions: results }) => controllerMoved(results),
       onUnknownOutcome: () => {
@@ -73,20 +75,20 @@ export class PlacementAdmin {
       },
     });
     const done = isOutcomeUnknown ? errorCodes.NO_REASSIGNMENT_IN_PROGRESS : 0;
-    return answer.partitions.map((result) => toOutcome(result, done));
+    return response.partitions.map((result) => toOutcome(result, done));
   }
 
   async list(partitions: readonly TopicPartition[] | undefined, limit: TimeLimit): Promise<OngoingReassignment[]> {
     if (partitions !== undefined) checkPartitions('listPartitionReassignments', partitions);
     const timeoutMs = limit.timeoutMs();
     if (partitions?.length === 0) return [];
-    const answer = await this.#cluster.calls.send(
+    const response = await this.#cluster.calls.send(
       toController,
       brokerMethods.listPartitionReassignments,
       { partitions: toNames(partitions ?? []) },
       { deadlineMs: this.#cluster.nowMs() + timeoutMs },
     );
-    return answer.partitions;
+    return response.partitions;
   }
 }
 

@@ -26,10 +26,10 @@ export class QuotaAdmin {
   }
 
   async describe(filter: ClientQuotaFilter, limit: TimeLimit): Promise<ClientQuota[]> {
-    const isRight =
+    const isValid =
       isObject(filter) &&
       parts.every((part) => [undefined, null, true].includes(filter[part] as never) || isText(filter[part]));
-    mustBe(isRight, "describeClientQuotas takes a filter: describeClientQuotas({ user: 'alice', clientId: null })");
+    mustBe(isValid, "describeClientQuotas takes a filter: describeClientQuotas({ user: 'alice', clientId: null })");
     const filters = parts.flatMap((part): quotas.QuotaFilter[] => {
       const name = filter[part];
       if (name === undefined) return [];
@@ -37,10 +37,10 @@ export class QuotaAdmin {
       return [{ type: types[part], match, name: typeof name === 'string' ? name : '' }];
     });
     const request = { filters, strict: filter.strict ?? false };
-    const answer = await sendToAnyBroker(this.#cluster, brokerMethods.describeClientQuotas, request, limit);
-    const error = toError(answer.errorCode, answer.errorMessage);
+    const response = await sendToAnyBroker(this.#cluster, brokerMethods.describeClientQuotas, request, limit);
+    const error = toError(response.errorCode, response.errorMessage);
     if (error !== undefined) throw error;
-    return answer.quotas.map(({ entity, limits }) => ({ entity: toEntity(entity), limits }));
+    return response.quotas.map(({ entity, limits }) => ({ entity: toEntity(entity), limits }));
   }
 
   async alter(
@@ -48,9 +48,9 @@ export class QuotaAdmin {
     options: AdminCallOptions,
     limit: TimeLimit,
   ): Promise<ClientQuotaOutcome[]> {
-    const isRight = (one: unknown): boolean => isObject(one) && isObject(one.entity) && isObject(one.set ?? {});
+    const isValid = (one: unknown): boolean => isObject(one) && isObject(one.entity) && isObject(one.set ?? {});
     const form = "[{ entity: { user: 'alice' }, set: { producer_byte_rate: 1_048_576 } }]";
-    mustBe(isListOf(isRight, alterations), `alterClientQuotas takes a list of changes: ${form}`);
+    mustBe(isListOf(isValid, alterations), `alterClientQuotas takes a list of changes: ${form}`);
     const request = { alterations: alterations.map(toWire), validateOnly: options.validateOnly ?? false };
     const { results } = await sendToAnyBroker(this.#cluster, brokerMethods.alterClientQuotas, request, limit);
     return alterations.map(({ entity }, i) => {

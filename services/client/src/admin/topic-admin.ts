@@ -37,24 +37,24 @@ export class TopicAdmin {
       timeoutMs: limit.timeoutMs(),
       validateOnly: options.validateOnly ?? false,
     };
-    const check = (answer: broker.CreateTopicsResponse): KafkaError | undefined => controllerMoved(answer.topics);
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.createTopics, request, {
+    const check = (response: broker.CreateTopicsResponse): KafkaError | undefined => controllerMoved(response.topics);
+    const response = await this.#cluster.calls.send(toController, brokerMethods.createTopics, request, {
       deadlineMs: limit.deadlineMs(),
       check,
     });
-    const outcomes = answer.topics.map(toOutcome);
+    const outcomes = response.topics.map(toOutcome);
     return options.ifNotExists ? outcomes.map((outcome) => withoutError(outcome, TopicExistsError)) : outcomes;
   }
 
   async delete(names: readonly string[], options: DeleteTopicsOptions, limit: TimeLimit): Promise<TopicOutcome[]> {
     checkNames("deleteTopics(['orders'])", names);
     const request = { names: [...names], timeoutMs: limit.timeoutMs(), requestId: this.#newId() };
-    const check = (answer: broker.DeleteTopicsResponse): KafkaError | undefined => controllerMoved(answer.topics);
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.deleteTopics, request, {
+    const check = (response: broker.DeleteTopicsResponse): KafkaError | undefined => controllerMoved(response.topics);
+    const response = await this.#cluster.calls.send(toController, brokerMethods.deleteTopics, request, {
       deadlineMs: limit.deadlineMs(),
       check,
     });
-    const outcomes = answer.topics.map(toOutcome);
+    const outcomes = response.topics.map(toOutcome);
     if (!options.ifExists) return outcomes;
     return outcomes.map((outcome) => withoutError(outcome, UnknownTopicOrPartitionError));
   }
@@ -75,17 +75,18 @@ export class TopicAdmin {
       validateOnly: options.validateOnly ?? false,
       requestId: this.#newId(),
     };
-    const check = (answer: broker.CreatePartitionsResponse): KafkaError | undefined => controllerMoved(answer.topics);
-    const answer = await this.#cluster.calls.send(toController, brokerMethods.createPartitions, request, {
+    const check = (response: broker.CreatePartitionsResponse): KafkaError | undefined =>
+      controllerMoved(response.topics);
+    const response = await this.#cluster.calls.send(toController, brokerMethods.createPartitions, request, {
       deadlineMs: limit.deadlineMs(),
       check,
     });
-    return answer.topics.map(toOutcome);
+    return response.topics.map(toOutcome);
   }
 
   async list(options: { readonly includeInternal?: boolean }, limit: TimeLimit): Promise<TopicListing[]> {
-    const answer = await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: true }, limit.deadlineMs());
-    return answer.topics
+    const response = await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: true }, limit.deadlineMs());
+    return response.topics
       .filter((topic) => topic.errorCode === 0 && (options.includeInternal === true || !topic.internal))
       .map(({ name, topicId, internal }) => ({ name, topicId, internal }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -24,7 +24,7 @@ import type {
   TransactionToAbort,
 } from './transaction-results.ts';
 
-interface Answer {
+interface ErrorFields {
   readonly errorCode: number;
   readonly errorMessage: string;
 }
@@ -44,16 +44,16 @@ export class TransactionAdmin {
   async list(filter: TransactionFilter, limit: TimeLimit): Promise<TransactionListing[]> {
     const deadlineMs = limit.deadlineMs();
     const { states = [], producerIds = [], durationMs = -1, pattern = '' } = filter;
-    const isRight = isListOf(isText, states) && isListOf(isCount, producerIds) && isText(pattern);
-    mustBe(isRight, "listTransactions takes filters: listTransactions({ states: ['Ongoing'], durationMs: 60_000 })");
+    const isValid = isListOf(isText, states) && isListOf(isCount, producerIds) && isText(pattern);
+    mustBe(isValid, "listTransactions takes filters: listTransactions({ states: ['Ongoing'], durationMs: 60_000 })");
     const request = { states: [...states], producerIds: [...producerIds], durationMs, pattern };
     await this.#cluster.metadata.fetchWithRetries({ topics: [], allTopics: false }, deadlineMs);
     const listed = [...this.#cluster.metadata.image.brokers.keys()].map((coordinator) =>
       retried(this.#cluster, deadlineMs, async () => {
         const method = transactionMethods.listTransactions;
-        const answer = await this.#cluster.calls.sendOnce(coordinator, method, request, deadlineMs);
-        throwErrorOf(answer, { broker: coordinator });
-        return answer.transactions.map(({ state, ...one }) => {
+        const response = await this.#cluster.calls.sendOnce(coordinator, method, request, deadlineMs);
+        throwErrorOf(response, { broker: coordinator });
+        return response.transactions.map(({ state, ...one }) => {
           return { ...one, coordinator, state: state as TransactionState };
         });
       }),
@@ -69,8 +69,8 @@ export class TransactionAdmin {
     const described = transactionalIds.map(async (transactionalId) => {
       const request = { transactionalIds: [transactionalId] };
       try {
-        return await this.#atCoordinator(transactionalId, method, request, deadlineMs, (answer, coordinator) => {
-          const [found] = answer.transactions as [transactions.DescribedTransaction];
+        return await this.#atCoordinator(transactionalId, method, request, deadlineMs, (response, coordinator) => {
+          const [found] = response.transactions as [transactions.DescribedTransaction];
           throwErrorOf(found);
           return toDescription(found, coordinator);
         });
@@ -95,7 +95,7 @@ export class TransactionAdmin {
       try {
         const target = await this.#replicaOf({ topic, partition }, brokerId, deadlineMs);
         const request = { partitions: [{ topic, partition }] };
-        const answer = await this.#cluster.calls.send(target, brokerMethods.describeProducers, request, {
+        const response = await this.#cluster.calls.send(target, brokerMethods.describeProducers, request, {
           deadlineMs,
           check: ({ partitions: [found] }) => {
             const error = toError(found?.errorCode ?? 0, '', { topic, partition });
@@ -103,7 +103,7 @@ export class TransactionAdmin {
             return error?.retriable && brokerId === undefined ? error : undefined;
           },
         });
-        const [found] = answer.partitions;
+        const [found] = response.partitions;
         const error = toError(found?.errorCode ?? 0, '', { topic, partition });
         return { topic, partition, error, producers: (found?.producers ?? []).map(toProducer) };
       } catch (error) {
@@ -123,16 +123,16 @@ export class TransactionAdmin {
     const marker = { topic, partition, producer, coordinatorEpoch, committed: false, raisesEpoch: false };
     const errorOf = ({ results }: transactions.WriteMarkersResponse): KafkaError | undefined =>
       toError(results[0]?.errorCode ?? 0, results[0]?.errorMessage ?? '', { topic, partition });
-    const check = (answer: transactions.WriteMarkersResponse): KafkaError | undefined => {
-      const error = errorOf(answer);
+    const check = (response: transactions.WriteMarkersResponse): KafkaError | undefined => {
+      const error = errorOf(response);
       return error?.retriable ? error : undefined;
     };
     const request = { markers: [marker] };
-    const answer = await this.#cluster.calls.send(target, transactionMethods.writeMarkers, request, {
+    const response = await this.#cluster.calls.send(target, transactionMethods.writeMarkers, request, {
       deadlineMs,
       check,
     });
-    const error = errorOf(answer);
+    const error = errorOf(response);
     if (error !== undefined) throw error;
   }
 
@@ -142,8 +142,8 @@ export class TransactionAdmin {
     mustBe(isText(transactionalId) && transactionalId !== '', usage);
     const deadlineMs = limit.deadlineMs();
     const request = { transactionalId, transactionTimeoutMs: timeoutOfFencingMs, current: undefined };
-    return this.#atCoordinator(transactionalId, brokerMethods.initProducerId, request, deadlineMs, (answer) => {
-      throwErrorOf(answer);
+    return this.#atCoordinator(transactionalId, brokerMethods.initProducerId, request, deadlineMs, (response) => {
+      throwErrorOf(response);
     });
   }
 
@@ -161,11 +161,11 @@ export class TransactionAdmin {
     method: UnaryMethod<Request, Response>,
     request: Request,
     deadlineMs: number,
-    resultOf: (answer: Response, coordinator: number) => Result,
+    resultOf: (response: Response, coordinator: number) => Result,
   ): Promise<Result> {
     return retried(this.#cluster, deadlineMs, async () => {
-      const question = { keyType: transactionKeyType, keys: [transactionalId] };
-      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, question);
+      const lookup = { keyType: transactionKeyType, keys: [transactionalId] };
+      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
       const [coordinator] = coordinators;
       if (coordinator !== undefined) throwErrorOf(coordinator);
       const nodeId = coordinator?.nodeId ?? -1;
@@ -175,21 +175,21 @@ export class TransactionAdmin {
 }
 
 function checkAbort(transaction: unknown): void {
-  const isRight =
+  const isValid =
     isPartition(transaction) &&
     isObject(transaction) &&
     isCount(transaction.producerId) &&
     isCount(transaction.producerEpoch) &&
     (transaction.coordinatorEpoch === undefined || isCount(transaction.coordinatorEpoch));
   const form = "{ topic: 'orders', partition: 0, producerId: 7, producerEpoch: 0, coordinatorEpoch: 0 }";
-  mustBe(isRight, `abortTransaction takes a transaction in one partition: abortTransaction(${form})`);
+  mustBe(isValid, `abortTransaction takes a transaction in one partition: abortTransaction(${form})`);
 }
 
 function toError(code: number, message: string, where: Partial<TopicPartition> = {}): KafkaError | undefined {
   return code === 0 ? undefined : errorFromCode(code, message, where);
 }
 
-function throwErrorOf({ errorCode, errorMessage }: Answer, where: { readonly broker?: number } = {}): void {
+function throwErrorOf({ errorCode, errorMessage }: ErrorFields, where: { readonly broker?: number } = {}): void {
   if (errorCode !== 0) throw errorFromCode(errorCode, errorMessage, where);
 }
 

@@ -26,8 +26,8 @@ export class UserAdmin {
 
   /** Passwords are hashed here and never leave this process. */
   async alter(changes: readonly ScramCredentialAlteration[], limit: TimeLimit): Promise<UserOutcome[]> {
-    const isRight = isListOf(isObject, changes) && changes.every(isAlteration);
-    mustBe(isRight, `alterUserScramCredentials takes a list of changes: ${form}`);
+    const isValid = isListOf(isObject, changes) && changes.every(isAlteration);
+    mustBe(isValid, `alterUserScramCredentials takes a list of changes: ${form}`);
     const request = { alterations: changes.map((change) => this.#toWire(change)) };
     const { users } = await sendToAnyBroker(this.#cluster, brokerMethods.alterUserScramCredentials, request, limit);
     return users.map(({ user, errorCode, errorMessage }) => ({ user, error: toError(errorCode, errorMessage) }));
@@ -35,14 +35,14 @@ export class UserAdmin {
 
   async describe(users: readonly string[], limit: TimeLimit): Promise<UserScramCredentials[]> {
     mustBe(isListOf(isText, users), "describeUserScramCredentials takes a list of names: ['alice']");
-    const answer = await sendToAnyBroker(
+    const response = await sendToAnyBroker(
       this.#cluster,
       brokerMethods.describeUserScramCredentials,
       { users: [...users] },
       limit,
     );
-    if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage);
-    return answer.users.map(({ user, errorCode, errorMessage, credentials }) => ({
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage);
+    return response.users.map(({ user, errorCode, errorMessage, credentials }) => ({
       user,
       error: toError(errorCode, errorMessage),
       credentials: credentials.flatMap(({ mechanism, iterations }) =>

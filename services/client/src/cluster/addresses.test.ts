@@ -15,6 +15,6 @@ test.each([
   ['broker:0', 'host:port'],
   ['SSL://broker:9093', 'give only host:port, and set security.protocol'],
   ['sasl_plaintext://broker:9092', 'give only host:port, and set security.protocol'],
-])('%s is refused', (text, reason) => {
+])('%s is rejected', (text, reason) => {
   expect(() => parseBootstrapServers([text])).toThrow(reason);
 });

@@ -14,9 +14,9 @@ function parseEntry(entry: string): Address {
   const [, listener = '', text = ''] = /^(?:([\w.-]+):\/\/)?(.*)$/.exec(entry.trim()) ?? [];
   const match = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:[\]/]+)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);
-  const refuse = (reason: string): ConfigError =>
+  const invalid = (reason: string): ConfigError =>
     new ConfigError(`invalid entry ${JSON.stringify(entry.trim())} in configuration 'bootstrap.servers': ${reason}`);
-  if (/^(ssl|sasl_.*)$/i.test(listener)) throw refuse('give only host:port, and set security.protocol');
-  if (match === null || port < 1 || port > 65_535 || /^https?$/i.test(listener)) throw refuse('it must be host:port');
+  if (/^(ssl|sasl_.*)$/i.test(listener)) throw invalid('give only host:port, and set security.protocol');
+  if (match === null || port < 1 || port > 65_535 || /^https?$/i.test(listener)) throw invalid('it must be host:port');
   return { host: (match[1] ?? match[2]) as string, port };
 }

@@ -9,7 +9,7 @@ import type { BrokerLink } from './broker-link.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type BrokerInfo, emptyImage, type MetadataImage } from './metadata.ts';
 import type { MetadataCache } from './metadata-cache.ts';
-import { unlessReplaced } from './unanswered-request.ts';
+import { unlessReplaced } from './pending-request.ts';
 
 /** Selects the broker for a call; undefined while it is unknown. */
 export type Target = (image: MetadataImage) => BrokerInfo | undefined;
@@ -26,7 +26,7 @@ export interface CallOptions<Response> {
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
   /** Returns the error that a response contains, if any. */
-  readonly check?: (answer: Response) => KafkaError | undefined;
+  readonly check?: (response: Response) => KafkaError | undefined;
   /** Called before a retry when the failed attempt may have been carried out. */
   readonly onUnknownOutcome?: () => void;
 }
@@ -116,16 +116,16 @@ export class BrokerCalls {
       }
       let error: KafkaError | undefined;
       try {
-        const answer = await unlessReplaced(
+        const response = await unlessReplaced(
           { runtime: this.#context.runtime, metadata: this.#metadata },
           info.id,
           () => target(this.#metadata.image)?.id,
           (signal) => send(info, signal),
         );
-        error = options.check?.(answer);
+        error = options.check?.(response);
         if (error === undefined) {
           this.#context.problems.clear(name);
-          return answer;
+          return response;
         }
       } catch (cause) {
         error = errorFromCall(cause, { broker: info.id });

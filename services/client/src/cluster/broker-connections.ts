@@ -6,9 +6,9 @@ import { errorFromCall } from '../errors-from-wire.ts';
 import type { KafkaChannel } from '../kafka/channel.ts';
 import { credentialsOf } from '../sasl-option.ts';
 import { parseBootstrapServers } from './addresses.ts';
+import { authenticatorOf } from './authentication.ts';
 import { BrokerLink, type LinkSettings } from './broker-link.ts';
 import { type ClusterContext, closedError } from './cluster-context.ts';
-import { loginWith } from './login.ts';
 import { emptyImage, type MetadataImage } from './metadata.ts';
 import { tlsFailureOf } from './tls-failure.ts';
 import type { Connector, Protocol } from './transport.ts';
@@ -23,10 +23,10 @@ const metadataAttemptMs = 2_000;
 const unreachable = 'brokers';
 
 /** A broker that is shutting down, or its proxy, closes new connections for less than this time. */
-const closingPatienceMs = 5_000;
+const closingGraceMs = 5_000;
 
 /** A request that has been in flight for less than this time is not reported as a problem. */
-const usualAnswerMs = 500;
+const usualResponseMs = 500;
 
 /** An unresponsive broker delays a request by less than this time before another broker responds. */
 const frozenMs = 4_000;
@@ -58,9 +58,9 @@ export class BrokerConnections {
       connectTimeoutMs: config['socket.connection.setup.timeout.ms'],
       backoffMs: config['reconnect.backoff.ms'],
       backoffMaxMs: config['reconnect.backoff.max.ms'],
-      logIn: credentials && loginWith(credentials, runtime, logger),
+      authenticate: credentials && authenticatorOf(credentials, runtime, logger),
     };
-    this.#transport = new Transport(runtime, config, this.#settings.logIn, protocols);
+    this.#transport = new Transport(runtime, config, this.#settings.authenticate, protocols);
   }
 
   /** The protocol of the cluster; undefined until a broker has responded. */
@@ -94,37 +94,37 @@ export class BrokerConnections {
    */
   async callAny<Request, Response>(method: UnaryMethod<Request, Response>, request: Request): Promise<Response> {
     const failures: string[] = [];
-    let refusals = 0;
+    let rejections = 0;
     for (const link of this.#candidates()) {
-      const asked = `${formatAddress(link.address)} (no answer yet)`;
+      const asked = `${formatAddress(link.address)} (no response yet)`;
       const askedMs = this.#context.nowMs();
       // If brokers have responded before, only this broker may be frozen. The next broker is tried before anything is
       // logged.
       const logAfterMs = this.#image() === emptyImage ? undefined : frozenMs;
       const describe = (): string | undefined => {
         if (this.#unreachableReason !== undefined) return this.#unreachableReason;
-        const isUsual = failures.length === 0 && this.#context.nowMs() - askedMs < usualAnswerMs;
+        const isUsual = failures.length === 0 && this.#context.nowMs() - askedMs < usualResponseMs;
         return isUsual ? undefined : unreachableMessage([...failures, asked]);
       };
       this.#context.problems.report(unreachable, describe, { logAfterMs });
       try {
         const channel = await link.connect();
-        const answer = await channel.call(method, request, { timeoutMs: metadataAttemptMs });
+        const response = await channel.call(method, request, { timeoutMs: metadataAttemptMs });
         link.confirm();
         this.#unreachableReason = undefined;
         this.#context.problems.clear(unreachable);
-        return answer;
+        return response;
       } catch (error) {
         if (this.#context.isClosed) throw closedError();
         const known = errorFromCall(error);
         if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
         if (error instanceof RpcError && error.code === 'deadline-exceeded') link.isSuspect = true;
-        if (known instanceof AuthenticationError || this.#isRefusal(error)) refusals++;
+        if (known instanceof AuthenticationError || this.#isRejection(error)) rejections++;
         failures.push(describeFailure(link.address, known instanceof AuthenticationError ? known : error));
       }
     }
     this.#unreachableReason = unreachableMessage(failures);
-    if (refusals === failures.length) throw new AuthenticationError(this.#unreachableReason);
+    if (rejections === failures.length) throw new AuthenticationError(this.#unreachableReason);
     throw new NetworkError(this.#unreachableReason, { outcome: 'definite' });
   }
 
@@ -182,14 +182,14 @@ export class BrokerConnections {
    * Whether the broker rejects this client. Connections that are closed immediately count as a rejection only after
    * several seconds, and only if no broker has ever responded.
    */
-  #isRefusal(error: unknown): boolean {
+  #isRejection(error: unknown): boolean {
     const isFinal = tlsFailureOf(error)?.isFinal;
     if (isFinal !== 'perhaps' || this.#image() !== emptyImage) {
       this.#closedSinceMs = undefined;
       return isFinal === 'yes';
     }
     this.#closedSinceMs ??= this.#context.nowMs();
-    return this.#context.nowMs() - this.#closedSinceMs >= closingPatienceMs;
+    return this.#context.nowMs() - this.#closedSinceMs >= closingGraceMs;
   }
 }
 

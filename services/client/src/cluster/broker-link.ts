@@ -1,8 +1,8 @@
 import { brokerMethods, type RpcChannel } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime, sleep, type Timer } from '@naru/runtime';
 import { DisconnectError, IllegalStateError } from '../errors.ts';
+import type { Authenticate } from './authentication.ts';
 import { backoffMs } from './backoff.ts';
-import type { LogIn } from './login.ts';
 import type { Connector } from './transport.ts';
 
 const firstAttemptMs = 3_000;
@@ -12,7 +12,7 @@ export interface LinkSettings {
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
   /** Undefined if the client does not authenticate with SASL. */
-  readonly logIn: LogIn | undefined;
+  readonly authenticate: Authenticate | undefined;
 }
 
 /**
@@ -31,7 +31,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   isSuspect = false;
   #failuresCount = 0;
   #notBeforeMs = 0;
-  #loginTimer: Timer | undefined;
+  #reauthenticationTimer: Timer | undefined;
   readonly #closing = new AbortController();
 
   constructor(runtime: Runtime, connector: Connector<Channel>, address: Address, settings: LinkSettings) {
@@ -69,7 +69,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
     let channel: Channel;
     try {
       channel = await this.#connector.connect(this.address, this.#attemptMs);
-      await this.#logIn(channel);
+      await this.#authenticate(channel);
       channel.shareCalls();
     } catch (error) {
       this.#pause();
@@ -85,12 +85,12 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   }
 
   /** Authenticates, and re-authenticates on the same connection before the session expires. */
-  async #logIn(channel: Channel): Promise<void> {
-    const { logIn, connectTimeoutMs } = this.#settings;
-    if (logIn === undefined || this.#connector.protocol === 'kafka') return;
+  async #authenticate(channel: Channel): Promise<void> {
+    const { authenticate, connectTimeoutMs } = this.#settings;
+    if (authenticate === undefined || this.#connector.protocol === 'kafka') return;
     let validMs: number;
     try {
-      validMs = await logIn({
+      validMs = await authenticate({
         remote: channel.remote,
         authenticate: (request) => channel.call(brokerMethods.authenticate, request, { timeoutMs: connectTimeoutMs }),
       });
@@ -101,9 +101,9 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
     if (validMs === 0 || channel.closed) return;
     // As in Kafka's clients, jitter prevents all connections from re-authenticating at the same time.
     const part = 0.85 + 0.1 * this.#random.nextFloat();
-    this.#loginTimer = this.#runtime.timers.after(part * validMs, () => {
+    this.#reauthenticationTimer = this.#runtime.timers.after(part * validMs, () => {
       // A failure closes the connection, and the next connection attempt reports the reason.
-      if (!channel.closed) this.#logIn(channel).catch(() => {});
+      if (!channel.closed) this.#authenticate(channel).catch(() => {});
     });
   }
 
@@ -133,7 +133,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
   #onClose(channel: Channel): void {
     if (this.#channel !== channel) return;
     this.#channel = undefined;
-    this.#loginTimer?.cancel();
+    this.#reauthenticationTimer?.cancel();
     this.#pause();
   }
 
@@ -145,7 +145,7 @@ export class BrokerLink<Channel extends RpcChannel = RpcChannel> {
 
   async close(): Promise<void> {
     this.#closing.abort(closedError(this.address));
-    this.#loginTimer?.cancel();
+    this.#reauthenticationTimer?.cancel();
     const channel = this.#channel;
     this.#channel = undefined;
     await channel?.close();

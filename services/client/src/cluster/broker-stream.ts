@@ -5,7 +5,7 @@ import type { BrokerLink } from './broker-link.ts';
 
 export interface BrokerStreamEvents<Response> {
   /** Called for each response. */
-  onAnswer(answer: Response): void;
+  onResponse(response: Response): void;
   /** Called whenever the stream becomes writable. */
   onWritable(): void;
   /** The stream has ended, or the connection could not be opened. Requests that were sent on it may have arrived. */
@@ -52,7 +52,7 @@ export class BrokerStream<Request, Response> {
         const stream = channel.open(this.#method);
         this.#stream = stream;
         stream.handle({
-          onMessage: (answer) => this.#events.onAnswer(answer),
+          onMessage: (response) => this.#events.onResponse(response),
           onDrain: () => {
             this.#isBlocked = false;
             this.#events.onWritable();

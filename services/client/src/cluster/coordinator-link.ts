@@ -35,7 +35,7 @@ export interface CoordinatorCallOptions {
   readonly onAlive?: ((askedAtMs: number) => void) | undefined;
 }
 
-interface CoordinatorAnswer {
+interface CoordinatorResponse {
   readonly errorCode: number;
   readonly errorMessage: string;
 }
@@ -73,7 +73,7 @@ export class CoordinatorLink {
    * Sends one attempt. Throws a `KafkaError`, which is retriable if the coordinator is unreachable, has moved or is
    * loading. Responses with any other error code are returned, because only the caller can interpret them.
    */
-  async call<Request, Response extends CoordinatorAnswer>(
+  async call<Request, Response extends CoordinatorResponse>(
     method: UnaryMethod<Request, Response>,
     request: Request,
     options: CoordinatorCallOptions,
@@ -86,10 +86,10 @@ export class CoordinatorLink {
       const { timeoutMs, isProbed = true, signal: ownSignal } = options;
       const send = (signal: AbortSignal | undefined): Promise<Response> =>
         channel.call(method, request, { timeoutMs, ...(signal && { signal }) });
-      const answer = await (isProbed ? this.#probed(channel, options, send) : send(ownSignal));
+      const response = await (isProbed ? this.#probed(channel, options, send) : send(ownSignal));
       link.confirm();
-      this.#checkCoordinator(answer);
-      return answer;
+      this.#checkCoordinator(response);
+      return response;
     } catch (cause) {
       if (options.signal?.aborted) throw options.signal.reason;
       const error = errorFromCall(cause, { broker: this.#nodeId });
@@ -104,7 +104,7 @@ export class CoordinatorLink {
     await this.#link?.close();
   }
 
-  #checkCoordinator({ errorCode, errorMessage }: CoordinatorAnswer): void {
+  #checkCoordinator({ errorCode, errorMessage }: CoordinatorResponse): void {
     const isElsewhere =
       errorCode === errorCodes.NOT_COORDINATOR ||
       errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE ||
@@ -121,8 +121,8 @@ export class CoordinatorLink {
   }
 
   async #lookUp(): Promise<BrokerLink> {
-    const answer = await this.#cluster.connections.callAny(groupMethods.findCoordinator, this.#question());
-    const found = coordinatorIn(answer);
+    const response = await this.#cluster.connections.callAny(groupMethods.findCoordinator, this.#lookup());
+    const found = coordinatorIn(response);
     if (this.#isClosed) throw new DisconnectError('the client is closed');
     const address: Address = { host: found.host, port: found.port };
     if (this.#link === undefined || formatAddress(this.#link.address) !== formatAddress(address)) {
@@ -134,7 +134,7 @@ export class CoordinatorLink {
     return this.#link;
   }
 
-  #question(): groups.FindCoordinatorRequest {
+  #lookup(): groups.FindCoordinatorRequest {
     return { keyType: keyTypes[this.#of.kind], keys: [this.#of.id] };
   }
 
@@ -187,9 +187,9 @@ export class CoordinatorLink {
     let found: groups.Coordinator;
     try {
       const options = { timeoutMs: probeTimeoutMs };
-      found = coordinatorIn(await channel.call(groupMethods.findCoordinator, this.#question(), options));
+      found = coordinatorIn(await channel.call(groupMethods.findCoordinator, this.#lookup(), options));
     } catch (cause) {
-      throw new DisconnectError(`the ${this.#of.kind} coordinator does not answer`, { broker: this.#nodeId, cause });
+      throw new DisconnectError(`the ${this.#of.kind} coordinator is not responding`, { broker: this.#nodeId, cause });
     }
     if (found.nodeId === this.#nodeId) return;
     throw new NotCoordinatorError(`the ${this.#of.kind} is coordinated by broker ${found.nodeId} now`, {
@@ -198,9 +198,9 @@ export class CoordinatorLink {
   }
 }
 
-function coordinatorIn(answer: groups.FindCoordinatorResponse): groups.Coordinator {
-  const [found] = answer.coordinators;
-  if (found === undefined) throw new RetriableError('no coordinator in the answer');
+function coordinatorIn(response: groups.FindCoordinatorResponse): groups.Coordinator {
+  const [found] = response.coordinators;
+  if (found === undefined) throw new RetriableError('the response contains no coordinator');
   if (found.errorCode !== 0) throw errorFromCode(found.errorCode, found.errorMessage);
   return found;
 }

@@ -134,8 +134,8 @@ export class MetadataCache {
     const describe = (): string | undefined => {
       // The state of the topic is unknown before the first response. A missing response is reported as a separate
       // problem.
-      const isAnswered = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
-      return isAnswered ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
+      const hasResponse = this.#image.topicErrors.has(name) || this.#image.topics.has(name);
+      return hasResponse ? `${this.#missingTopic(name, partitionsMin).message}; waiting for it` : undefined;
     };
     const check = (): TopicInfo | undefined => {
       const found = this.#checkTopic(name, partitionsMin);
@@ -165,9 +165,9 @@ export class MetadataCache {
 
   /** Fetches metadata from any broker and updates the image. */
   async fetch(request: broker.MetadataRequest): Promise<broker.MetadataResponse> {
-    const answer = await this.#connections.callAny(brokerMethods.metadata, request);
-    this.#apply(answer);
-    return answer;
+    const response = await this.#connections.callAny(brokerMethods.metadata, request);
+    this.#apply(response);
+    return response;
   }
 
   /** Same as `fetch`, retried until the deadline. */
@@ -218,9 +218,9 @@ export class MetadataCache {
     return this.#context.retryPauseMs(Math.max(1, this.#unchangedRefreshes - quickRefreshesMax));
   }
 
-  #apply(answer: broker.MetadataResponse): void {
+  #apply(response: broker.MetadataResponse): void {
     const before = this.#image;
-    const next = applyMetadata(before, answer);
+    const next = applyMetadata(before, response);
     const isSame = [...next.topics.values()].every((topic) => {
       const old = before.topics.get(topic.name);
       return (

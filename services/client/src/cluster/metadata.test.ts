@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { parseBootstrapServers } from './addresses.ts';
 import { applyLeaderHint, applyMetadata, emptyImage } from './metadata.ts';
 
-function answer(
+function response(
   leaders: readonly (readonly [leaderId: number, leaderEpoch: number])[],
   topicId = 'a',
 ): broker.MetadataResponse {
@@ -31,41 +31,44 @@ function answer(
 const leaders = (image: typeof emptyImage) => image.topics.get('t')?.partitions.map((p) => [p.leaderId, p.leaderEpoch]);
 
 describe('metadata', () => {
-  test('a broker that is behind does not revert an election (KIP-320)', () => {
-    const image = applyMetadata(emptyImage, answer([[2, 5]]));
-    expect(leaders(applyMetadata(image, answer([[1, 4]])))).toEqual([[2, 5]]);
-    expect(leaders(applyMetadata(image, answer([[1, 6]])))).toEqual([[1, 6]]);
+  test('a lagging broker does not revert an election (KIP-320)', () => {
+    const image = applyMetadata(emptyImage, response([[2, 5]]));
+    expect(leaders(applyMetadata(image, response([[1, 4]])))).toEqual([[2, 5]]);
+    expect(leaders(applyMetadata(image, response([[1, 6]])))).toEqual([[1, 6]]);
   });
 
   test('a topic with another id is a new topic, whose epochs start again (row 18)', () => {
-    const image = applyMetadata(emptyImage, answer([[2, 5]]));
-    expect(leaders(applyMetadata(image, answer([[1, 0]], 'b')))).toEqual([[1, 0]]);
+    const image = applyMetadata(emptyImage, response([[2, 5]]));
+    expect(leaders(applyMetadata(image, response([[1, 0]], 'b')))).toEqual([[1, 0]]);
   });
 
   test('added partitions are kept when a broker does not know of them yet', () => {
     const image = applyMetadata(
       emptyImage,
-      answer([
+      response([
         [1, 0],
         [2, 0],
       ]),
     );
-    expect(leaders(applyMetadata(image, answer([[1, 1]])))).toEqual([
+    expect(leaders(applyMetadata(image, response([[1, 1]])))).toEqual([
       [1, 1],
       [2, 0],
     ]);
   });
 
   test('a deleted topic is removed, and its error is kept', () => {
-    const image = applyMetadata(emptyImage, answer([[1, 0]]));
-    const gone = { ...answer([]), topics: [{ errorCode: 3, name: 't', topicId: '', internal: false, partitions: [] }] };
+    const image = applyMetadata(emptyImage, response([[1, 0]]));
+    const gone = {
+      ...response([]),
+      topics: [{ errorCode: 3, name: 't', topicId: '', internal: false, partitions: [] }],
+    };
     const next = applyMetadata(image, gone);
     expect([next.topics.has('t'), next.topicErrors.get('t')]).toEqual([false, 3]);
-    expect(applyMetadata(next, answer([[1, 0]])).topicErrors.has('t')).toBe(false);
+    expect(applyMetadata(next, response([[1, 0]])).topicErrors.has('t')).toBe(false);
   });
 
   test('a leader hint is applied when it is newer and its broker is known (KIP-951)', () => {
-    const image = applyMetadata(emptyImage, answer([[1, 3]]));
+    const image = applyMetadata(emptyImage, response([[1, 3]]));
     const hint = { topic: 't', partition: 0, leaderId: 2, leaderEpoch: 4 };
     expect(leaders(applyLeaderHint(image, hint))).toEqual([[2, 4]]);
     for (const stale of [

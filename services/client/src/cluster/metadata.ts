@@ -50,10 +50,10 @@ export const emptyImage: MetadataImage = {
  * learn of an election at different times and the response may come from a lagging broker (KIP-320). A topic with a
  * different id is a new topic and starts with fresh partitions (row 18).
  */
-export function applyMetadata(image: MetadataImage, answer: broker.MetadataResponse): MetadataImage {
+export function applyMetadata(image: MetadataImage, response: broker.MetadataResponse): MetadataImage {
   const topics = new Map(image.topics);
   const topicErrors = new Map(image.topicErrors);
-  for (const topic of answer.topics) {
+  for (const topic of response.topics) {
     if (topic.errorCode !== 0) {
       topics.delete(topic.name);
       topicErrors.set(topic.name, topic.errorCode);
@@ -63,10 +63,10 @@ export function applyMetadata(image: MetadataImage, answer: broker.MetadataRespo
     topics.set(topic.name, mergeTopic(image.topics.get(topic.name), topic));
   }
   return {
-    clusterId: answer.clusterId,
-    controllerId: answer.controllerId,
+    clusterId: response.clusterId,
+    controllerId: response.controllerId,
     brokers: new Map(
-      answer.brokers.map((b) => [b.id, { id: b.id, host: b.host, port: b.port, rack: b.rack || undefined }]),
+      response.brokers.map((b) => [b.id, { id: b.id, host: b.host, port: b.port, rack: b.rack || undefined }]),
     ),
     topics,
     topicErrors,
@@ -90,21 +90,21 @@ export function applyLeaderHint(
   return { ...image, topics: new Map(image.topics).set(topic.name, { ...topic, partitions }) };
 }
 
-function mergeTopic(known: TopicInfo | undefined, answer: broker.TopicMetadata): TopicInfo {
-  const before = known?.topicId === answer.topicId ? known : undefined;
+function mergeTopic(known: TopicInfo | undefined, response: broker.TopicMetadata): TopicInfo {
+  const before = known?.topicId === response.topicId ? known : undefined;
   const partitions: PartitionInfo[] = [];
-  for (const partition of [...answer.partitions].sort((a, b) => a.partition - b.partition)) {
+  for (const partition of [...response.partitions].sort((a, b) => a.partition - b.partition)) {
     const old = before?.partitions[partition.partition];
     partitions.push(
-      old !== undefined && old.leaderEpoch > partition.leaderEpoch ? old : partitionInfo(answer.name, partition),
+      old !== undefined && old.leaderEpoch > partition.leaderEpoch ? old : partitionInfo(response.name, partition),
     );
   }
   // A lagging broker may not know about added partitions yet. The number of partitions never decreases.
   for (const old of before?.partitions.slice(partitions.length) ?? []) partitions.push(old);
-  return { name: answer.name, topicId: answer.topicId, internal: answer.internal, partitions };
+  return { name: response.name, topicId: response.topicId, internal: response.internal, partitions };
 }
 
-function partitionInfo(topic: string, answer: broker.PartitionMetadata): PartitionInfo {
-  const { partition, leaderId, leaderEpoch, replicas, isr, offlineReplicas } = answer;
+function partitionInfo(topic: string, response: broker.PartitionMetadata): PartitionInfo {
+  const { partition, leaderId, leaderEpoch, replicas, isr, offlineReplicas } = response;
   return { topic, partition, leaderId, leaderEpoch, replicas, isr, offlineReplicas };
 }

@@ -133,7 +133,7 @@ export class OngoingProblems {
     }
     const newTexts = texts.filter((text) => this.#isNew(text, nowMs));
     if (newTexts.length > 0) {
-      const more = newTexts.length <= namedMax ? '' : `; and ${newTexts.length - namedMax} more like these`;
+      const more = newTexts.length <= namedMax ? '' : `; and ${newTexts.length - namedMax} more similar problems`;
       this.#logger.warn({}, `${newTexts.slice(0, namedMax).join('; ')}${more}`);
     }
     let nextMs = Number.POSITIVE_INFINITY;

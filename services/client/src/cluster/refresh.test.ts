@@ -7,7 +7,7 @@ import { silentLogger } from '../logger.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 import { Cluster } from './cluster.ts';
 
-test('a caller that gets one topic and requests the next in the same turn gets an answer: 1. the refresh answers, 2. its loop ends, 3. the loop reports its end', async () => {
+test('a caller that receives one topic and requests the next in the same turn receives a response: 1. the refresh completes, 2. its loop ends, 3. the loop reports its end', async () => {
   const scripted = await ScriptedCluster.start(1);
   const cluster = new Cluster(
     scripted.clientNode.runtime,

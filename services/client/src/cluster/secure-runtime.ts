@@ -20,7 +20,7 @@ export function secureRuntime(runtime: Runtime, config: CommonConfig, logger: Cl
         tls.refresh();
       } catch (error) {
         const reason = (error as Error).message;
-        logger.warn({ reason }, 'renewed certificates cannot be used; the ones before stay in use');
+        logger.warn({ reason }, 'cannot load the renewed certificates; the previous certificates remain in use');
       }
     }
     return tls.source();

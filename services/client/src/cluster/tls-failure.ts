@@ -1,21 +1,21 @@
 import { NetworkError } from '@naru/runtime';
 
 /** The suggested fix for each error code of Node or OpenSSL. */
-const cures: readonly (readonly [code: RegExp, cure: string])[] = [
+const fixes: readonly (readonly [code: RegExp, fix: string])[] = [
   [
     /SELF_SIGNED|UNABLE_TO|UNTRUSTED|INVALID_CA|SIGNATURE_FAILURE/,
-    "name the file with the authority's certificate in 'ssl.truststore.location', or give it as ssl.ca",
+    "set 'ssl.truststore.location' to the file with the CA certificate, or pass the certificate as ssl.ca",
   ],
   [
     /ALTNAME_INVALID/,
-    "connect with a name that the certificate has, or add this one to the certificate and 'advertised.listeners'",
+    "connect with a host name that the certificate contains, or add this name to the certificate and 'advertised.listeners'",
   ],
-  [/NOT_HTTP2/, "a port with TLS needs 'security.protocol=SSL', or SASL_SSL where users log in"],
+  [/NOT_HTTP2/, "a port with TLS needs 'security.protocol=SSL', or SASL_SSL if it requires authentication"],
   [/CERT_HAS_EXPIRED/, 'renew it on the broker'],
-  [/CERTIFICATE_REQUIRED/, "name a file with certificate and key in 'ssl.keystore.location'"],
+  [/CERTIFICATE_REQUIRED/, "set 'ssl.keystore.location' to a file with the client's certificate and key"],
   [
     /ALERT|CLOSED_AFTER/,
-    "the certificate in 'ssl.keystore.location' must be valid, and of an authority that the broker trusts",
+    "the certificate in 'ssl.keystore.location' must be valid and issued by a CA that the broker trusts",
   ],
   [/ECONNRESET|WRONG_VERSION|PACKET_LENGTH|RECORD_LAYER/, "a PLAINTEXT port needs 'security.protocol=PLAINTEXT'"],
 ];
@@ -35,10 +35,10 @@ export function tlsFailureOf(error: unknown): TlsFailure | undefined {
   const { cause } = error as { readonly cause?: unknown };
   if (!(cause instanceof NetworkError) || cause.code !== 'tls') return undefined;
   const code = String((cause.cause as { readonly code?: unknown } | undefined)?.code);
-  const cure = cures.find(([pattern]) => pattern.test(code))?.[1];
+  const fix = fixes.find(([pattern]) => pattern.test(code))?.[1];
   const reason = cause.message.replace(/^cannot connect to \S+ /, '');
   return {
-    text: cure === undefined ? reason : `${reason}; ${cure}`,
+    text: fix === undefined ? reason : `${reason}; ${fix}`,
     isFinal: /ECONNRESET|CLOSED/.test(code) ? 'perhaps' : 'yes',
   };
 }

@@ -20,12 +20,12 @@ function setUp(provider: OauthBearerProvider) {
 }
 
 test('while the provider fails, the last token serves until its end', async () => {
-  let answer = (): string => '';
-  const { simulation, tokens, token, warnings } = setUp(async () => answer());
+  let response = (): string => '';
+  const { simulation, tokens, token, warnings } = setUp(async () => response());
   const first = token(10);
-  answer = () => first;
+  response = () => first;
   expect(await tokens.current()).toBe(first);
-  answer = () => {
+  response = () => {
     throw new Error('the issuer is down');
   };
   await simulation.runFor(9_000);
@@ -33,10 +33,10 @@ test('while the provider fails, the last token serves until its end', async () =
   expect(warnings).toEqual([expect.stringContaining('the issuer is down')]);
   await simulation.runFor(2_000);
   await expect(tokens.current()).rejects.toThrow(NetworkError);
-  await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' gives no token: the issuer is down");
+  await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' returned no token: the issuer is down");
 });
 
-test('connections that log in at the same time share one call', async () => {
+test('connections that authenticate at the same time share one call', async () => {
   let calls = 0;
   const { tokens, token } = setUp(async () => {
     calls++;
@@ -48,7 +48,7 @@ test('connections that log in at the same time share one call', async () => {
   expect(calls).toBe(2);
 });
 
-test('a provider that does not answer ends the login', async () => {
+test('a provider that does not respond fails the authentication', async () => {
   const { simulation, tokens } = setUp(() => new Promise(() => {}));
   await expect(simulation.complete(tokens.current())).rejects.toThrow('no token within');
 });
@@ -56,5 +56,5 @@ test('a provider that does not answer ends the login', async () => {
 test.each([[undefined], [''], ['Bearer a.b.c'], [{ token: 'a.b.c' }], [7]])('%j is no token', async (value) => {
   const { tokens } = setUp(() => value as never);
   await expect(tokens.current()).rejects.toThrow(AuthenticationError);
-  await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' must give a signed token (JWT) as text");
+  await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' must provide a signed token (JWT) as text");
 });

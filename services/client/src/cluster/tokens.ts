@@ -14,7 +14,7 @@ interface Received {
 }
 
 const timeoutMs = 8_000;
-const answerBytesMax = 1_048_576;
+const responseBytesMax = 1_048_576;
 /** A token from a token endpoint is renewed after this fraction of its lifetime, as in Kafka. */
 const renewedPart = 0.8;
 
@@ -67,7 +67,7 @@ export class Tokens {
       if (this.#last === undefined || clock.wallMs() >= this.#last.untilMs) throw error;
       this.#logger.warn(
         { reason: (error as Error).message },
-        'cannot renew the token; the last one is used until it ends',
+        'cannot renew the token; the previous token is used until it expires',
       );
       return this.#last.value;
     }
@@ -98,10 +98,10 @@ function getterOf(origin: TokenOrigin, logger: ClientLogger): () => Promise<Rece
       given = await get();
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new NetworkError(`${name} gives no token: ${reason}`, { outcome: 'definite', cause });
+      throw new NetworkError(`${name} returned no token: ${reason}`, { outcome: 'definite', cause });
     }
     const value = typeof given === 'string' ? given : (given as { readonly value?: unknown } | undefined)?.value;
-    return { value: checkedToken(value, `${name} must give`) };
+    return { value: checkedToken(value, `${name} must provide`) };
   };
 }
 
@@ -150,11 +150,11 @@ function fromServer(server: Server, logger: ClientLogger): () => Promise<Receive
   };
   const body = new URLSearchParams({ grant_type: 'client_credentials', ...(scope && { scope }) }).toString();
   return async () => {
-    const request = { body, headers, tls: tls.source(), timeoutMs, responseBytesMax: answerBytesMax };
-    const answer = await httpRequest(url, request).catch((cause: Error) => {
-      throw new NetworkError(`cannot get a token: ${cause.message}; ${cureOf(cause)}`, { outcome: 'definite', cause });
+    const request = { body, headers, tls: tls.source(), timeoutMs, responseBytesMax };
+    const response = await httpRequest(url, request).catch((cause: Error) => {
+      throw new NetworkError(`cannot get a token: ${cause.message}; ${fixOf(cause)}`, { outcome: 'definite', cause });
     });
-    return receivedOf(answer, server);
+    return receivedOf(response, server);
   };
 }
 
@@ -162,17 +162,17 @@ function receivedOf({ status, body }: { readonly status: number; readonly body: 
   const { access_token, expires_in, error, error_description } = parsed(body);
   if (status === 200) {
     const seconds = Number(expires_in);
-    const value = checkedToken(access_token, `${server.url.origin} must answer with`);
+    const value = checkedToken(access_token, `${server.url.origin} must respond with`);
     return { value, validMs: seconds > 0 ? seconds * 1_000 : undefined };
   }
   const said = [error, error_description].filter((text) => typeof text === 'string').join(': ') || `status ${status}`;
-  const text = `${server.url.origin} gives no token to client '${server.clientId}': ${said}`;
+  const text = `${server.url.origin} issued no token to client '${server.clientId}': ${said}`;
   if (status >= 500 || status === 429 || status === 408) throw new NetworkError(text, { outcome: 'definite' });
-  const cure =
+  const fix =
     error === undefined
       ? "check 'sasl.oauthbearer.token.endpoint.url'"
       : "check the client's id, its secret and 'sasl.oauthbearer.scope'";
-  throw new AuthenticationError(`${text}; ${cure}`);
+  throw new AuthenticationError(`${text}; ${fix}`);
 }
 
 function parsed(body: string): Readonly<Record<string, unknown>> {
@@ -192,10 +192,10 @@ function trustOf({ tls }: Server): RenewableTls {
   }
 }
 
-function cureOf(error: Error): string {
+function fixOf(error: Error): string {
   const isUntrusted = error instanceof ConnectionError && error.code === 'tls';
   if (!isUntrusted) return "check 'sasl.oauthbearer.token.endpoint.url'";
-  return 'if its authority is your own, add ssl.truststore.location="/path/ca.pem" to \'sasl.jaas.config\'';
+  return 'if it uses a private CA, add ssl.truststore.location="/path/ca.pem" to \'sasl.jaas.config\'';
 }
 
 function urlEncoded(text: string): string {

@@ -4,7 +4,7 @@ import type { CommonConfig } from '../config.ts';
 import { KafkaChannel } from '../kafka/channel.ts';
 import { ClientState } from '../kafka/client-state.ts';
 import { ConnectionPool, type PoolSettings } from '../kafka/connection-pool.ts';
-import type { LogIn } from './login.ts';
+import type { Authenticate } from './authentication.ts';
 
 export type Protocol = 'naru' | 'kafka';
 
@@ -31,11 +31,17 @@ export class Transport implements Connector<RpcChannel> {
   readonly #servers: string;
   #protocol: Protocol | undefined;
 
-  constructor(runtime: Runtime, config: CommonConfig, logIn: LogIn | undefined, known: KnownProtocols) {
+  constructor(runtime: Runtime, config: CommonConfig, authenticate: Authenticate | undefined, known: KnownProtocols) {
     const clientId = config['client.id'];
     const connectTimeoutMs = config['socket.connection.setup.timeout.ms'];
     this.#rpc = createRpc(runtime, { clientId });
-    this.#settings = { runtime, clientId, connectTimeoutMs, requestTimeoutMs: config['request.timeout.ms'], logIn };
+    this.#settings = {
+      runtime,
+      clientId,
+      connectTimeoutMs,
+      requestTimeoutMs: config['request.timeout.ms'],
+      authenticate,
+    };
     this.#state = new ClientState(runtime.timers);
     this.#known = known;
     this.#servers = String(config['bootstrap.servers']);
@@ -100,7 +106,7 @@ export class Transport implements Connector<RpcChannel> {
   }
 
   async #speaksKafka(address: Address, timeoutMs: number): Promise<boolean> {
-    const pool = new ConnectionPool(address, { ...this.#settings, logIn: undefined });
+    const pool = new ConnectionPool(address, { ...this.#settings, authenticate: undefined });
     try {
       await pool.connect(timeoutMs);
       return true;

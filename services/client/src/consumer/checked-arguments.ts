@@ -15,7 +15,7 @@ export function checkTopics(topics: readonly string[] | RegExp): void {
   const invalid = topics.find((topic) => !/^[a-zA-Z0-9._-]{1,249}$/.test(topic));
   if (invalid === undefined) return;
   const rule = "1 to 249 ASCII letters, digits, '.', '_' and '-'";
-  throw new InvalidTopicError(`'${invalid}' cannot be the name of a topic: it has ${rule}`, { topic: invalid });
+  throw new InvalidTopicError(`'${invalid}' is not a valid topic name: a name has ${rule}`, { topic: invalid });
 }
 
 export function checkPollTimeout(timeoutMs: number): void {

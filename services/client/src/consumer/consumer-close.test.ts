@@ -51,7 +51,7 @@ test.each([
   ['for await', (c) => c[Symbol.asyncIterator]().next()],
   ['batches', (c) => c.batches().next()],
 ] as [string, (consumer: Awaited<ReturnType<typeof setUp>>['consumer']) => Promise<unknown>][])(
-  'use after close: %s is refused',
+  'use after close: %s is rejected',
   async (_, call) => {
     const { cluster, consumer, committed } = await setUp(true);
     consumer.subscribe(['t']);

@@ -92,7 +92,7 @@ describe('reading', () => {
     expect(valuesOf(await readCount(cluster, consumer, 13))).toEqual(numbers(7, 20));
   });
 
-  test('keys and values are views of the fetch answer, not copies', async () => {
+  test('keys and values are views of the fetch response, not copies', async () => {
     const { cluster, consumer, log } = await setUp();
     fill(log, 2, 2);
     consumer.assign([tp()]);
@@ -208,7 +208,7 @@ describe('seek', () => {
   test.each([
     ['forward', 50, 90],
     ['back', 50, 10],
-  ])('%s while a fetch is open: its answer is dropped', async (_, from, to) => {
+  ])('%s while a fetch is open: its response is dropped', async (_, from, to) => {
     const { cluster, consumer, log } = await setUp();
     fill(log, 100, 10);
     cluster.onFetch = () => ({ kind: 'answer', delayMs: cluster.fetched.length === 1 ? 200 : 0 });
@@ -250,7 +250,7 @@ describe('seek', () => {
     expect(valuesOf(await readCount(cluster, consumer, 10))).toEqual(numbers(0, 10));
   });
 
-  test('seek in a partition that is not assigned is refused', async () => {
+  test('seek in a partition that is not assigned is rejected', async () => {
     const { consumer } = await setUp();
     consumer.assign([tp()]);
     expect(() => consumer.seek(tp(1), 0)).toThrow(IllegalStateError);
@@ -323,7 +323,7 @@ describe('auto.offset.reset', () => {
     expect(valuesOf(await readCount(cluster, consumer, 5))).toEqual(numbers(25, 30));
   });
 
-  test('an unknown policy is refused', async () => {
+  test('an unknown policy is rejected', async () => {
     const cluster = await ScriptedCluster.start(1);
     expect(() => cluster.client().consumer({ autoOffsetReset: 'newest' })).toThrow(ConfigError);
   });
@@ -356,7 +356,7 @@ describe('faults', () => {
     },
   );
 
-  test('when a leader stops answering and is replaced, reading continues within seconds', async () => {
+  test('when a leader stops responding and is replaced, reading continues within seconds', async () => {
     const { cluster, consumer, log } = await setUp({ maxPollRecords: 10, maxPartitionFetchBytes: 500 }, 1, 2);
     fill(log, 100, 5, 'none', 30);
     consumer.assign([tp()]);
@@ -499,7 +499,7 @@ describe('control', () => {
     expect(await cluster.run(consumer.poll(10))).toEqual([]);
   });
 
-  test('a signal aborts a poll, a second poll is refused, and close ends a waiting poll', async () => {
+  test('a signal aborts a poll, a second poll is rejected, and close ends a waiting poll', async () => {
     const { cluster, consumer } = await setUp();
     consumer.assign([tp()]);
     const abort = new AbortController();
@@ -513,7 +513,7 @@ describe('control', () => {
     await expect(last).rejects.toBeInstanceOf(IllegalStateError);
   });
 
-  test('offsets are found by beginning, end and time; the lag is known after the first answer', async () => {
+  test('offsets are found by beginning, end and time; the lag is known after the first response', async () => {
     const { cluster, consumer, logs } = await setUp({ maxPollRecords: 4 }, 2, 2);
     fill(logs[0] as ScriptedLog, 10, 10);
     consumer.assign([tp(0)]);
@@ -531,12 +531,12 @@ describe('control', () => {
 
   test('a lookup retries while the leader does not know its high watermark yet (OFFSET_NOT_AVAILABLE, row 15)', async () => {
     const { cluster, consumer } = await setUp();
-    let refusals = 2;
-    cluster.onListOffsets = () => (refusals-- > 0 ? errorCodes.OFFSET_NOT_AVAILABLE : 0);
+    let rejections = 2;
+    cluster.onListOffsets = () => (rejections-- > 0 ? errorCodes.OFFSET_NOT_AVAILABLE : 0);
     expect(await cluster.run(consumer.endOffsets([tp()]))).toEqual([{ ...tp(), offset: 0n }]);
   });
 
-  test('assign keeps the positions of partitions that stay, and drops answers for removed ones', async () => {
+  test('assign keeps the positions of partitions that stay, and drops responses for removed ones', async () => {
     const { cluster, consumer, logs } = await setUp({}, 2);
     for (const log of logs) fill(log, 10, 10);
     consumer.assign([tp(0), tp(1)]);

@@ -38,6 +38,6 @@ function writable(
   { topic, partition, offset }: ConsumerRecord<unknown, unknown>,
 ): Uint8Array | string | null {
   if (part === null || typeof part === 'string' || part instanceof Uint8Array) return part;
-  const message = `the record at offset ${offset} of ${topic}-${partition} was deserialized and cannot be written as it was; give deadLetter a function`;
+  const message = `the record at offset ${offset} of ${topic}-${partition} was deserialized and cannot be written unchanged; pass a function as deadLetter`;
   throw new SerializationError(message, { topic, partition });
 }

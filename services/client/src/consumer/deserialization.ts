@@ -36,7 +36,7 @@ export interface RecordBytes {
 }
 
 /** Applies the application's deserializers, and its policy when they fail. */
-export class PolicedDeserializers<K, V> implements Deserializers<K, V> {
+export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   readonly #key: Deserializer<K> | undefined;
   readonly #value: Deserializer<V> | undefined;
   readonly #onError: DeserializationPolicy | DeserializationErrorHandler;

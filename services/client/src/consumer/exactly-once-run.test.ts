@@ -7,12 +7,15 @@ test.each([
   [{ enableAutoCommit: false, isolationLevel: 'read_uncommitted' }, {}, 'needs isolation.level=read_committed'],
   [{ enableAutoCommit: false }, { deadLetter: 'dead' }, 'has no deadLetter'],
   [{ enableAutoCommit: false, groupId: '' }, {}, "needs a 'group.id'"],
-])('run with exactlyOnce refuses what would break its promise: %j %j', async (settings, options, message) => {
-  const client = (await ScriptedCluster.start(1)).client();
-  const consumer = client.consumer({ groupId: 'g', ...settings } as ConsumerOptions<Buffer, Buffer>);
-  const exactlyOnce = client.producer({ transactionalId: 'a' });
-  await expect(consumer.run({ exactlyOnce, ...options }, () => undefined)).rejects.toThrow(message);
-});
+])(
+  'run with exactlyOnce rejects settings that would break its guarantee: %j %j',
+  async (settings, options, message) => {
+    const client = (await ScriptedCluster.start(1)).client();
+    const consumer = client.consumer({ groupId: 'g', ...settings } as ConsumerOptions<Buffer, Buffer>);
+    const exactlyOnce = client.producer({ transactionalId: 'a' });
+    await expect(consumer.run({ exactlyOnce, ...options }, () => undefined)).rejects.toThrow(message);
+  },
+);
 
 test('the producer needs a transactional.id, and nothing is read without it', async () => {
   const cluster = await ScriptedCluster.start(1);

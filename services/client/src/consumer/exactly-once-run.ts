@@ -32,7 +32,7 @@ const targetMs = 100;
 const timeoutShare = 0.5;
 
 /** Errors that are not retriable themselves, but that may not recur when the whole transaction is repeated. */
-const passing: ReadonlySet<number> = new Set([
+const transientCodes: ReadonlySet<number> = new Set([
   errorCodes.ILLEGAL_GENERATION,
   errorCodes.UNKNOWN_MEMBER_ID,
   errorCodes.REBALANCE_IN_PROGRESS,
@@ -113,8 +113,8 @@ export class ExactlyOnceRun<K, V> {
       // Closing the client closes the producer as well.
       if (isClosed() && error instanceof KafkaError) return false;
       const attempt = this.#attempt++;
-      if (!isPassing(error) && attempt >= (retry?.attempts ?? 1)) throw error;
-      cluster.logger.warn({ err: error, attempt }, 'the transaction was not committed, its records are read again');
+      if (!isTransient(error) && attempt >= (retry?.attempts ?? 1)) throw error;
+      cluster.logger.warn({ err: error, attempt }, 'the transaction was not committed; its records will be read again');
       const { backoffMs } = retry ?? {};
       const pauseMs = backoffMs === undefined ? cluster.retryPauseMs(attempt) : backoffMs * 2 ** (attempt - 1);
       await sleep(cluster.runtime.timers, pauseMs, signal).catch(() => undefined);
@@ -134,7 +134,7 @@ export class ExactlyOnceRun<K, V> {
         handledMs = cluster.nowMs();
         const { identity } = this.#group;
         const isSameMember = identity.memberId === memberId && identity.life === life;
-        if (!isSameMember) throw new CommitFailedError('the group has removed this member meanwhile');
+        if (!isSameMember) throw new CommitFailedError('the group has removed this member in the meantime');
         // The commit waits for the offsets together with the records.
         const group = { groupId: this.#parts.config['group.id'], ...identity };
         void transaction.sendOffsets(this.#offsetsAfter(records), group);
@@ -221,10 +221,10 @@ function problemOf(config: ConsumerConfig, options: object): string | undefined 
   return "has no deadLetter: catch the handler's error, and send the record to a topic with its transaction";
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (error instanceof UnknownTransactionEndError) return true;
   const cause = error instanceof TransactionAbortableError && error.cause instanceof KafkaError ? error.cause : error;
   if (!(cause instanceof KafkaError)) return false;
-  if (passing.has(cause.code)) return true;
+  if (transientCodes.has(cause.code)) return true;
   return cause.retriable && !(cause instanceof UnknownTopicOrPartitionError);
 }

@@ -1,7 +1,7 @@
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
-import type { UnansweredRequest } from '../cluster/unanswered-request.ts';
+import type { PendingRequest } from '../cluster/pending-request.ts';
 import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
 import type { FetchSession, PartitionState } from './partition-state.ts';
@@ -10,14 +10,14 @@ import type { FetchSession, PartitionState } from './partition-state.ts';
 export interface OpenFetch {
   /** The monotonic time by which the response must arrive. */
   readonly deadlineMs: number;
-  readonly unanswered: UnansweredRequest;
+  readonly pending: PendingRequest;
 }
 
 /** The fields of a fetch request that are not specific to a partition. */
 export type FetchTerms = Pick<broker.FetchRequest, 'maxWaitMs' | 'minBytes' | 'maxBytes' | 'isolationLevel'>;
 
 export interface FetchLaneEvents<K, V> {
-  onAnswer(lane: FetchLane<K, V>, answer: broker.FetchResponse): void;
+  onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse): void;
   onWritable(): void;
   /** The stream has ended, and the fetch session with it. */
   onBroken(lane: FetchLane<K, V>, error: KafkaError): void;
@@ -44,7 +44,7 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     this.link = link;
     this.#events = events;
     this.#stream = new BrokerStream(this, brokerMethods.fetch, {
-      onAnswer: (answer) => this.#onAnswer(answer),
+      onResponse: (response) => this.#onResponse(response),
       onWritable: () => events.onWritable(),
       onBroken: (error) => this.#onBroken(error),
     });
@@ -120,10 +120,10 @@ export class FetchLane<K, V> implements FetchSession<K, V> {
     this.#stream.send({ wantData, ...terms, forgotten, partitions });
   }
 
-  #onAnswer(answer: broker.FetchResponse): void {
+  #onResponse(response: broker.FetchResponse): void {
     this.#open = undefined;
     this.link.confirm();
-    this.#events.onAnswer(this, answer);
+    this.#events.onResponse(this, response);
   }
 
   #onBroken(error: KafkaError): void {

@@ -1,7 +1,7 @@
 import { CommittedBatches } from '@naru/record';
 import type { broker } from '@naru/rpc';
 import type { Cluster } from '../cluster/cluster.ts';
-import { UnansweredRequest } from '../cluster/unanswered-request.ts';
+import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
 import { type ConsumerConfig, parseResetPolicy, type ResetPolicy } from '../config.ts';
 import {
@@ -100,7 +100,7 @@ export class Fetcher<K, V> {
 
   #runPass(): void {
     const nowMs = this.#cluster.nowMs();
-    let nextMs = this.#resetUnansweredLanes(nowMs);
+    let nextMs = this.#resetUnresponsiveLanes(nowMs);
     const byLeader = new Map<number, PartitionState<K, V>[]>();
     const toReset: PartitionState<K, V>[] = [];
     let bufferedBytes = 0;
@@ -146,16 +146,16 @@ export class Fetcher<K, V> {
     }
   }
 
-  #resetUnansweredLanes(nowMs: number): number {
+  #resetUnresponsiveLanes(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes.values()) {
       const { openFetch, brokerId } = lane;
       if (openFetch === undefined) continue;
-      const { deadlineMs, unanswered } = openFetch;
-      if (deadlineMs <= nowMs || unanswered.isReplaced(this.#cluster, brokerId, lane.partitions)) {
+      const { deadlineMs, pending } = openFetch;
+      if (deadlineMs <= nowMs || pending.isReplaced(this.#cluster, brokerId, lane.partitions)) {
         this.#cluster.logger.warn({ broker: brokerId }, 'fetch timed out');
         lane.reset();
-      } else nextMs = Math.min(nextMs, deadlineMs, unanswered.nextCheckMs);
+      } else nextMs = Math.min(nextMs, deadlineMs, pending.nextCheckMs);
     }
     return nextMs;
   }
@@ -190,10 +190,10 @@ export class Fetcher<K, V> {
       isolationLevel: this.#isolationLevel,
     };
     for (const lane of idle) {
-      const unanswered = new UnansweredRequest(nowMs + maxWaitMs);
+      const pending = new PendingRequest(nowMs + maxWaitMs);
       const deadlineMs = nowMs + maxWaitMs + this.#config['request.timeout.ms'];
-      lane.fetch({ deadlineMs, unanswered }, terms, this.#partitionFetch);
-      this.#wakeups.wakeAt(unanswered.nextCheckMs);
+      lane.fetch({ deadlineMs, pending }, terms, this.#partitionFetch);
+      this.#wakeups.wakeAt(pending.nextCheckMs);
     }
     for (const lane of lanes) lane.sendChanges(terms, this.#partitionFetch);
   }
@@ -219,7 +219,7 @@ export class Fetcher<K, V> {
     if (known?.link === link) return known;
     known?.reset();
     const lane = new FetchLane<K, V>(brokerId, link, {
-      onAnswer: (answered, answer) => this.#onAnswer(answered, answer),
+      onResponse: (responded, response) => this.#onResponse(responded, response),
       onWritable: () => this.wake(),
       onBroken: (broken, error) => this.#onBroken(broken, error),
     });
@@ -227,10 +227,10 @@ export class Fetcher<K, V> {
     return lane;
   }
 
-  #onAnswer(lane: FetchLane<K, V>, answer: broker.FetchResponse): void {
+  #onResponse(lane: FetchLane<K, V>, response: broker.FetchResponse): void {
     let hasArrived = false;
     if (!this.#cluster.problems.isEmpty) this.#cluster.problems.clear(`fetch ${lane.brokerId}`);
-    for (const result of answer.partitions) {
+    for (const result of response.partitions) {
       const state = lane.find(result.topic, result.partition);
       if (state === undefined || state.fetchOffset !== result.fetchOffset) continue;
       if (this.#take(lane, state, result)) hasArrived = true;
@@ -243,7 +243,7 @@ export class Fetcher<K, V> {
   #take(lane: FetchLane<K, V>, state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
     if (result.errorCode !== 0) {
       lane.remove(state);
-      return this.#refuse(state, result);
+      return this.#onError(state, result);
     }
     state.failedAttempts = 0;
     if (!this.#cluster.problems.isEmpty) this.#cluster.problems.clear(problemKey(state));
@@ -273,7 +273,7 @@ export class Fetcher<K, V> {
   }
 
   /** Returns true if the error must be reported to the application. */
-  #refuse(state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
+  #onError(state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
     const { topic, partition } = state;
     const error = errorFromCode(result.errorCode, result.errorMessage, { topic, partition });
     if (error instanceof OffsetOutOfRangeError) return this.#onOutOfRange(state, result, error);
@@ -357,7 +357,7 @@ export class Fetcher<K, V> {
 
   #onBroken(lane: FetchLane<K, V>, error: KafkaError): void {
     if (this.#wakeups.isClosed) return;
-    this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream broke');
+    this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream failed');
     const describe = (): string => `records cannot be fetched: ${error.message}`;
     this.#cluster.problems.report(`fetch ${lane.brokerId}`, describe);
     this.#cluster.metadata.requestRefresh();

@@ -47,9 +47,9 @@ export class HandlerRuns<K, V> {
     handler: RecordHandler<K, V> | TransactionalHandler<K, V>,
   ): Promise<void> {
     const form =
-      'run takes options and a handler, which gets one record: run({ concurrency: 4 }, async (record) => { … })';
+      'run takes options and a handler, which receives one record: run({ concurrency: 4 }, async (record) => { … })';
     mustBe(isObject(options) && typeof handler === 'function', form);
-    if (this.#isActive) throw new IllegalStateError('run is running already');
+    if (this.#isActive) throw new IllegalStateError('another run is already active');
     const run =
       'exactlyOnce' in options && options.exactlyOnce !== undefined
         ? this.#inTransactions(options, handler as TransactionalHandler<K, V>)

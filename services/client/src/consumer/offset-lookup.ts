@@ -93,10 +93,10 @@ async function lookupOnce(
     asked.push({ topic, partition, currentLeaderEpoch: info.leaderEpoch, timestamp });
     byLeader.set(info.leaderId, asked);
   }
-  const answers = [...byLeader].map(([leaderId, partitions]) =>
+  const responses = [...byLeader].map(([leaderId, partitions]) =>
     askLeader(cluster, leaderId, partitions, options, found),
   );
-  for (const error of await Promise.all(answers)) failure ??= error;
+  for (const error of await Promise.all(responses)) failure ??= error;
   return failure;
 }
 
@@ -110,8 +110,8 @@ async function askLeader(
   let failure: KafkaError | undefined;
   try {
     const request = { isolationLevel: options.isolationLevel, partitions };
-    const answer = await cluster.calls.sendOnce(leaderId, brokerMethods.listOffsets, request, options.deadlineMs);
-    for (const result of answer.partitions) {
+    const response = await cluster.calls.sendOnce(leaderId, brokerMethods.listOffsets, request, options.deadlineMs);
+    for (const result of response.partitions) {
       const { topic, partition, errorCode, offset, timestamp, leaderEpoch } = result;
       if (errorCode === 0) found.set(keyOf(result), { topic, partition, offset, timestamp, leaderEpoch });
       else failure ??= errorFromCode(errorCode, result.errorMessage, { topic, partition, broker: leaderId });

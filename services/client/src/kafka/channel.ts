@@ -36,7 +36,7 @@ export class KafkaChannel implements RpcChannel {
     const pool = this.#pool;
     const send = (within: CallLimits): Promise<Response> =>
       pool.use(within, (connection) => translation.run(request, { connection, pool, state: this.#state }));
-    return translation.needsAnswer?.(request) ? this.#withLateAbort(limits, send) : send(limits);
+    return translation.needsResponse?.(request) ? this.#withLateAbort(limits, send) : send(limits);
   }
 
   /** Sends one of Kafka's requests without any translation. */
@@ -90,6 +90,6 @@ export class KafkaChannel implements RpcChannel {
 
 function notTranslated(path: string): UnsupportedVersionError {
   const name = path.slice(path.lastIndexOf('/') + 1);
-  const cure = "use Kafka's own tools, or protocol: 'naru' with a Naru cluster";
-  return new UnsupportedVersionError(`the SDK does not translate ${name} to Kafka's protocol; ${cure}`);
+  const fix = "use Kafka's own tools, or protocol: 'naru' with a Naru cluster";
+  return new UnsupportedVersionError(`the SDK does not translate ${name} to Kafka's protocol; ${fix}`);
 }

@@ -11,9 +11,9 @@ export class ClientState {
   /** The number of calls to the controller that are in flight. */
   openChangesCount = 0;
   /** The last status of a streams group, and whether the last heartbeat has failed. */
-  readonly streamsMember: { status: groups.StreamsStatus[]; isUnanswered: boolean } = {
+  readonly streamsMember: { status: groups.StreamsStatus[]; isResponseMissing: boolean } = {
     status: [],
-    isUnanswered: false,
+    isResponseMissing: false,
   };
   readonly timers: Timers;
   readonly #transactions = new Map<string, TransactionEpochs>();

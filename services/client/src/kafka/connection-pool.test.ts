@@ -15,14 +15,14 @@ type Reply = (correlationId: number) => readonly Uint8Array[];
 const properly: Reply = (id) => encodeResponse(apis.heartbeat, 2, id, { errorCode: 27 });
 
 /** A broker that knows Heartbeat up to version 2. It closes the first `grpcRefusals` gRPC connections. */
-async function startBroker(reply: Reply, grpcRefusals = 0): Promise<{ address: Address; visits: string[] }> {
+async function startBroker(reply: Reply, grpcRejections = 0): Promise<{ address: Address; visits: string[] }> {
   const visits: string[] = [];
   const grpc = createRpc(runtime).host([]);
   const accept = (socket: Connection): void => {
     const frames = new FrameSplitter(1_000);
     const onData = (bytes: Uint8Array): void => {
       if (bytes[0] !== 0) {
-        if (visits.filter((one) => one === 'grpc').length < grpcRefusals) socket.destroy();
+        if (visits.filter((one) => one === 'grpc').length < grpcRejections) socket.destroy();
         else grpc.accept(socket, [bytes]);
         visits.push('grpc');
         return;
@@ -49,7 +49,7 @@ function poolOf(address: Address): ConnectionPool {
     clientId: 'test',
     connectTimeoutMs: timeoutMs,
     requestTimeoutMs: timeoutMs,
-    logIn: undefined,
+    authenticate: undefined,
   });
   onTestFinished(() => pool.close());
   return pool;
@@ -60,7 +60,7 @@ describe('connections', () => {
     const { address, visits } = await startBroker(properly);
     const pool = poolOf(address);
     const calls = Array.from({ length: 50 }, () => pool.use({}, (one) => one.call(apis.heartbeat, beat)));
-    for (const answer of await Promise.all(calls)) expect(answer.errorCode).toBe(27);
+    for (const response of await Promise.all(calls)) expect(response.errorCode).toBe(27);
     expect(visits).toHaveLength(6);
   });
 
@@ -88,9 +88,9 @@ describe('connections', () => {
     ['is too large', () => [Buffer.from('7fffffff', 'hex')]],
     ['is cut short', () => [Buffer.from('000000020000', 'hex')]],
     ['belongs to another request', (id) => properly(id + 1)],
-  ])('an answer that %s ends the pool', async (_, reply) => {
+  ])('a response that %s ends the pool', async (_, reply) => {
     const pool = poolOf((await startBroker(reply)).address);
-    await expect(pool.use({}, (one) => one.call(apis.heartbeat, beat))).rejects.toThrow('an answer cannot be read');
+    await expect(pool.use({}, (one) => one.call(apis.heartbeat, beat))).rejects.toThrow('a response cannot be parsed');
     expect(pool.isClosed).toBe(true);
   });
 });
@@ -99,8 +99,8 @@ test.each([
   ['Naru', 0, 'naru', 'grpc grpc'],
   ['a Naru broker that restarts', 1, 'naru', 'grpc kafka grpc grpc'],
   ['Apache Kafka', 99, 'kafka', 'grpc kafka grpc kafka kafka'],
-])('%s is recognized once for all parts of a client', async (_, grpcRefusals, protocol, expected) => {
-  const { address, visits } = await startBroker(properly, grpcRefusals);
+])('%s is recognized once for all parts of a client', async (_, grpcRejections, protocol, expected) => {
+  const { address, visits } = await startBroker(properly, grpcRejections);
   const config = parseCommonConfig({ bootstrapServers: formatAddress(address) });
   const known = new Map();
   for (let part = 0; part < 2; part++) {

@@ -1,6 +1,6 @@
 import { RpcError } from '@naru/rpc';
 import { type Address, formatAddress, NetworkError, type Runtime } from '@naru/runtime';
-import type { LogIn } from '../cluster/login.ts';
+import type { Authenticate } from '../cluster/authentication.ts';
 import { KafkaConnection } from './connection.ts';
 import { saslPeer } from './sasl.ts';
 
@@ -14,7 +14,7 @@ export interface PoolSettings {
   readonly clientId: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  readonly logIn: LogIn | undefined;
+  readonly authenticate: Authenticate | undefined;
 }
 
 export interface CallLimits {
@@ -93,7 +93,7 @@ export class ConnectionPool {
     try {
       const connection = [...this.#idle].findLast(({ isClosed }) => !isClosed) ?? (await this.#open(timeoutMs));
       this.#idle.delete(connection);
-      await this.logInIfDue(connection);
+      await this.authenticateIfDue(connection);
       return connection;
     } catch (error) {
       this.close('another connection to it has failed');
@@ -102,12 +102,12 @@ export class ConnectionPool {
   }
 
   /** No other request may be sent on the connection in the meantime. */
-  async logInIfDue(connection: KafkaConnection): Promise<void> {
-    const { logIn, connectTimeoutMs, runtime } = this.settings;
+  async authenticateIfDue(connection: KafkaConnection): Promise<void> {
+    const { authenticate, connectTimeoutMs, runtime } = this.settings;
     const nowMs = runtime.clock.monotonicMs();
-    if (logIn === undefined || nowMs < connection.loginDueMs) return;
-    const validMs = await this.#inTime(connection, connectTimeoutMs, logIn(saslPeer(connection)));
-    connection.loginDueMs = validMs > 0 ? nowMs + renewedPart * validMs : Number.POSITIVE_INFINITY;
+    if (authenticate === undefined || nowMs < connection.authenticationDueMs) return;
+    const validMs = await this.#inTime(connection, connectTimeoutMs, authenticate(saslPeer(connection)));
+    connection.authenticationDueMs = validMs > 0 ? nowMs + renewedPart * validMs : Number.POSITIVE_INFINITY;
   }
 
   close(reason = 'this client closed the connection'): void {
@@ -120,7 +120,7 @@ export class ConnectionPool {
     this.#callsCount++;
     try {
       call.connection = await this.take();
-      if (call.isAbandoned) throw new RpcError('cancelled', 'the call has ended before its start');
+      if (call.isAbandoned) throw new RpcError('cancelled', 'the call was cancelled before it started');
       return await work(call.connection);
     } finally {
       if (call.connection?.isClosed === false) this.#idle.add(call.connection);

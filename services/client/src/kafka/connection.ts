@@ -15,15 +15,15 @@ import { type Address, type Connection, formatAddress } from '@naru/runtime';
 import { SerializationError, UnsupportedVersionError } from '../errors.ts';
 
 /** The first version of ApiVersions that reports features. Brokers support it since Kafka 2.4. */
-const greetingVersion = 3;
-const greeting = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
+const apiVersionsVersion = 3;
+const apiVersionsRequest = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
 
 /** The versions in which a request has the intended meaning; default: all versions. */
 export type WantedVersions = Partial<VersionRange>;
 
-interface Unanswered {
+interface InFlightRequest {
   /** Throws `ProtocolError`. */
-  answer(frame: Uint8Array): void;
+  complete(frame: Uint8Array): void;
   fail(error: RpcError): void;
 }
 
@@ -33,15 +33,15 @@ export class KafkaConnection {
   /** Resolves with the reason when the connection has ended. */
   readonly ended: Promise<RpcError>;
   /** The monotonic time from which the connection must re-authenticate. */
-  loginDueMs = 0;
+  authenticationDueMs = 0;
   readonly #socket: Connection;
   readonly #clientId: string;
   readonly #frames = new FrameSplitter(defaultRpcLimits.messageBytesMax);
-  readonly #unanswered: Unanswered[] = [];
+  readonly #pending: InFlightRequest[] = [];
   readonly #versions = new Map<number, VersionRange>();
   readonly #features = new Map<string, number>();
   #correlationId = 0;
-  #answersCount = 0;
+  #responsesCount = 0;
   #endReason: RpcError | undefined;
   #onEnded: (reason: RpcError) => void = () => {};
   #onDrain: (() => void) | undefined;
@@ -66,8 +66,12 @@ export class KafkaConnection {
 
   /** Requests the broker's versions and features. Must precede all other requests. */
   async negotiate(): Promise<void> {
-    const { errorCode, apiKeys, finalizedFeatures } = await this.#call(apis.apiVersions, greetingVersion, greeting);
-    if (errorCode !== 0) throw new RpcError('unavailable', `the broker refuses ApiVersions with code ${errorCode}`);
+    const { errorCode, apiKeys, finalizedFeatures } = await this.#call(
+      apis.apiVersions,
+      apiVersionsVersion,
+      apiVersionsRequest,
+    );
+    if (errorCode !== 0) throw new RpcError('unavailable', `the broker rejected ApiVersions with code ${errorCode}`);
     for (const { apiKey, minVersion: min, maxVersion: max } of apiKeys) this.#versions.set(apiKey, { min, max });
     for (const { name, maxVersionLevel } of finalizedFeatures) this.#features.set(name, maxVersionLevel);
   }
@@ -112,7 +116,7 @@ export class KafkaConnection {
     const error = new RpcError('unavailable', `${formatAddress(this.remote)}: ${reason}`);
     this.#endReason = error;
     this.#socket.destroy();
-    for (const request of this.#unanswered.splice(0)) request.fail(error);
+    for (const request of this.#pending.splice(0)) request.fail(error);
     this.#onDrain?.();
     this.#onEnded(error);
   }
@@ -121,8 +125,8 @@ export class KafkaConnection {
     const version = this.versionOf(api, wanted);
     if (version !== undefined) return version;
     const needed = `${api.name} in versions ${wanted.min ?? api.versions.min} to ${wanted.max ?? api.versions.max}`;
-    const cure = 'this call needs another release of Kafka, or a feature that is off there';
-    throw new UnsupportedVersionError(`the broker at ${formatAddress(this.remote)} does not offer ${needed}: ${cure}`);
+    const fix = 'this call needs another release of Kafka, or a feature that is disabled in the cluster';
+    throw new UnsupportedVersionError(`the broker at ${formatAddress(this.remote)} does not offer ${needed}: ${fix}`);
   }
 
   #call<Request extends Fields, Response extends Fields>(
@@ -133,12 +137,12 @@ export class KafkaConnection {
     return new Promise((resolve, fail) => {
       this.#write(api, version, request);
       const expectedId = this.#correlationId;
-      const answer = (frame: Uint8Array): void => {
+      const complete = (frame: Uint8Array): void => {
         const { correlationId, response } = decodeResponse(api, version, frame);
         if (correlationId !== expectedId) throw new ProtocolError('malformed', 'it belongs to another request');
         resolve(response);
       };
-      this.#unanswered.push({ answer, fail });
+      this.#pending.push({ complete, fail });
     });
   }
 
@@ -159,16 +163,16 @@ export class KafkaConnection {
     this.#frames.push(bytes);
     try {
       for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next()) {
-        const [request] = this.#unanswered;
-        if (request === undefined) throw new ProtocolError('malformed', 'no request waits for it');
-        request.answer(frame);
-        this.#unanswered.shift();
-        this.#answersCount++;
+        const [request] = this.#pending;
+        if (request === undefined) throw new ProtocolError('malformed', 'no request is waiting for it');
+        request.complete(frame);
+        this.#pending.shift();
+        this.#responsesCount++;
       }
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      const cause = this.#answersCount === 0 ? this.#likelyCause() : '';
-      this.close(`an answer cannot be read: ${error.message}${cause}`);
+      const cause = this.#responsesCount === 0 ? this.#likelyCause() : '';
+      this.close(`a response cannot be parsed: ${error.message}${cause}`);
     }
   }
 
@@ -177,7 +181,8 @@ export class KafkaConnection {
    * indicates which setting is wrong.
    */
   #likelyCause(): string {
-    if (this.#answersCount === 0) return "; check that the port is a broker's, and that 'security.protocol' fits it";
-    return this.#answersCount === 1 ? "; if the port asks for a login, set 'sasl'" : '';
+    if (this.#responsesCount === 0)
+      return "; check that the port belongs to a broker, and that 'security.protocol' matches its listener";
+    return this.#responsesCount === 1 ? "; if the listener requires authentication, set 'sasl'" : '';
   }
 }

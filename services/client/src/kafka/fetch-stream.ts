@@ -94,15 +94,15 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
       topics: topics.map((topic) => ({ ...topic, topic: topic.name })),
     };
     const limits = { timeoutMs: maxWaitMs + requestTimeoutMs };
-    const answer = await this.pool.use(limits, (connection) =>
+    const response = await this.pool.use(limits, (connection) =>
       connection.call(apis.fetch, request, versionsFor(topics)),
     );
-    if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, '');
-    if (answer.throttleTimeMs > 0) await sleep(runtime.timers, Math.min(answer.throttleTimeMs, throttleMsMax));
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, '');
+    if (response.throttleTimeMs > 0) await sleep(runtime.timers, Math.min(response.throttleTimeMs, throttleMsMax));
     const names = namesById(topics);
     const byKey = new Map(partitions.map((one) => [partitionKey(one.topic, one.partition), one]));
     const results: Results = new Map();
-    for (const topic of answer.topics) {
+    for (const topic of response.topics) {
       const name = topic.topic || (names.get(topic.topicId) ?? '');
       for (const fetched of topic.partitions) {
         const asked = byKey.get(partitionKey(name, fetched.partition));

@@ -56,7 +56,7 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
       this.#connection = await this.pool.take();
       void this.#connection.ended.then((reason) => this.events && this.fail(reason));
     }
-    await this.pool.logInIfDue(this.#connection);
+    await this.pool.authenticateIfDue(this.#connection);
     return this.#connection;
   }
 
@@ -68,7 +68,7 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
       const { producerId, producerEpoch } = readBatchHeader((partitions[0] as broker.PartitionRecords).records, 0);
       const errorCode = await registry.addPartitions(this.pool, { id: producerId, epoch: producerEpoch }, partitions);
       if (errorCode !== errorCodes.NONE) {
-        this.events?.onMessage({ correlationId, partitions: partitions.map((one) => refused(one, errorCode)) });
+        this.events?.onMessage({ correlationId, partitions: partitions.map((one) => rejected(one, errorCode)) });
         return;
       }
     }
@@ -76,12 +76,12 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
     const body = { transactionalId: transactionalId || null, acks, timeoutMs, topics };
     const versions = { min: 3, ...(registry === undefined ? versionsFor(topics) : withoutRegistration) };
     if (acks === 0) return connection.sendOnly(apis.produce, body, versions);
-    const answered = connection.call(apis.produce, body, versions);
-    registry?.delayEndFor(answered);
-    answered.then(
-      (answer) => {
+    const responded = connection.call(apis.produce, body, versions);
+    registry?.delayEndFor(responded);
+    responded.then(
+      (response) => {
         const names = namesById(topics);
-        const results = answer.topics.flatMap((topic) =>
+        const results = response.topics.flatMap((topic) =>
           topic.partitions.map((one) => resultOf(topic.name || (names.get(topic.topicId) ?? ''), one)),
         );
         this.events?.onMessage({ correlationId, partitions: results });
@@ -91,8 +91,8 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
   }
 }
 
-function resultOf(topic: string, answer: Appended): broker.PartitionAppended {
-  const { index, errorCode, errorMessage, baseOffset, logAppendTimeMs, logStartOffset, currentLeader } = answer;
+function resultOf(topic: string, response: Appended): broker.PartitionAppended {
+  const { index, errorCode, errorMessage, baseOffset, logAppendTimeMs, logStartOffset, currentLeader } = response;
   return {
     topic,
     partition: index,
@@ -104,14 +104,16 @@ function resultOf(topic: string, answer: Appended): broker.PartitionAppended {
     leaderId: currentLeader?.leaderId ?? -1,
     leaderEpoch: currentLeader?.leaderEpoch ?? -1,
     batchBaseOffsets: [],
-    badRecords: { records: answer.recordErrors.map((one) => ({ index: one.batchIndex, message: one.message ?? '' })) },
+    badRecords: {
+      records: response.recordErrors.map((one) => ({ index: one.batchIndex, message: one.message ?? '' })),
+    },
     // A leader that is replaced while it waits for its followers sends the same error as a broker that was never the
     // leader.
     appended: errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER,
   };
 }
 
-function refused({ topic, partition }: broker.PartitionRecords, errorCode: number): broker.PartitionAppended {
+function rejected({ topic, partition }: broker.PartitionRecords, errorCode: number): broker.PartitionAppended {
   const unknown = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, leaderId: -1, leaderEpoch: -1 };
   const isUnreachable = errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE;
   const errorMessage = isUnreachable ? 'the transaction coordinator is not available' : '';

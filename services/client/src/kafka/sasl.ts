@@ -1,18 +1,18 @@
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, RpcError } from '@naru/rpc';
-import type { LoginPeer } from '../cluster/login.ts';
+import type { SaslPeer } from '../cluster/authentication.ts';
 import type { KafkaConnection } from './connection.ts';
 
 /** Carries the messages of one SASL exchange in SaslHandshake and SaslAuthenticate. */
-export function saslPeer(connection: KafkaConnection): LoginPeer {
+export function saslPeer(connection: KafkaConnection): SaslPeer {
   return {
     remote: connection.remote,
     authenticate: async ({ mechanism, token }) => {
       const isFirst = mechanism !== '';
-      const refusal = isFirst ? await handshake(connection, mechanism) : undefined;
-      if (refusal !== undefined) return refusal;
-      const answer = await connection.call(apis.saslAuthenticate, { authBytes: token });
-      const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = answer;
+      const rejection = isFirst ? await handshake(connection, mechanism) : undefined;
+      if (rejection !== undefined) return rejection;
+      const response = await connection.call(apis.saslAuthenticate, { authBytes: token });
+      const { errorCode, errorMessage, authBytes, sessionLifetimeMs } = response;
       // Kafka does not indicate when authentication is complete. Each mechanism has at most one challenge, which is in
       // the first response.
       const authenticated = errorCode === errorCodes.NONE && !(isFirst && authBytes.length > 0);
@@ -29,7 +29,8 @@ async function handshake(
 ): Promise<broker.AuthenticateResponse | undefined> {
   const { errorCode, mechanisms } = await connection.call(apis.saslHandshake, { mechanism }, { min: 1 });
   if (errorCode === errorCodes.NONE) return undefined;
-  if (errorCode === errorCodes.ILLEGAL_SASL_STATE) throw new RpcError('unimplemented', 'the port has no logins');
+  if (errorCode === errorCodes.ILLEGAL_SASL_STATE)
+    throw new RpcError('unimplemented', 'the listener does not use SASL');
   const errorMessage = `the broker does not offer ${mechanism}, only ${mechanisms.join(', ')}`;
   return {
     errorCode,

@@ -41,13 +41,13 @@ export class TransactionEpochs {
     // Kafka fences a producer that requests a new epoch during its own transaction, so that transaction is ended
     // instead.
     if (this.#ending !== undefined) return this.end(coordinator, this.#ending.producer, this.#ending.committed);
-    const answer = await this.#nextEpoch(coordinator, request.current);
-    if (answer.next === undefined) return answer;
+    const response = await this.#nextEpoch(coordinator, request.current);
+    if (response.next === undefined) return response;
     this.registry?.close();
     const isVersion2 = coordinator.featureLevel('transaction.version') >= 2;
     this.registry = isVersion2 ? undefined : new TransactionRegistry(this.#transactionalId);
-    this.registry?.begin(answer.next);
-    return answer;
+    this.registry?.begin(response.next);
+    return response;
   }
 
   async end(coordinator: KafkaConnection, producer: broker.Producer, committed: boolean): Promise<Ended> {
@@ -55,30 +55,30 @@ export class TransactionEpochs {
     const ending = this.#ending;
     ending.attemptsCount++;
     await this.registry?.seal();
-    const answer = await (this.registry === undefined
+    const response = await (this.registry === undefined
       ? this.#decide(coordinator, ending)
       : this.#endInVersion1(coordinator, ending));
-    if (answer.next === undefined) return answer;
+    if (response.next === undefined) return response;
     this.#ending = undefined;
-    this.registry?.begin(answer.next);
-    return answer;
+    this.registry?.begin(response.next);
+    return response;
   }
 
   async #endInVersion1(coordinator: KafkaConnection, ending: Ending): Promise<Ended> {
     const { producer, committed } = ending;
     const unchanged = { errorCode: errorCodes.NONE, errorMessage: '', next: producer };
     if (!ending.isDecided) {
-      const answer = await this.#decide(coordinator, ending);
+      const response = await this.#decide(coordinator, ending);
       // No registration has reached the coordinator, so there is nothing to abort.
-      const wasEmpty = !committed && answer.errorCode === errorCodes.INVALID_TXN_STATE;
-      if (answer.errorCode !== errorCodes.NONE && !wasEmpty) return answer;
+      const wasEmpty = !committed && response.errorCode === errorCodes.INVALID_TXN_STATE;
+      if (response.errorCode !== errorCodes.NONE && !wasEmpty) return response;
       ending.isDecided = true;
     }
     if (committed && ending.attemptsCount === 1) return unchanged;
-    const answer = await this.#nextEpoch(coordinator, producer);
-    const isRefused = answer.next === undefined && !kafkaError(answer.errorCode).retriable;
+    const response = await this.#nextEpoch(coordinator, producer);
+    const isRejected = response.next === undefined && !kafkaError(response.errorCode).retriable;
     // The commit has succeeded. The next transaction will encounter the same error.
-    return committed && isRefused ? unchanged : answer;
+    return committed && isRejected ? unchanged : response;
   }
 
   #decide(coordinator: KafkaConnection, { producer, committed }: Ending): Promise<Ended> {

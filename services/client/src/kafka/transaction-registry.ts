@@ -20,7 +20,7 @@ export class TransactionRegistry {
   readonly #transactionalId: string;
   readonly #partitions = new Set<string>();
   readonly #groups = new Set<string>();
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   /** Undefined while the transaction is being ended. */
   #producer: broker.Producer | undefined;
   #coordinator: ConnectionPool | undefined;
@@ -46,9 +46,9 @@ export class TransactionRegistry {
     const request = { ...this.#claimOf(producer), topics: nested(missing, ({ partition }) => partition) };
     const errorCode = await this.#register(via, producer, async (coordinator) => {
       const { topics } = await coordinator.call(apis.addPartitionsToTxn, request);
-      const refused = flattened(topics).filter((one) => one.errorCode !== errorCodes.NONE);
-      const cause = refused.find((one) => one.errorCode !== errorCodes.OPERATION_NOT_ATTEMPTED);
-      return cause ?? refused[0] ?? { errorCode: errorCodes.NONE };
+      const rejected = flattened(topics).filter((one) => one.errorCode !== errorCodes.NONE);
+      const cause = rejected.find((one) => one.errorCode !== errorCodes.OPERATION_NOT_ATTEMPTED);
+      return cause ?? rejected[0] ?? { errorCode: errorCodes.NONE };
     });
     if (errorCode !== errorCodes.NONE) return errorCode;
     for (const { topic, partition } of missing) this.#partitions.add(partitionKey(topic, partition));
@@ -68,16 +68,16 @@ export class TransactionRegistry {
 
   /** A write that arrives after the marker would begin a transaction that never ends (KIP-890). */
   delayEndFor(request: Promise<unknown>): void {
-    const forget = (): boolean => this.#underWay.delete(request);
-    this.#underWay.add(request);
+    const forget = (): boolean => this.#inFlight.delete(request);
+    this.#inFlight.add(request);
     request.then(forget, forget);
   }
 
   /** Admits no more writes, and waits for the writes in flight. */
   async seal(): Promise<void> {
     this.#producer = undefined;
-    do await Promise.allSettled(this.#underWay);
-    while (this.#underWay.size > 0);
+    do await Promise.allSettled(this.#inFlight);
+    while (this.#inFlight.size > 0);
   }
 
   close(): void {
@@ -112,18 +112,18 @@ export class TransactionRegistry {
 
   async #attempt(via: ConnectionPool, producer: broker.Producer, registration: Registration): Promise<number> {
     if (this.#coordinator === undefined || this.#coordinator.isClosed) {
-      const question = { keyType: transactionKeyType, coordinatorKeys: [this.#transactionalId] };
-      const answer = await via.use(limits, (connection) => connection.call(apis.findCoordinator, question, { min: 4 }));
-      const [found] = answer.coordinators;
+      const lookup = { keyType: transactionKeyType, coordinatorKeys: [this.#transactionalId] };
+      const response = await via.use(limits, (connection) => connection.call(apis.findCoordinator, lookup, { min: 4 }));
+      const [found] = response.coordinators;
       if (found?.errorCode !== errorCodes.NONE) return found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE;
       this.#coordinator = new ConnectionPool(found, via.settings);
     }
-    const refusal = this.#check(producer);
-    if (refusal !== errorCodes.NONE) return refusal;
+    const rejection = this.#check(producer);
+    if (rejection !== errorCodes.NONE) return rejection;
     const { timers } = via.settings.runtime;
-    const answer = await this.#coordinator.use(limits, (connection) =>
+    const response = await this.#coordinator.use(limits, (connection) =>
       afterMarkers(timers, () => registration(connection)),
     );
-    return answer.errorCode;
+    return response.errorCode;
   }
 }

@@ -32,7 +32,7 @@ export abstract class TranslatedStream<Request, Response> implements RpcStream<R
   }
 
   pause(): never {
-    throw new RpcError('unimplemented', 'answers come only on request, so this stream is never paused');
+    throw new RpcError('unimplemented', 'responses are sent only on request, so this stream is never paused');
   }
 
   resume(): never {

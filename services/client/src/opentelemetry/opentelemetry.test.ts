@@ -132,9 +132,9 @@ describe('producer', () => {
 
   test('the span of a batch that is too large ends; its halves have their own spans with the same links', async () => {
     const { cluster, producer, read } = await setUp();
-    let refusals = 1;
+    let rejections = 1;
     cluster.onProduce = () =>
-      refusals-- > 0 ? { kind: 'refuse', code: errorCodes.MESSAGE_TOO_LARGE } : { kind: 'append' };
+      rejections-- > 0 ? { kind: 'refuse', code: errorCodes.MESSAGE_TOO_LARGE } : { kind: 'append' };
     const send = (value: string) => () => producer.send({ topic: 't', partition: 0, value });
     const one = inSpan('one', send('1'));
     const two = inSpan('two', send('2'));

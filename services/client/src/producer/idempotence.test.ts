@@ -33,7 +33,7 @@ function numbersOf(log: ScriptedLog): string[] {
   return [...batchesOf(log.read(0, 1_000_000))].map(({ header }) => `${header.producerEpoch}:${header.baseSequence}`);
 }
 
-test('C4, row 39: when an answer is lost, the records are in the log once, and their offsets are returned', async () => {
+test('C4, row 39: when a response is lost, the records are in the log once, and their offsets are returned', async () => {
   const { cluster, producer, log } = await setUp();
   await cluster.run(send(producer, 'a'));
   let breaks = 3;
@@ -72,7 +72,7 @@ test('row 42: a duplicate whose offset is unknown is a success', async () => {
   expect(log.values).toEqual(['a']);
 });
 
-test('a batch that is refused permanently leaves its sequence numbers to the next', async () => {
+test('a batch that is rejected permanently leaves its sequence numbers to the next', async () => {
   const { cluster, producer, log } = await setUp();
   await cluster.run(send(producer, 'a'));
   cluster.onProduce = () => ({ kind: 'refuse', code: errorCodes.INVALID_RECORD });
@@ -92,7 +92,7 @@ test('the halves of a divided batch keep its sequence numbers, and the next batc
   expect(numbersOf(log).at(-1)).toBe('0:9');
 });
 
-test('KIP-360: after a batch that may be in the log a new epoch starts, in which the old batch is refused', async () => {
+test('KIP-360: after a batch that may be in the log a new epoch starts, in which the old batch is rejected', async () => {
   const { cluster, producer, log } = await setUp({ deliveryTimeoutMs: 1_000, requestTimeoutMs: 300 });
   await cluster.run(send(producer, 'a'));
   cluster.onProduce = () => ({ kind: 'silence', append: false });
@@ -143,14 +143,14 @@ test('when acknowledged records are missing, the producer fails permanently, and
 
 test('when brokers support no producer ids, the error names the solution; a temporary error is retried', async () => {
   const { cluster, producer } = await setUp();
-  let refusals = 3;
-  cluster.onInitProducerId = () => (refusals-- > 0 ? errorCodes.COORDINATOR_LOAD_IN_PROGRESS : 0);
+  let rejections = 3;
+  cluster.onInitProducerId = () => (rejections-- > 0 ? errorCodes.COORDINATOR_LOAD_IN_PROGRESS : 0);
   expect(offsetsOf(await cluster.run(send(producer, 'a')))).toEqual([0n]);
   const other = cluster.client().producer<string, string>();
   cluster.onInitProducerId = () => errorCodes.UNSUPPORTED_VERSION;
-  const [refused] = await cluster.run(send(other, 'b'));
-  expect(refused).toMatchObject({ reason: expect.any(UnsupportedVersionError) });
-  expect(refused).toMatchObject({ reason: { message: expect.stringContaining('enable.idempotence=false') } });
+  const [rejected] = await cluster.run(send(other, 'b'));
+  expect(rejected).toMatchObject({ reason: expect.any(UnsupportedVersionError) });
+  expect(rejected).toMatchObject({ reason: { message: expect.stringContaining('enable.idempotence=false') } });
 });
 
 /** Faults of requests. `late`: a broker processes a request long after the client has abandoned it. */
@@ -227,7 +227,7 @@ const what = { forgets: 'forgets its producers', late: 'processes requests long 
 const seeds = Array.from({ length: Number(process.env.NARU_SEEDS ?? 6) }, (_, i) => i + 1);
 for (const mishap of mishaps) {
   test.each(seeds)(
-    `C1, C3, C4, C5: deadlines, refusals, divided batches; a broker that ${what[mishap]}; seed %i`,
+    `C1, C3, C4, C5: deadlines, rejections, divided batches; a broker that ${what[mishap]}; seed %i`,
     async (seed) => {
       await runMixture(seed, mishap);
     },

@@ -1,7 +1,7 @@
 import { type broker, brokerMethods } from '@naru/rpc';
 import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
-import type { UnansweredRequest } from '../cluster/unanswered-request.ts';
+import type { PendingRequest } from '../cluster/pending-request.ts';
 import type { KafkaError } from '../errors.ts';
 import type { PartitionQueue } from './accumulator.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -16,12 +16,12 @@ export interface OpenRequest {
   readonly correlationId: number;
   /** The monotonic time by which the response must arrive. */
   readonly deadlineMs: number;
-  readonly unanswered: UnansweredRequest;
+  readonly pending: PendingRequest;
   readonly parts: readonly RequestPart[];
 }
 
 export interface LaneEvents {
-  onAnswer(lane: ProduceLane, request: OpenRequest, answer: broker.ProduceResponse): void;
+  onResponse(lane: ProduceLane, request: OpenRequest, response: broker.ProduceResponse): void;
   /** Called whenever the stream becomes writable. */
   onWritable(): void;
   /**
@@ -47,7 +47,7 @@ export class ProduceLane {
     this.link = link;
     this.#events = events;
     this.#stream = new BrokerStream(this, brokerMethods.produce, {
-      onAnswer: (answer) => this.#onAnswer(answer),
+      onResponse: (response) => this.#onResponse(response),
       onWritable: () => events.onWritable(),
       onBroken: (error) => this.#onBroken(error),
     });
@@ -94,13 +94,13 @@ export class ProduceLane {
     });
   }
 
-  #onAnswer(answer: broker.ProduceResponse): void {
-    const request = this.#open.get(answer.correlationId);
+  #onResponse(response: broker.ProduceResponse): void {
+    const request = this.#open.get(response.correlationId);
     if (request === undefined) return;
-    this.#open.delete(answer.correlationId);
+    this.#open.delete(response.correlationId);
     this.link.confirm();
-    this.requestBytesMax = answer.requestBytesMax ?? Number.POSITIVE_INFINITY;
-    this.#events.onAnswer(this, request, answer);
+    this.requestBytesMax = response.requestBytesMax ?? Number.POSITIVE_INFINITY;
+    this.#events.onResponse(this, request, response);
   }
 
   #onBroken(error: KafkaError): void {

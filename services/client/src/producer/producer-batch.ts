@@ -90,7 +90,7 @@ export class ProducerBatch {
 
   /** Assigns the batch's sequence numbers, which it keeps for all attempts. */
   number(numbering: Numbering): void {
-    assert(this.#numbering === undefined, 'a batch gets its sequence numbers once');
+    assert(this.#numbering === undefined, 'a batch receives its sequence numbers only once');
     const { producerId, epoch, firstSequence } = numbering;
     this.#numbering = numbering;
     if (this.#bytes === undefined) this.#builder.setProducer(producerId, epoch, firstSequence);

@@ -12,16 +12,16 @@ const attemptMs = 2_000;
 export class ProducerIdSource {
   readonly #cluster: Cluster;
   readonly #onReady: () => void;
-  readonly #onRefused: (error: KafkaError) => void;
+  readonly #onRejected: (error: KafkaError) => void;
   #identity: ProducerIdentity | undefined;
   #isAsking = false;
   #rotation = 0;
 
-  /** `onRefused` is called when the brokers will never return an id. */
-  constructor(cluster: Cluster, onReady: () => void, onRefused: (error: KafkaError) => void) {
+  /** `onRejected` is called when the brokers will never return an id. */
+  constructor(cluster: Cluster, onReady: () => void, onRejected: (error: KafkaError) => void) {
     this.#cluster = cluster;
     this.#onReady = onReady;
-    this.#onRefused = onRefused;
+    this.#onRejected = onRejected;
   }
 
   /**
@@ -50,7 +50,7 @@ export class ProducerIdSource {
       } catch (cause) {
         if (this.#cluster.isClosed) return;
         const error = errorFromRpc(cause);
-        if (!error.retriable) return this.#onRefused(explained(error));
+        if (!error.retriable) return this.#onRejected(explained(error));
         this.#cluster.logger.debug({ err: error }, 'could not get a producer id yet');
         // An unreachable cluster is reported as a separate problem.
         const problem = error instanceof NetworkError ? undefined : `cannot get a producer id: ${error.message}`;
@@ -66,9 +66,9 @@ export class ProducerIdSource {
     const brokerIds = [...this.#cluster.metadata.image.brokers.keys()];
     const brokerId = brokerIds[this.#rotation++ % brokerIds.length] as number;
     const request = { transactionalId: '', transactionTimeoutMs: 0, current: undefined };
-    const answer = await this.#cluster.calls.sendOnce(brokerId, brokerMethods.initProducerId, request, deadlineMs);
-    if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage, { broker: brokerId });
-    return { producerId: answer.producerId, epoch: answer.producerEpoch };
+    const response = await this.#cluster.calls.sendOnce(brokerId, brokerMethods.initProducerId, request, deadlineMs);
+    if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage, { broker: brokerId });
+    return { producerId: response.producerId, epoch: response.producerEpoch };
   }
 }
 

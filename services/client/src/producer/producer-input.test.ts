@@ -10,7 +10,7 @@ async function startCluster(partitions = 1): Promise<ScriptedCluster> {
 }
 
 describe('the input of a producer', () => {
-  test('unknown settings are refused with a suggestion, and both spellings are accepted', async () => {
+  test('unknown settings are rejected with a suggestion, and both spellings are accepted', async () => {
     const cluster = await startCluster();
     const client = cluster.client();
     expect(() => client.producer({ 'linger.msx': 5 } as never)).toThrow(/linger\.msx.*did you mean 'linger\.ms'/);

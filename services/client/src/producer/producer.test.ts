@@ -316,14 +316,14 @@ describe('the outcome of a failure is known (row 55)', () => {
     expect(cluster.simulation.nowMs - againMs, 'the same for many concurrent sends').toBeLessThan(3_000);
   });
 
-  test('a request that is never answered is sent again over a new connection', async () => {
+  test('a request that never receives a response is sent again over a new connection', async () => {
     const { cluster, producer, log } = await setUp({ lingerMs: 0, requestTimeoutMs: 1_000 });
     cluster.onProduce = () => (cluster.produced.length === 1 ? { kind: 'silence', append: false } : { kind: 'append' });
     await cluster.run(producer.send({ topic: 't', value: 'v' }));
     expect(log.values).toEqual(['v']);
   });
 
-  test('when a leader stops answering and is replaced, the client does not wait for request.timeout.ms', async () => {
+  test('when a leader stops responding and is replaced, the client does not wait for request.timeout.ms', async () => {
     const { cluster, producer, log } = await setUp({ lingerMs: 0 }, 1, 2);
     cluster.onProduce = (brokerId) => (brokerId === 1 ? { kind: 'silence', append: false } : { kind: 'append' });
     cluster.simulation.at(1_000, () => log.moveTo(2));
@@ -377,7 +377,7 @@ describe('the outcome of a failure is known (row 55)', () => {
 });
 
 describe('sizes', () => {
-  test('a record above max.request.size is refused before anything is sent', async () => {
+  test('a record above max.request.size is rejected before anything is sent', async () => {
     const { cluster, producer } = await setUp({ maxRequestSize: 1_000 });
     const error = await cluster.run(failureOf(producer.send({ topic: 't', value: 'x'.repeat(1_000) })));
     expect(error).toBeInstanceOf(RecordTooLargeError);
@@ -540,7 +540,7 @@ describe('flush and close', () => {
     expect((await failure).name).toBe('InvalidRecordError');
   });
 
-  test('close sends the buffered records; later sends are refused', async () => {
+  test('close sends the buffered records; later sends are rejected', async () => {
     const { cluster, producer, log } = await setUp({ lingerMs: 60_000 });
     const sent = sendAll(producer, numbers(10));
     await cluster.run(producer.close());

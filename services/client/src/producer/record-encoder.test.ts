@@ -63,7 +63,7 @@ test.each([
   [{ partition: 1.5 }, /1\.5 is not a partition/],
   [{ timestamp: -2 }, /-2 is not a timestamp/],
   [{ topic: '' }, /a record needs a topic/],
-])('an invalid record is refused: %j', async (part, message) => {
+])('an invalid record is rejected: %j', async (part, message) => {
   const producer = (await setUp()).client().producer();
   const error = await failureOf(producer.send({ topic: 't', value: 'v', ...part } as never));
   expect(error.name).toBe('SerializationError');

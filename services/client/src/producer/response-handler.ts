@@ -66,14 +66,14 @@ export class ResponseHandler {
   }
 
   /** Settles or retries every batch of the request. */
-  onResponse(request: OpenRequest, answer: broker.ProduceResponse): void {
+  onResponse(request: OpenRequest, response: broker.ProduceResponse): void {
     for (const [i, part] of request.parts.entries()) {
       const { topic, partition } = part.queue;
       const isOfPart = (r: broker.PartitionAppended): boolean => r.topic === topic && r.partition === partition;
-      const inPlace = answer.partitions[i];
-      const result = inPlace !== undefined && isOfPart(inPlace) ? inPlace : answer.partitions.find(isOfPart);
+      const inPlace = response.partitions[i];
+      const result = inPlace !== undefined && isOfPart(inPlace) ? inPlace : response.partitions.find(isOfPart);
       if (result !== undefined && isSuccess(result.errorCode)) this.succeed(part, result);
-      else this.#onRefused(part, result);
+      else this.#onRejected(part, result);
     }
     this.#onSettled();
     this.#wakeups.wake();
@@ -157,7 +157,7 @@ export class ResponseHandler {
   failPermanently(error: KafkaError): void {
     if (this.fatalError !== undefined || this.#wakeups.isClosed) return;
     this.fatalError = error;
-    this.#cluster.logger.warn({ err: error }, 'fatal error, the producer cannot send any more');
+    this.#cluster.logger.warn({ err: error }, 'fatal error, the producer can no longer send');
     this.#failAll((batch, isSent) => (isSent ? asIndefinite(batch, error) : error));
   }
 
@@ -170,17 +170,17 @@ export class ResponseHandler {
     this.#failAll(() => error);
   }
 
-  #onRefused(part: RequestPart, result: broker.PartitionAppended | undefined): void {
+  #onRejected(part: RequestPart, result: broker.PartitionAppended | undefined): void {
     const { topic, partition } = part.queue;
     const code = result?.errorCode ?? -1;
-    const error = errorFromCode(code, result?.errorMessage ?? 'the broker left the partition out of its answer', {
+    const error = errorFromCode(code, result?.errorMessage ?? 'the response of the broker omits the partition', {
       topic,
       partition,
       ...(result?.appended ? { outcome: 'indefinite' } : {}),
     });
     const isTooLarge = error instanceof RecordTooLargeError || error instanceof RecordBatchTooLargeError;
     if (isTooLarge || error instanceof InvalidRecordError) {
-      this.#onRecordsRefused(part, error, result?.badRecords?.records ?? []);
+      this.#onRecordsRejected(part, error, result?.badRecords?.records ?? []);
       return;
     }
     const isLeaderKnown = result !== undefined && this.#cluster.metadata.applyLeaderHint(result);
@@ -193,7 +193,7 @@ export class ResponseHandler {
    * A broker rejects all records of a request if one record is too large or invalid, but only that record should fail.
    * If the response does not identify the record, the batches are split repeatedly until the record is sent alone.
    */
-  #onRecordsRefused(part: RequestPart, error: KafkaError, named: readonly broker.BadRecord[]): void {
+  #onRecordsRejected(part: RequestPart, error: KafkaError, named: readonly broker.BadRecord[]): void {
     const isPending = part.batches.some((batch) => !batch.isSettled);
     const invalid = invalidRecordsOf(part.batches, named, error);
     const mayDivide =
@@ -203,7 +203,7 @@ export class ResponseHandler {
     else this.retryOrFail(part, error, false);
     // The transaction cannot be committed without the record, so all other records fail immediately.
     if (!this.#isTransactional || !isPending) return;
-    const message = `the transaction cannot be committed, because another record was refused: ${error.message}`;
+    const message = `the transaction cannot be committed, because another record was rejected: ${error.message}`;
     this.failTransaction(new TransactionAbortableError(message, { outcome: 'definite', cause: error }));
   }
 
@@ -267,7 +267,7 @@ export class ResponseHandler {
    * numbers. The later batches are not in the log either, because brokers accept batches in order and these were not
    * sent earlier.
    */
-  #abandon(queue: PartitionQueue, batch: ProducerBatch, behind: readonly ProducerBatch[]): void {
+  #abandon(queue: PartitionQueue, batch: ProducerBatch, later: readonly ProducerBatch[]): void {
     const { sequence } = queue;
     const { numbering } = batch;
     // The transaction can only be aborted, and the next transaction has its own sequence numbers.
@@ -277,7 +277,7 @@ export class ResponseHandler {
       return;
     }
     sequence.rewind(numbering);
-    for (const other of [...behind, ...queue.batches]) {
+    for (const other of [...later, ...queue.batches]) {
       const sequenceOfOther = other.numbering?.firstSequence;
       if (sequenceOfOther !== undefined && !isSequenceUpTo(sequenceOfOther, numbering.firstSequence))
         other.forgetNumbering();

@@ -163,7 +163,7 @@ export class SendQueues {
   #wait(send: WaitingSend): void {
     const earlier = this.#earlierSends(send.topic, send.partition);
     if (this.#waiting.size >= waitingSendsMax || (earlier?.size ?? 0) >= waitingSendsMax) {
-      throw new BufferExhaustedError(`${waitingSendsMax} sends are waiting already`, { topic: send.topic });
+      throw new BufferExhaustedError(`${waitingSendsMax} sends are already waiting`, { topic: send.topic });
     }
     if (earlier !== undefined) earlier.push(send);
     else if (this.#router.find(send.topic, send.partition) === undefined) this.#waitForMetadata(send);

@@ -1,7 +1,7 @@
 import type { broker } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
-import { UnansweredRequest } from '../cluster/unanswered-request.ts';
+import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
 import { type KafkaError, TimeoutError } from '../errors.ts';
 import type { Accumulator, PartitionQueue } from './accumulator.ts';
@@ -60,9 +60,9 @@ export class Sender {
       onSettled,
     });
     this.#stopListening = cluster.metadata.onRefresh(() => this.wake());
-    const onRefused = (error: KafkaError): void => this.#responses.failPermanently(error);
+    const onRejected = (error: KafkaError): void => this.#responses.failPermanently(error);
     const needsId = settings.isIdempotent && settings.transactions === undefined;
-    this.#ids = needsId ? new ProducerIdSource(cluster, () => this.wake(), onRefused) : undefined;
+    this.#ids = needsId ? new ProducerIdSource(cluster, () => this.wake(), onRejected) : undefined;
   }
 
   /** The error after which the producer cannot send any records. */
@@ -108,14 +108,14 @@ export class Sender {
     if (this.#wakeups.isClosed) return;
     this.#wakeups.close();
     this.#stopListening();
-    const underWay = new Set<ProducerBatch>();
+    const inFlight = new Set<ProducerBatch>();
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests)
-        for (const part of request.parts) for (const b of part.batches) underWay.add(b);
+        for (const part of request.parts) for (const b of part.batches) inFlight.add(b);
       lane.reset();
     }
     for (const batch of [...this.#accumulator.incomplete]) {
-      this.#responses.fail(batch, reason(underWay.has(batch) || batch.mayBeAppended ? 'indefinite' : 'definite'));
+      this.#responses.fail(batch, reason(inFlight.has(batch) || batch.mayBeAppended ? 'indefinite' : 'definite'));
     }
     this.#onSettled();
   }
@@ -170,20 +170,20 @@ export class Sender {
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests) {
         const queues = request.parts.map((part) => part.queue);
-        if (request.deadlineMs <= nowMs || request.unanswered.isReplaced(this.#cluster, lane.brokerId, queues)) {
+        if (request.deadlineMs <= nowMs || request.pending.isReplaced(this.#cluster, lane.brokerId, queues)) {
           this.#cluster.logger.warn({ broker: lane.brokerId }, 'produce request timed out');
           lane.reset();
           break;
         }
-        if (request.unanswered.isLate) this.#onLateAnswer(lane, queues);
-        nextMs = Math.min(nextMs, request.deadlineMs, request.unanswered.nextCheckMs, this.#expireOpen(request, nowMs));
+        if (request.pending.isLate) this.#onLateResponse(lane, queues);
+        nextMs = Math.min(nextMs, request.deadlineMs, request.pending.nextCheckMs, this.#expireOpen(request, nowMs));
       }
     }
     return nextMs;
   }
 
-  #onLateAnswer({ brokerId: broker }: ProduceLane, queues: readonly PartitionQueue[]): void {
-    const lastError = new TimeoutError(`broker ${broker} has not answered yet`, { broker });
+  #onLateResponse({ brokerId: broker }: ProduceLane, queues: readonly PartitionQueue[]): void {
+    const lastError = new TimeoutError(`broker ${broker} has not responded yet`, { broker });
     for (const queue of queues) {
       queue.lastError = lastError;
       this.#cluster.problems.report(problemKey(queue), () => `records are waiting: ${lastError.message}`);
@@ -272,7 +272,7 @@ export class Sender {
     const open = {
       correlationId,
       deadlineMs: nowMs + requestTimeoutMs,
-      unanswered: new UnansweredRequest(nowMs),
+      pending: new PendingRequest(nowMs),
       parts,
     };
     const transactionalId = transactions?.transactionalId ?? '';
@@ -280,7 +280,7 @@ export class Sender {
     if (acks === 0) {
       for (const part of parts) this.#responses.succeed(part, unknownPlace);
       this.#onSettled();
-    } else this.wakeAt(open.unanswered.nextCheckMs);
+    } else this.wakeAt(open.pending.nextCheckMs);
     return at;
   }
 
@@ -291,7 +291,7 @@ export class Sender {
     // The broker has moved to another address. Requests on the old connection end with it.
     if (known !== undefined && known.openCount > 0) return undefined;
     const lane = new ProduceLane(brokerId, link, {
-      onAnswer: (_lane, request, answer) => this.#responses.onResponse(request, answer),
+      onResponse: (_lane, request, response) => this.#responses.onResponse(request, response),
       onWritable: () => this.wake(),
       onBroken: (broken, open, error) => this.#onBroken(broken, open, error),
     });
@@ -301,7 +301,7 @@ export class Sender {
 
   #onBroken(lane: ProduceLane, open: readonly OpenRequest[], error: KafkaError): void {
     if (this.#wakeups.isClosed) return;
-    this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'produce stream broke');
+    this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'produce stream failed');
     for (const request of open) for (const part of request.parts) this.#responses.retryOrFail(part, error, false);
     for (const queue of this.#accumulator.active) {
       const leaderId = this.#cluster.metadata.partition(queue.topic, queue.partition)?.leaderId;

@@ -8,7 +8,7 @@ async function setUp(brokers = 1) {
   return { cluster, producer: cluster.client().producer({ acks: '0', lingerMs: 0 }), log: cluster.log('t', 0) };
 }
 
-test('acks=0: send does not wait for an answer and returns no offset', async () => {
+test('acks=0: send does not wait for a response and returns no offset', async () => {
   const { cluster, producer, log } = await setUp();
   const metadata = await cluster.run(producer.send({ topic: 't', value: 'v' }));
   expect(metadata.offset).toBe(-1n);
@@ -16,7 +16,7 @@ test('acks=0: send does not wait for an answer and returns no offset', async () 
   expect(log.values).toEqual(['v']);
 });
 
-test('acks=0: flush ends without an answer, and close waits until the broker has received everything', async () => {
+test('acks=0: flush ends without a response, and close waits until the broker has received everything', async () => {
   const { cluster, producer, log } = await setUp();
   producer.send({ topic: 't', value: 'first' }, () => {});
   await cluster.run(producer.flush(), 1_000);
@@ -26,7 +26,7 @@ test('acks=0: flush ends without an answer, and close waits until the broker has
   expect(log.values).toHaveLength(201);
 });
 
-test('acks=0: close does not exceed its time limit when a broker does not answer', async () => {
+test('acks=0: close does not exceed its time limit when a broker does not respond', async () => {
   const { cluster, producer } = await setUp();
   await cluster.run(producer.send({ topic: 't', value: 'first' }));
   cluster.simulation.network.cut('b1', clientHost);
@@ -34,7 +34,7 @@ test('acks=0: close does not exceed its time limit when a broker does not answer
   await cluster.run(producer.close({ timeoutMs: 100 }), 5_000);
 });
 
-test('acks=0: a broker that refuses a request ends the stream, and the next records are sent to the leader', async () => {
+test('acks=0: a broker that rejects a request ends the stream, and the next records are sent to the leader', async () => {
   const { cluster, producer, log } = await setUp(2);
   await cluster.run(producer.send({ topic: 't', value: 'before' }));
   await cluster.simulation.runFor(10);

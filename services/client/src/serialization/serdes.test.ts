@@ -60,7 +60,7 @@ describe("the bytes are those of Kafka's serializers", () => {
     );
   });
 
-  test('any bytes are either read or refused with an Error', () => {
+  test('any bytes are either read or rejected with an Error', () => {
     const all = [
       short(),
       integer(),
@@ -133,7 +133,7 @@ describe('a Standard Schema', () => {
     expect(() => write(json(order), { id: 1 } as never)).toThrow('items.0.id: must be text');
   });
 
-  test('an asynchronous schema is refused', () => {
+  test('an asynchronous schema is rejected', () => {
     const slow = { '~standard': { validate: async (value: unknown) => ({ value }) } };
     expect(() => write(json(slow), 1)).toThrow('asynchronous');
   });
@@ -149,7 +149,7 @@ test.each([
   expect(read(serde, write(serde, value))).toEqual(value);
 });
 
-test('an unknown name is refused with a suggestion', () => {
+test('an unknown name is rejected with a suggestion', () => {
   expect(() => serdeNamed('key.serializer', 'strng')).toThrow(ConfigError);
   expect(() => serdeNamed('key.serializer', 'strng')).toThrow("did you mean 'string'?");
   expect(() => serdeNamed('key.serializer', 'com.example.AvroSerializer')).toThrow('available: string, short');

@@ -1,6 +1,6 @@
 // These serdes are compatible with those in org.apache.kafka.common.serialization, byte for byte. Numbers are
 // big-endian.
-import { refuse } from './only-null.ts';
+import { rejectValue } from './only-null.ts';
 import type { Serde } from './serde.ts';
 import { type StandardSchema, validated } from './standard-schema.ts';
 
@@ -147,7 +147,7 @@ export function json<T = unknown>(schema?: StandardSchema<T>): Serde<T> {
 
 /** Accepts only null, for topics whose keys or values are always null. */
 export function nothing(): Serde<null> {
-  return { serialize: refuse, deserialize: refuse };
+  return { serialize: rejectValue, deserialize: rejectValue };
 }
 
 function expectType<T extends 'string' | 'number' | 'boolean'>(

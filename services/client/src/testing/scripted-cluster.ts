@@ -137,16 +137,16 @@ export class ScriptedCluster {
       onMessage: (request) => {
         this.produced.push({ brokerId, request, atMs: this.simulation.nowMs });
         const script = this.onProduce(brokerId, request);
-        const answer = this.#produce(brokerId, request, script);
+        const response = this.#produce(brokerId, request, script);
         this.#wakeFetches();
         if (script.kind === 'disconnect') this.simulation.network.resetConnections(`b${brokerId}`, clientHost);
-        if (answer === undefined) return;
+        if (response === undefined) return;
         if (request.acks === 0) {
-          if (answer.partitions.some(({ errorCode }) => errorCode !== 0)) produce.fail();
+          if (response.partitions.some(({ errorCode }) => errorCode !== 0)) produce.fail();
           return;
         }
         const delayMs = script.kind === 'append' ? (script.delayMs ?? 0) : 0;
-        timers.after(delayMs, () => produce.send(answer));
+        timers.after(delayMs, () => produce.send(response));
       },
       onEnd: () => produce.end(),
       onClose: () => {},
@@ -162,19 +162,19 @@ export class ScriptedCluster {
       script.kind === 'append' || script.kind === 'append-then-refuse' || ('append' in script && script.append);
     const partitions = request.partitions.map((asked): broker.PartitionAppended => {
       const log = this.logs.get(partitionKey(asked.topic, asked.partition));
-      const answer = { ...emptyAppended, topic: asked.topic, partition: asked.partition };
+      const response = { ...emptyAppended, topic: asked.topic, partition: asked.partition };
       if (script.kind === 'refuse') {
         const hint = script.leaderHint ? { leaderId: log?.leaderId ?? -1, leaderEpoch: log?.leaderEpoch ?? -1 } : {};
-        return { ...answer, errorCode: script.code, ...hint };
+        return { ...response, errorCode: script.code, ...hint };
       }
-      if (log === undefined) return { ...answer, errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION };
-      if (log.leaderId !== brokerId) return { ...answer, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
+      if (log === undefined) return { ...response, errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION };
+      if (log.leaderId !== brokerId) return { ...response, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
       const sizes = [...batchesOf(asked.records)].map((batch) => batch.bytes.length);
-      if (Math.max(...sizes) > log.maxBatchBytes) return { ...answer, errorCode: errorCodes.MESSAGE_TOO_LARGE };
+      if (Math.max(...sizes) > log.maxBatchBytes) return { ...response, errorCode: errorCodes.MESSAGE_TOO_LARGE };
       const appended = appends ? log.appendOnce(asked.records) : { errorCode: 0, batchBaseOffsets: [] };
-      if (script.kind === 'append-then-refuse') return { ...answer, errorCode: script.code };
+      if (script.kind === 'append-then-refuse') return { ...response, errorCode: script.code };
       const [baseOffset = -1] = appended.batchBaseOffsets;
-      return { ...answer, ...appended, baseOffset };
+      return { ...response, ...appended, baseOffset };
     });
     if (script.kind === 'disconnect' || script.kind === 'silence') return undefined;
     return { correlationId: request.correlationId, partitions, requestBytesMax: undefined };
@@ -204,8 +204,8 @@ export class ScriptedCluster {
           if (!isReady && !isLast) return false;
           this.#waiting.delete(wake);
           timer.cancel();
-          for (const answer of partitions.filter(removesFromSession)) {
-            session.delete(partitionKey(answer.topic, answer.partition));
+          for (const response of partitions.filter(removesFromSession)) {
+            session.delete(partitionKey(response.topic, response.partition));
           }
           fetch.send({ partitions });
           wake = () => {};
@@ -237,21 +237,21 @@ export class ScriptedCluster {
   ): broker.PartitionFetched {
     const { topic, partition, fetchOffset } = asked;
     const log = this.logs.get(partitionKey(topic, partition));
-    const answer = { ...emptyFetched, topic, partition, fetchOffset };
-    if (script.kind === 'refuse') return { ...answer, errorCode: script.code };
-    if (log === undefined) return { ...answer, errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION };
+    const response = { ...emptyFetched, topic, partition, fetchOffset };
+    if (script.kind === 'refuse') return { ...response, errorCode: script.code };
+    if (log === undefined) return { ...response, errorCode: errorCodes.UNKNOWN_TOPIC_OR_PARTITION };
     const ends = { highWatermark: log.endOffset, lastStableOffset: log.endOffset, logStartOffset: log.startOffset };
-    if (log.leaderId !== brokerId) return { ...answer, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
+    if (log.leaderId !== brokerId) return { ...response, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
     if (asked.currentLeaderEpoch >= 0 && asked.currentLeaderEpoch < log.leaderEpoch) {
-      return { ...answer, errorCode: errorCodes.FENCED_LEADER_EPOCH };
+      return { ...response, errorCode: errorCodes.FENCED_LEADER_EPOCH };
     }
     const diverging = fetchOffset < log.startOffset ? undefined : log.divergence(fetchOffset, asked.lastFetchedEpoch);
-    if (diverging !== undefined) return { ...answer, ...ends, diverging };
+    if (diverging !== undefined) return { ...response, ...ends, diverging };
     if (fetchOffset < log.startOffset || fetchOffset > log.endOffset) {
-      return { ...answer, ...ends, errorCode: errorCodes.OFFSET_OUT_OF_RANGE };
+      return { ...response, ...ends, errorCode: errorCodes.OFFSET_OUT_OF_RANGE };
     }
     const records = log.read(fetchOffset, Math.min(asked.maxBytes, request.maxBytes));
-    return { ...answer, ...ends, records: records.length === 0 ? [] : [records] };
+    return { ...response, ...ends, records: records.length === 0 ? [] : [records] };
   }
 
   #metadata(request: broker.MetadataRequest): broker.MetadataResponse {
@@ -282,14 +282,14 @@ export class ScriptedCluster {
     const partitions = request.partitions.map((asked): broker.PartitionOffset => {
       const { topic, partition, timestamp } = asked;
       const log = this.logs.get(partitionKey(topic, partition));
-      const answer = { topic, partition, errorMessage: '', offset: -1, timestamp: -1, leaderEpoch: 0 };
+      const response = { topic, partition, errorMessage: '', offset: -1, timestamp: -1, leaderEpoch: 0 };
       const errorCode = this.onListOffsets(asked);
-      if (errorCode !== 0) return { ...answer, errorCode };
-      if (log?.leaderId !== brokerId) return { ...answer, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
-      if (timestamp === -2) return { ...answer, errorCode, offset: log.startOffset };
-      if (timestamp === -1) return { ...answer, errorCode, offset: log.endOffset };
+      if (errorCode !== 0) return { ...response, errorCode };
+      if (log?.leaderId !== brokerId) return { ...response, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER };
+      if (timestamp === -2) return { ...response, errorCode, offset: log.startOffset };
+      if (timestamp === -1) return { ...response, errorCode, offset: log.endOffset };
       const first = log.records[0];
-      return { ...answer, errorCode, offset: first?.offset ?? -1, timestamp: first === undefined ? -1 : timestamp };
+      return { ...response, errorCode, offset: first?.offset ?? -1, timestamp: first === undefined ? -1 : timestamp };
     });
     return { partitions };
   }

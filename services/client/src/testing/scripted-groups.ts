@@ -31,8 +31,8 @@ interface ScriptedMember {
   rebalanceTimeoutMs: number;
   assignment: Uint8Array;
   heardAtMs: number;
-  onJoined: ((answer: groups.JoinGroupResponse) => void) | undefined;
-  onSynced: ((answer: groups.SyncGroupResponse) => void) | undefined;
+  onJoined: ((response: groups.JoinGroupResponse) => void) | undefined;
+  onSynced: ((response: groups.SyncGroupResponse) => void) | undefined;
 }
 
 const initialDelayMs = 50;
@@ -134,16 +134,16 @@ export class ScriptedGroups {
   ): Promise<Response> {
     this.calls.push({ api, brokerId, request, atMs: this.#nowMs });
     const script = this.onCall(api, request, brokerId);
-    const refuse = (errorCode: number): Response => ({ ...emptyAnswer, errorCode }) as unknown as Response;
+    const failWith = (errorCode: number): Response => ({ ...emptyResponse, errorCode }) as unknown as Response;
     const never = new Promise<Response>(() => {});
     if (script.kind === 'silence') return never;
-    if (script.kind === 'refuse') return refuse(script.code);
-    if (api !== 'findCoordinator' && brokerId !== this.coordinatorId) return refuse(errorCodes.NOT_COORDINATOR);
+    if (script.kind === 'refuse') return failWith(script.code);
+    if (api !== 'findCoordinator' && brokerId !== this.coordinatorId) return failWith(errorCodes.NOT_COORDINATOR);
     if (script.kind === 'serve' && script.delayMs !== undefined) {
       await new Promise<void>((resolve) => this.#after(script.delayMs as number, resolve));
     }
-    const answer = await handle(request);
-    return script.kind === 'serve-silently' ? never : answer;
+    const response = await handle(request);
+    return script.kind === 'serve-silently' ? never : response;
   }
 
   #find({ keys }: groups.FindCoordinatorRequest): groups.FindCoordinatorResponse {
@@ -153,7 +153,7 @@ export class ScriptedGroups {
   }
 
   #join(request: groups.JoinGroupRequest): groups.JoinGroupResponse | Promise<groups.JoinGroupResponse> {
-    const refuse = (errorCode: number, memberId = request.memberId): groups.JoinGroupResponse => ({
+    const failWith = (errorCode: number, memberId = request.memberId): groups.JoinGroupResponse => ({
       ...emptyJoined,
       errorCode,
       memberId,
@@ -165,15 +165,15 @@ export class ScriptedGroups {
     if (request.memberId === '' && request.groupInstanceId === '') {
       const id = `m${this.#nextId++}`;
       this.#pendingIds.add(id);
-      return refuse(errorCodes.MEMBER_ID_REQUIRED, id);
+      return failWith(errorCodes.MEMBER_ID_REQUIRED, id);
     }
     if (request.memberId === '' && twin !== undefined) return this.#replaceStatic(twin, request);
     if (request.memberId !== '' && known === undefined && !this.#pendingIds.has(request.memberId)) {
-      return refuse(twin === undefined ? errorCodes.UNKNOWN_MEMBER_ID : errorCodes.FENCED_INSTANCE_ID);
+      return failWith(twin === undefined ? errorCodes.UNKNOWN_MEMBER_ID : errorCodes.FENCED_INSTANCE_ID);
     }
     const isAsBefore = known !== undefined && isDeepStrictEqual(known.protocols, request.protocols);
     // An unchanged follower stays in the generation; a leader starts a new assignment.
-    if (isAsBefore && this.state === 'stable' && known.id !== this.#leaderId) return this.#joinAnswer(known);
+    if (isAsBefore && this.state === 'stable' && known.id !== this.#leaderId) return this.#joinResponse(known);
     const member = known ?? this.#add(request);
     member.protocols = request.protocols;
     this.rebalance();
@@ -225,7 +225,7 @@ export class ScriptedGroups {
       this.rebalance();
       return this.#joined(twin);
     }
-    return { ...this.#joinAnswer(twin), skipAssignment: wasLeader };
+    return { ...this.#joinResponse(twin), skipAssignment: wasLeader };
   }
 
   #hear(member: ScriptedMember): void {
@@ -272,11 +272,11 @@ export class ScriptedGroups {
       const resolve = member.onJoined;
       member.onJoined = undefined;
       this.#hear(member);
-      resolve?.(this.#joinAnswer(member));
+      resolve?.(this.#joinResponse(member));
     }
   }
 
-  #joinAnswer(member: ScriptedMember): groups.JoinGroupResponse {
+  #joinResponse(member: ScriptedMember): groups.JoinGroupResponse {
     const metadataOf = ({ protocols }: ScriptedMember): Uint8Array =>
       protocols.find(({ name }) => name === this.#protocolName)?.metadata ?? new Uint8Array(0);
     const members =
@@ -300,8 +300,8 @@ export class ScriptedGroups {
 
   #sync(request: groups.SyncGroupRequest): groups.SyncGroupResponse | Promise<groups.SyncGroupResponse> {
     const member = this.members.get(request.memberId);
-    const refusal = this.#check(request);
-    if (member === undefined || refusal !== 0) return { ...emptySynced, errorCode: refusal };
+    const rejection = this.#check(request);
+    if (member === undefined || rejection !== 0) return { ...emptySynced, errorCode: rejection };
     if (this.state === 'preparing') return { ...emptySynced, errorCode: errorCodes.REBALANCE_IN_PROGRESS };
     this.#hear(member);
     if (this.state === 'stable') return { ...emptySynced, assignment: member.assignment };
@@ -390,4 +390,4 @@ const emptySynced: groups.SyncGroupResponse = {
   assignment: new Uint8Array(0),
 };
 /** An empty response that fits every call. */
-const emptyAnswer = { ...emptyJoined, ...emptySynced, offsets: [], coordinators: [] };
+const emptyResponse = { ...emptyJoined, ...emptySynced, offsets: [], coordinators: [] };

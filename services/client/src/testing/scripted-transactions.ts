@@ -55,14 +55,14 @@ export class ScriptedTransactions {
   init(request: broker.InitProducerIdRequest): Promise<broker.InitProducerIdResponse> {
     return this.#serve('init', () => {
       this.inits.push(request.current);
-      const answer = { errorMessage: '', producerId: 7, producerEpoch: -1 };
+      const response = { errorMessage: '', producerId: 7, producerEpoch: -1 };
       const { current } = request;
       if (current !== undefined && current.epoch < this.#epoch - 1) {
-        return { ...answer, errorCode: errorCodes.PRODUCER_FENCED };
+        return { ...response, errorCode: errorCodes.PRODUCER_FENCED };
       }
       // The producer's last transaction has ended already.
       if (current === undefined || current.epoch === this.#epoch) this.#epoch++;
-      return { ...answer, errorCode: 0, producerEpoch: this.#epoch };
+      return { ...response, errorCode: 0, producerEpoch: this.#epoch };
     });
   }
 
@@ -71,9 +71,9 @@ export class ScriptedTransactions {
     if (end !== undefined) this.ends.push(`${end.committed ? 'commit' : 'abort'} ${end.producer?.epoch}`);
     const script = this.onCall(api);
     if (script.kind === 'silence') return new Promise(() => {});
-    if (script.kind === 'refuse') return { ...emptyAnswer, errorCode: script.code } as Response;
-    const answer = handle();
-    return script.kind === 'serve' ? answer : new Promise(() => {});
+    if (script.kind === 'refuse') return { ...emptyResponse, errorCode: script.code } as Response;
+    const response = handle();
+    return script.kind === 'serve' ? response : new Promise(() => {});
   }
 
   #end({ producer, committed }: EndRequest): transactions.EndTransactionResponse {
@@ -99,4 +99,4 @@ export class ScriptedTransactions {
 
 const coordinator = { nodeId: 1, host: 'b1', port: 9092, errorCode: 0, errorMessage: '' };
 const found = { coordinators: [{ key: '', ...coordinator }] };
-const emptyAnswer = { errorMessage: '', next: undefined, offsets: [], producerId: -1, producerEpoch: -1 };
+const emptyResponse = { errorMessage: '', next: undefined, offsets: [], producerId: -1, producerEpoch: -1 };

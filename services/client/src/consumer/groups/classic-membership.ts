@@ -118,7 +118,7 @@ export class ClassicMembership implements GroupMembership {
    */
   checkSession(): void {
     const isExpired = this.#generation >= 0 && this.sinceHeartbeatMs > this.#config['session.timeout.ms'];
-    if (isExpired) this.lose('the coordinator has not answered for session.timeout.ms');
+    if (isExpired) this.lose('the coordinator has not responded within session.timeout.ms');
   }
 
   /** Milliseconds since the last heartbeat that the coordinator is known to have received. */
@@ -162,7 +162,7 @@ export class ClassicMembership implements GroupMembership {
   }
 
   #awaitMembers(): void {
-    const text = `group ${this.#config['group.id']} is rebalancing: waiting for all members to join, up to session.timeout.ms for one that has died`;
+    const text = `group ${this.#config['group.id']} is rebalancing: waiting for all members to join, up to session.timeout.ms for a member that has failed`;
     // While there is no coordinator, the member is not waiting for other members.
     this.#cluster.problems.report('members', () => (this.#link.nodeId < 0 ? undefined : text), {
       expiryMs: Number.POSITIVE_INFINITY,
@@ -254,16 +254,16 @@ export class ClassicMembership implements GroupMembership {
       admitWithoutMemberId: false,
     };
     const options = this.#callOptions(timeoutMs);
-    const answer = await this.#link.call(groupMethods.joinGroup, request, options);
+    const response = await this.#link.call(groupMethods.joinGroup, request, options);
     // The response arrived at the same time as the membership ended, and the end was handled first.
     if (options.signal.aborted) throw options.signal.reason;
-    switch (answer.errorCode) {
+    switch (response.errorCode) {
       case errorCodes.NONE:
-        this.#memberId = answer.memberId;
-        this.#begin(answer.generationId, sentAtMs);
-        return this.#sync(plan, answer);
+        this.#memberId = response.memberId;
+        this.#begin(response.generationId, sentAtMs);
+        return this.#sync(plan, response);
       case errorCodes.MEMBER_ID_REQUIRED:
-        this.#memberId = answer.memberId;
+        this.#memberId = response.memberId;
         return 'at-once';
       case errorCodes.UNKNOWN_MEMBER_ID:
         return this.#onUnknownMember();
@@ -272,7 +272,7 @@ export class ClassicMembership implements GroupMembership {
       case errorCodes.FENCED_INSTANCE_ID:
         throw this.#fence();
       default:
-        throw errorFromCode(answer.errorCode, answer.errorMessage);
+        throw errorFromCode(response.errorCode, response.errorMessage);
     }
   }
 
@@ -291,12 +291,12 @@ export class ClassicMembership implements GroupMembership {
       assignments: [...assignments],
     };
     const timeoutMs = this.#rebalanceTimeoutMs() + joinGraceMs;
-    const answer = await this.#link.call(groupMethods.syncGroup, request, this.#callOptions(timeoutMs));
-    switch (answer.errorCode) {
+    const response = await this.#link.call(groupMethods.syncGroup, request, this.#callOptions(timeoutMs));
+    switch (response.errorCode) {
       case errorCodes.NONE:
         // A heartbeat may have ended the membership meanwhile.
         if (this.#generation !== joined.generationId) return { kind: 'lost' };
-        return { kind: 'joined', protocolName: joined.protocolName, isLeader, assignment: answer.assignment };
+        return { kind: 'joined', protocolName: joined.protocolName, isLeader, assignment: response.assignment };
       case errorCodes.REBALANCE_IN_PROGRESS:
         this.#watchSession();
         return 'at-once';
@@ -308,7 +308,7 @@ export class ClassicMembership implements GroupMembership {
       case errorCodes.FENCED_INSTANCE_ID:
         throw this.#fence();
       default:
-        throw errorFromCode(answer.errorCode, answer.errorMessage);
+        throw errorFromCode(response.errorCode, response.errorMessage);
     }
   }
 
@@ -428,16 +428,16 @@ export class ClassicMembership implements GroupMembership {
       // Only the response to a heartbeat proves that the coordinator received it. A check of the coordinator during the
       // wait does not extend the session.
       const { signal } = this.#callOptions(timeoutMs);
-      const answer = await this.#link.call(groupMethods.heartbeat, { ...claim, maxWaitMs }, { timeoutMs, signal });
+      const response = await this.#link.call(groupMethods.heartbeat, { ...claim, maxWaitMs }, { timeoutMs, signal });
       if (epoch !== this.#epoch) return;
       this.#failedHeartbeats = 0;
       this.#cluster.problems.clear('heartbeat');
-      this.#onHeartbeatAnswer(answer, sentAtMs);
+      this.#onHeartbeatResponse(response, sentAtMs);
     } catch (error) {
       if (epoch !== this.#epoch || this.#closing.signal.aborted) return;
       this.#failedHeartbeats++;
-      this.#cluster.logger.debug({ err: error }, 'heartbeat was not answered');
-      const problem = `heartbeats to group ${this.#config['group.id']} are not answered: ${(error as Error).message}`;
+      this.#cluster.logger.debug({ err: error }, 'heartbeat received no response');
+      const problem = `heartbeats to group ${this.#config['group.id']} receive no response: ${(error as Error).message}`;
       this.#cluster.problems.report('heartbeat', () => problem);
       if (this.#timer !== undefined) this.#schedule(this.#cluster.retryPauseMs(this.#failedHeartbeats));
     } finally {
@@ -445,8 +445,8 @@ export class ClassicMembership implements GroupMembership {
     }
   }
 
-  #onHeartbeatAnswer(answer: groups.HeartbeatResponse, sentAtMs: number): void {
-    switch (answer.errorCode) {
+  #onHeartbeatResponse(response: groups.HeartbeatResponse, sentAtMs: number): void {
+    switch (response.errorCode) {
       case errorCodes.NONE:
         this.#aliveAtMs = sentAtMs;
         // The time that the heartbeat waited at the coordinator counts towards the interval.
@@ -459,10 +459,10 @@ export class ClassicMembership implements GroupMembership {
       case errorCodes.UNKNOWN_MEMBER_ID:
       case errorCodes.ILLEGAL_GENERATION:
       case errorCodes.FENCED_INSTANCE_ID:
-        this.onGroupError(answer.errorCode, this.identity);
+        this.onGroupError(response.errorCode, this.identity);
         return;
       default:
-        this.#cluster.logger.warn({ code: answer.errorCode }, 'heartbeat was refused');
+        this.#cluster.logger.warn({ code: response.errorCode }, 'heartbeat was rejected');
     }
   }
 }

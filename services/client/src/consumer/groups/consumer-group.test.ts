@@ -194,7 +194,7 @@ describe('offsets', () => {
     expect([records.length, records[0]?.offset]).toEqual([15, 10n]);
   });
 
-  test('for await ends when the consumer is closed; a later iteration is refused', async () => {
+  test('for await ends when the consumer is closed; a later iteration is rejected', async () => {
     const { cluster, groups, logs, consumer } = await setUp(1);
     fill(logs[0] as ScriptedLog, 10);
     const one = consumer();
@@ -229,9 +229,9 @@ describe('offsets', () => {
     const one = consumer({ enableAutoCommit: false });
     one.subscribe(['t']);
     await cluster.run(one.poll(1_000));
-    let refusals = 0;
+    let rejections = 0;
     groups.onCall = (api) =>
-      api === 'offsetCommit' && refusals++ < 2
+      api === 'offsetCommit' && rejections++ < 2
         ? { kind: 'refuse', code: errorCodes.COORDINATOR_LOAD_IN_PROGRESS }
         : { kind: 'serve' };
     const outcomes: unknown[] = [];
@@ -242,7 +242,7 @@ describe('offsets', () => {
     expect(outcomes).toEqual([['async', undefined]]);
   });
 
-  test('a commit with an invalid offset is refused before it is sent', async () => {
+  test('a commit with an invalid offset is rejected before it is sent', async () => {
     const { cluster, consumer } = await setUp(1);
     const one = consumer();
     const bad = one.commitSync([{ topic: 't', partition: 0, offset: 1.5 }]);
@@ -353,7 +353,7 @@ describe('concurrent rebalances and commits (librdkafka#2933, row 49)', () => {
     expect(groups.offsets.get(`t/${partition}`)).toBeUndefined();
   });
 
-  test('a rebalance continues when the coordinator does not answer commits; the records are read again', async () => {
+  test('a rebalance continues when the coordinator does not respond to commits; the records are read again', async () => {
     const { cluster, groups, logs, consumer } = await setUp(2);
     for (const log of logs) fill(log, 10);
     const a = new Member(consumer({ defaultApiTimeoutMs: 1_000 })).start();

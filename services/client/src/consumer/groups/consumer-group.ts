@@ -137,7 +137,7 @@ export class ConsumerGroup {
   }
 
   subscribeAs(application: ApplicationMember, listener: RebalanceListener): void {
-    if (this.isSubscribed) throw new IllegalStateError('the consumer has subscribed already');
+    if (this.isSubscribed) throw new IllegalStateError('the consumer is already subscribed');
     const session = this.#newSession(application);
     this.#session = session;
     session.listener = listener;
@@ -357,7 +357,10 @@ export class ConsumerGroup {
   }
 
   async #fail(signal: AbortSignal, handover: Handover, membership: GroupMembership, error: KafkaError): Promise<void> {
-    this.#cluster.logger.error({ err: error, group: this.#config['group.id'] }, 'could not stay in the group');
+    this.#cluster.logger.error(
+      { err: error, group: this.#config['group.id'] },
+      'could not maintain the group membership',
+    );
     this.#failure = error;
     // Heartbeats have stopped, so the coordinator will assign the partitions to other members.
     if (this.#host.assignment().length > 0 && !membership.isLost) membership.lose(error.message);

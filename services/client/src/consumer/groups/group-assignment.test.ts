@@ -38,14 +38,14 @@ describe('partition.assignment.strategy', () => {
     expect(() => assignorsOf([])).toThrow(ConfigError);
   });
 
-  test('is cooperative only if every assignor is; assignors without a common protocol are refused (KIP-429)', () => {
+  test('is cooperative only if every assignor is; assignors without a common protocol are rejected (KIP-429)', () => {
     expect(protocolOf(assignorsOf(['cooperative-sticky']))).toBe('cooperative');
     expect(protocolOf(assignorsOf(['cooperative-sticky', 'range']))).toBe('eager');
     const only: Assignor = { ...greedy, name: 'only-cooperative', protocols: ['cooperative'] };
     expect(() => assignorsOf(['only-cooperative', 'range'], [only])).toThrow(ConfigError);
   });
 
-  test('settings that contradict each other are refused', () => {
+  test('settings that contradict each other are rejected', () => {
     const parse = (input: Record<string, unknown>) => () =>
       parseConsumerConfig({ bootstrapServers: 'b:1' }, input as never);
     expect(parse({ sessionTimeoutMs: 3_000 })).toThrow("'heartbeat.interval.ms' must be below 'session.timeout.ms'");

@@ -9,7 +9,7 @@ export type HeartbeatFields = Pick<
   'groupId' | 'memberId' | 'memberEpoch' | 'rackId' | 'rebalanceTimeoutMs' | 'clientId' | 'maxWaitMs' | 'sequence'
 >;
 
-export type HeartbeatAnswer = Pick<
+export type HeartbeatResponse = Pick<
   groups.ConsumerGroupHeartbeatResponse,
   'errorCode' | 'errorMessage' | 'memberEpoch' | 'sessionTimeoutMs' | 'heartbeatIntervalMs'
 >;
@@ -21,10 +21,10 @@ export interface HeartbeatOptions {
 }
 
 /** The content of the heartbeats of one kind of group. Keeps the target assignment. */
-export interface Heartbeats<Answer extends HeartbeatAnswer = HeartbeatAnswer> {
-  send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Answer>;
+export interface Heartbeats<Response extends HeartbeatResponse = HeartbeatResponse> {
+  send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Response>;
   /** Applies a response without an error. Returns true if the response contains a change. */
-  accept(answer: Answer): boolean;
+  accept(response: Response): boolean;
   /** Called when the membership has ended. */
   forget(): void;
 }

@@ -73,7 +73,7 @@ export class OffsetCommits {
     const request = offsets.map((one) => ({ ...wireOffset(one), topicId: this.#parts.topicIdOf(one) }));
     if (request.length === 0) return this.#lastCommit;
     if (this.#waitingCount >= waitingCommitsMax) {
-      throw new IllegalStateError(`${waitingCommitsMax} commits are pending already`);
+      throw new IllegalStateError(`${waitingCommitsMax} commits are already pending`);
     }
     const context = { identity: this.#parts.identity(), holdings: offsets.map(this.#parts.holding), check };
     const sinceMs = this.#cluster.runtime.clock.wallMs();
@@ -158,13 +158,13 @@ export class OffsetCommits {
     const { memberId, groupInstanceId, generation } = identity;
     const groupId = this.#config['group.id'];
     const request = { groupId, generationId: generation, memberId, groupInstanceId, offsets };
-    const answer = await this.#parts.link.call(groupMethods.offsetCommit, request, this.#callOptions(deadlineMs));
-    this.#checkGroup(answer, identity);
-    for (const { topic, partition, errorCode } of answer.offsets) {
+    const response = await this.#parts.link.call(groupMethods.offsetCommit, request, this.#callOptions(deadlineMs));
+    this.#checkGroup(response, identity);
+    for (const { topic, partition, errorCode } of response.offsets) {
       if (errorCode === 0) continue;
       if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) {
         this.#cluster.metadata.requestRefresh();
-        const message = `the offset of ${topic}-${partition} was not committed: it was read in a topic that was deleted`;
+        const message = `the offset of ${topic}-${partition} was not committed: it was read from a topic that was deleted`;
         throw new CommitFailedError(message, { topic, partition, code: errorCode });
       }
       const error = errorFromCode(errorCode, '', { topic, partition });
@@ -189,9 +189,9 @@ export class OffsetCommits {
       // transaction have already been processed (KIP-447).
       requireStable: true,
     };
-    const answer = await this.#parts.link.call(groupMethods.offsetFetch, request, this.#callOptions(deadlineMs));
-    this.#checkGroup(answer, identity);
-    const found = new Map(answer.offsets.map((offset) => [partitionKey(offset.topic, offset.partition), offset]));
+    const response = await this.#parts.link.call(groupMethods.offsetFetch, request, this.#callOptions(deadlineMs));
+    this.#checkGroup(response, identity);
+    const found = new Map(response.offsets.map((offset) => [partitionKey(offset.topic, offset.partition), offset]));
     return partitions.map(({ topic, partition }) => {
       const offset = found.get(partitionKey(topic, partition));
       if (offset !== undefined && offset.errorCode !== 0)
@@ -200,20 +200,20 @@ export class OffsetCommits {
     });
   }
 
-  #checkGroup(answer: { readonly errorCode: number; readonly errorMessage: string }, identity: MemberIdentity): void {
-    if (answer.errorCode === 0) return;
-    this.#parts.onGroupError(answer.errorCode, identity);
-    switch (answer.errorCode) {
+  #checkGroup(response: { readonly errorCode: number; readonly errorMessage: string }, identity: MemberIdentity): void {
+    if (response.errorCode === 0) return;
+    this.#parts.onGroupError(response.errorCode, identity);
+    switch (response.errorCode) {
       case errorCodes.REBALANCE_IN_PROGRESS:
         throw rebalancing();
       case errorCodes.STALE_MEMBER_EPOCH:
         // A heartbeat response will deliver the new epoch.
-        throw new RetriableError("the member's epoch has changed", { code: answer.errorCode });
+        throw new RetriableError("the member's epoch has changed", { code: response.errorCode });
       case errorCodes.UNKNOWN_MEMBER_ID:
       case errorCodes.ILLEGAL_GENERATION:
-        throw commitFailed(answer.errorCode);
+        throw commitFailed(response.errorCode);
       default:
-        throw errorFromCode(answer.errorCode, answer.errorMessage);
+        throw errorFromCode(response.errorCode, response.errorMessage);
     }
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../errors.ts';
 import { errorFromCode, errorFromRpc } from '../../errors-from-wire.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
-import { type HeartbeatAnswer, type HeartbeatFields, type Heartbeats, joinEpoch } from './heartbeats.ts';
+import { type HeartbeatFields, type HeartbeatResponse, type Heartbeats, joinEpoch } from './heartbeats.ts';
 
 export interface ServerAssignedMembershipParts {
   readonly heartbeats: Heartbeats;
@@ -89,7 +89,7 @@ export class ServerAssignedMembership implements GroupMembership {
 
   checkSession(): void {
     const isExpired = this.#epoch > joinEpoch && this.sinceHeartbeatMs > this.#intervals.sessionTimeoutMs;
-    if (isExpired) this.lose('the coordinator has not answered for the session timeout');
+    if (isExpired) this.lose('the coordinator has not responded within the session timeout');
   }
 
   forgetLoss(): void {
@@ -112,7 +112,7 @@ export class ServerAssignedMembership implements GroupMembership {
     for (let attempt = 1; this.#epoch === joinEpoch; attempt++) {
       try {
         const sentAtMs = this.#cluster.nowMs();
-        this.#onAnswer(await this.#send(joinEpoch, 0), sentAtMs);
+        this.#onResponse(await this.#send(joinEpoch, 0), sentAtMs);
       } catch (cause) {
         const error = errorFromRpc(cause);
         // The group still holds the instance's previous membership, which ends no later than when its session expires.
@@ -195,10 +195,10 @@ export class ServerAssignedMembership implements GroupMembership {
       const epoch = this.#epoch;
       this.#isHeartbeatRequested = false;
       try {
-        const answer = await this.#send(epoch, this.#waitMs);
+        const response = await this.#send(epoch, this.#waitMs);
         if (memberId !== this.#memberId) return;
         failures = 0;
-        const hasChanged = this.#onAnswer(answer, sentAtMs);
+        const hasChanged = this.#onResponse(response, sentAtMs);
         if (hasChanged) continue;
       } catch (cause) {
         if (memberId !== this.#memberId || this.#closed !== undefined) return;
@@ -213,7 +213,7 @@ export class ServerAssignedMembership implements GroupMembership {
   }
 
   #onHeartbeatFailed(error: KafkaError): void {
-    this.#onFailedAttempt(error, 'heartbeat was not answered');
+    this.#onFailedAttempt(error, 'heartbeat received no response');
     if (!error.retriable) this.lose(error.message);
   }
 
@@ -238,10 +238,10 @@ export class ServerAssignedMembership implements GroupMembership {
   }
 
   /** Returns true if the response changed the member's state. */
-  #onAnswer(answer: HeartbeatAnswer, sentAtMs: number): boolean {
-    switch (answer.errorCode) {
+  #onResponse(response: HeartbeatResponse, sentAtMs: number): boolean {
+    switch (response.errorCode) {
       case errorCodes.NONE:
-        return this.#onAlive(answer, sentAtMs);
+        return this.#onAlive(response, sentAtMs);
       case errorCodes.UNKNOWN_MEMBER_ID:
       case errorCodes.FENCED_MEMBER_EPOCH:
         this.lose('the group has removed this member');
@@ -254,16 +254,16 @@ export class ServerAssignedMembership implements GroupMembership {
           return false;
         }
         // The group has members with the classic protocol and cannot be converted. The coordinator's message says why.
-        throw new InconsistentGroupProtocolError(answer.errorMessage);
+        throw new InconsistentGroupProtocolError(response.errorMessage);
       default:
-        throw errorFromCode(answer.errorCode, answer.errorMessage);
+        throw errorFromCode(response.errorCode, response.errorMessage);
     }
   }
 
-  #onAlive(answer: HeartbeatAnswer, sentAtMs: number): boolean {
-    const { memberEpoch } = answer;
-    const hasChanged = this.#parts.heartbeats.accept(answer) || memberEpoch !== this.#epoch;
-    const { sessionTimeoutMs: session, heartbeatIntervalMs: interval } = answer;
+  #onAlive(response: HeartbeatResponse, sentAtMs: number): boolean {
+    const { memberEpoch } = response;
+    const hasChanged = this.#parts.heartbeats.accept(response) || memberEpoch !== this.#epoch;
+    const { sessionTimeoutMs: session, heartbeatIntervalMs: interval } = response;
     if (session > 0 && interval > 0) this.#intervals = { sessionTimeoutMs: session, heartbeatIntervalMs: interval };
     this.#epoch = memberEpoch;
     this.#aliveAtMs = sentAtMs;
@@ -287,7 +287,7 @@ export class ServerAssignedMembership implements GroupMembership {
     return this.#fatal;
   }
 
-  async #send(memberEpoch: number, maxWaitMs: number): Promise<HeartbeatAnswer> {
+  async #send(memberEpoch: number, maxWaitMs: number): Promise<HeartbeatResponse> {
     const timeoutMs = this.#intervals.sessionTimeoutMs / (waitsPerSession / 2);
     const request = this.#request(memberEpoch, maxWaitMs);
     return this.#interruptible((signal) => {

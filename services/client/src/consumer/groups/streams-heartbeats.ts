@@ -5,7 +5,7 @@ import type { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { StreamsAssignment, StreamsHost, StreamsProtocol } from './application-member.ts';
 import { type HeartbeatFields, type HeartbeatOptions, type Heartbeats, joinEpoch } from './heartbeats.ts';
 
-type Answer = groups.StreamsGroupHeartbeatResponse;
+type Response = groups.StreamsGroupHeartbeatResponse;
 
 const nothing: StreamsAssignment = { active: [], standby: [], activeByHost: [], standbyByHost: [], status: {} };
 const statusNames = new Map<number, string>(Object.entries(streamsStatusCodes).map(([name, code]) => [code, name]));
@@ -14,7 +14,7 @@ const statusNames = new Map<number, string>(Object.entries(streamsStatusCodes).m
  * The heartbeats of KIP-1071. They list the tasks of the target assignment and all tasks that the application may still
  * have open, because the coordinator assigns unlisted tasks to other members.
  */
-export class StreamsHeartbeats implements Heartbeats<Answer> {
+export class StreamsHeartbeats implements Heartbeats<Response> {
   readonly #link: CoordinatorLink;
   readonly #member: StreamsProtocol;
   readonly #held: () => readonly StreamsAssignment[];
@@ -33,7 +33,7 @@ export class StreamsHeartbeats implements Heartbeats<Answer> {
     return this.#target;
   }
 
-  send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Answer> {
+  send(fields: HeartbeatFields, options: HeartbeatOptions): Promise<Response> {
     const member = this.#member;
     const held = fields.memberEpoch > joinEpoch ? [...this.#held(), this.#target] : [];
     const active = new Set(held.flatMap((one) => one.active));
@@ -53,19 +53,19 @@ export class StreamsHeartbeats implements Heartbeats<Answer> {
     return this.#link.call(groupMethods.streamsGroupHeartbeat, request, options);
   }
 
-  accept(answer: Answer): boolean {
-    const { assignment, hasEndpoints } = answer;
+  accept(response: Response): boolean {
+    const { assignment, hasEndpoints } = response;
     const before = this.#target;
     const target = {
       active: assignment ? taskIds(assignment.activeTasks) : before.active,
       standby: assignment ? taskIds([...assignment.standbyTasks, ...assignment.warmupTasks]) : before.standby,
-      activeByHost: hasEndpoints ? hostsOf(answer, 'activePartitions') : before.activeByHost,
-      standbyByHost: hasEndpoints ? hostsOf(answer, 'standbyPartitions') : before.standbyByHost,
+      activeByHost: hasEndpoints ? hostsOf(response, 'activePartitions') : before.activeByHost,
+      standbyByHost: hasEndpoints ? hostsOf(response, 'standbyPartitions') : before.standbyByHost,
       status: Object.fromEntries(
-        answer.status.map((one) => [statusNames.get(one.statusCode) ?? one.statusCode, one.statusDetail]),
+        response.status.map((one) => [statusNames.get(one.statusCode) ?? one.statusCode, one.statusDetail]),
       ),
     };
-    this.#endpointEpoch = answer.endpointInformationEpoch;
+    this.#endpointEpoch = response.endpointInformationEpoch;
     if (JSON.stringify(target) !== JSON.stringify(before)) this.#target = target;
     return this.#target !== before;
   }
@@ -93,8 +93,8 @@ function bySubtopology(ids: ReadonlySet<string>): groups.StreamsTaskIds[] {
   }));
 }
 
-function hostsOf(answer: Answer, role: 'activePartitions' | 'standbyPartitions'): StreamsHost[] {
-  return answer.partitionsByUserEndpoint.flatMap(({ userEndpoint, [role]: topics }) => {
+function hostsOf(response: Response, role: 'activePartitions' | 'standbyPartitions'): StreamsHost[] {
+  return response.partitionsByUserEndpoint.flatMap(({ userEndpoint, [role]: topics }) => {
     const partitions = topics.flatMap((one) => one.partitions.map((partition) => ({ topic: one.topic, partition })));
     return userEndpoint === undefined ? [] : [{ ...userEndpoint, partitions }];
   });

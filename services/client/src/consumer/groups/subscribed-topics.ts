@@ -178,8 +178,8 @@ export class SubscribedTopics {
   }
 
   async #matching(pattern: TopicFilter): Promise<string[]> {
-    const answer = await this.#retryForever(() => this.#cluster.metadata.fetch({ topics: [], allTopics: true }));
-    return answer.topics
+    const response = await this.#retryForever(() => this.#cluster.metadata.fetch({ topics: [], allTopics: true }));
+    return response.topics
       .filter(({ errorCode }) => errorCode === errorCodes.NONE)
       .filter(({ internal, name }) => !(internal && this.#options.excludeInternal) && pattern.test(name))
       .map(({ name }) => name)

@@ -16,18 +16,22 @@ export function memberFromKafka<Member extends { readonly groupInstanceId: strin
 }
 
 const joinGroup = translate(groupMethods.joinGroup, async (request, { connection }) => {
-  const answer = await connection.call(apis.joinGroup, memberToKafka(request), { min: 5 });
+  const response = await connection.call(apis.joinGroup, memberToKafka(request), { min: 5 });
   return {
-    ...withMessage(answer),
-    protocolType: answer.protocolType ?? '',
-    protocolName: answer.protocolName ?? '',
-    members: answer.members.map(memberFromKafka),
+    ...withMessage(response),
+    protocolType: response.protocolType ?? '',
+    protocolName: response.protocolName ?? '',
+    members: response.members.map(memberFromKafka),
   };
 });
 
 const syncGroup = translate(groupMethods.syncGroup, async (request, { connection }) => {
-  const answer = await connection.call(apis.syncGroup, memberToKafka(request), { min: 3 });
-  return { ...withMessage(answer), protocolType: answer.protocolType ?? '', protocolName: answer.protocolName ?? '' };
+  const response = await connection.call(apis.syncGroup, memberToKafka(request), { min: 3 });
+  return {
+    ...withMessage(response),
+    protocolType: response.protocolType ?? '',
+    protocolName: response.protocolName ?? '',
+  };
 });
 
 /** Kafka responds immediately. The member then waits for the rest of `heartbeat.interval.ms` itself. */
@@ -36,8 +40,8 @@ const heartbeat = translate(groupMethods.heartbeat, async (request, { connection
 );
 
 const leaveGroup = translate(groupMethods.leaveGroup, async ({ groupId, members }, { connection }) => {
-  const answer = await connection.call(apis.leaveGroup, { groupId, members: members.map(memberToKafka) }, { min: 3 });
-  return { ...withMessage(answer), members: answer.members.map(memberFromKafka) };
+  const response = await connection.call(apis.leaveGroup, { groupId, members: members.map(memberToKafka) }, { min: 3 });
+  return { ...withMessage(response), members: response.members.map(memberFromKafka) };
 });
 
 export const classicGroupCalls: readonly Translation[] = [joinGroup, syncGroup, heartbeat, leaveGroup];

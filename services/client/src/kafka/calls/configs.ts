@@ -31,8 +31,8 @@ function fromKafka({ resourceType, resourceName }: KafkaResource): broker.Config
 
 const describeConfigs = translate(brokerMethods.describeConfigs, async ({ resources }, { connection }) => {
   const request = { resources: resources.map(toKafka), includeSynonyms: true, includeDocumentation: true };
-  const answer = await connection.call(apis.describeConfigs, request, { min: 1 });
-  const results = answer.results.map((result) => ({
+  const response = await connection.call(apis.describeConfigs, request, { min: 1 });
+  const results = response.results.map((result) => ({
     ...withMessage(result),
     resource: fromKafka(result),
     entries: result.configs.map(({ name, value, configSource, readOnly, isSensitive, documentation, synonyms }) => ({

@@ -19,7 +19,7 @@ export function assumedSessionMs(heartbeatIntervalMs: number): number {
  * The SDK aborts a heartbeat in order to send a newer one, because Naru holds heartbeats until there is a change. Kafka
  * responds immediately, and may fence a member that has missed a new epoch or whose heartbeats overtake each other.
  */
-export function needsAnswer({ memberEpoch }: { readonly memberEpoch: number }): boolean {
+export function needsResponse({ memberEpoch }: { readonly memberEpoch: number }): boolean {
   return memberEpoch > 0;
 }
 
@@ -37,12 +37,12 @@ async function heartbeat(
     serverAssignor: request.serverAssignor || null,
     topicPartitions: request.owned,
   };
-  const answer = await context.connection.call(apis.consumerGroupHeartbeat, body, { min: 1 });
-  const assigned = answer.assignment?.topicPartitions;
+  const response = await context.connection.call(apis.consumerGroupHeartbeat, body, { min: 1 });
+  const assigned = response.assignment?.topicPartitions;
   return {
-    ...withMessage(answer),
-    memberId: answer.memberId ?? request.memberId,
-    sessionTimeoutMs: assumedSessionMs(answer.heartbeatIntervalMs),
+    ...withMessage(response),
+    memberId: response.memberId ?? request.memberId,
+    sessionTimeoutMs: assumedSessionMs(response.heartbeatIntervalMs),
     hasAssignment: assigned !== undefined,
     assignment: assigned === undefined ? [] : await withNames(assigned, request.subscribedTopics, context),
   };
@@ -76,9 +76,9 @@ function partitionsOf({
 /** A broker that does not support the protocol has no such groups. */
 const describe = translate(groupMethods.consumerGroupDescribe, async ({ groupIds }, { connection }) => {
   if (connection.versionOf(apis.consumerGroupDescribe) === undefined) return { groups: groupIds.map(notFound) };
-  const answer = await connection.call(apis.consumerGroupDescribe, { groupIds, includeAuthorizedOperations: false });
-  if (answer.groups[0]?.errorCode === errorCodes.UNSUPPORTED_VERSION) return { groups: groupIds.map(notFound) };
-  const described = answer.groups.map((group) => ({
+  const response = await connection.call(apis.consumerGroupDescribe, { groupIds, includeAuthorizedOperations: false });
+  if (response.groups[0]?.errorCode === errorCodes.UNSUPPORTED_VERSION) return { groups: groupIds.map(notFound) };
+  const described = response.groups.map((group) => ({
     ...withMessage(group),
     state: group.groupState,
     assignor: group.assignorName,
@@ -103,6 +103,6 @@ export function notFound(groupId: string): groups.DescribedConsumerGroup & { mem
 }
 
 export const consumerGroupCalls: readonly Translation[] = [
-  translate(groupMethods.consumerGroupHeartbeat, heartbeat, { needsAnswer }),
+  translate(groupMethods.consumerGroupHeartbeat, heartbeat, { needsResponse }),
   describe,
 ];

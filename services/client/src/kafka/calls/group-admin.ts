@@ -4,9 +4,9 @@ import { memberFromKafka } from './classic-groups.ts';
 import { inOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
 const listGroups = translate(groupMethods.listGroups, async ({ states, types }, { connection }) => {
-  const answer = await connection.call(apis.listGroups, { statesFilter: states, typesFilter: types }, { min: 4 });
+  const response = await connection.call(apis.listGroups, { statesFilter: states, typesFilter: types }, { min: 4 });
   // Before version 5, there is no type filter and all groups are classic.
-  const groups = answer.groups
+  const groups = response.groups
     .map(({ groupId, protocolType, groupState, groupType }) => ({
       groupId,
       protocolType,
@@ -14,12 +14,12 @@ const listGroups = translate(groupMethods.listGroups, async ({ states, types }, 
       type: groupType.toLowerCase() || 'classic',
     }))
     .filter(({ type }) => types.length === 0 || types.some((wanted) => wanted.toLowerCase() === type));
-  return { ...withMessage(answer), groups };
+  return { ...withMessage(response), groups };
 });
 
 const describeGroups = translate(groupMethods.describeGroups, async ({ groupIds }, { connection }) => {
-  const answer = await connection.call(apis.describeGroups, { groups: groupIds });
-  const groups = answer.groups.map((group) => ({
+  const response = await connection.call(apis.describeGroups, { groups: groupIds });
+  const groups = response.groups.map((group) => ({
     ...withMessage(group),
     // Before version 6, a missing group is reported only through the state Dead.
     errorCode: group.errorCode || (group.groupState === 'Dead' ? errorCodes.GROUP_ID_NOT_FOUND : errorCodes.NONE),

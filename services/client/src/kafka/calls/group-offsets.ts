@@ -36,9 +36,9 @@ export function commitToKafka(request: groups.OffsetCommitRequest): Commit {
 
 export function commitFromKafka(
   request: groups.OffsetCommitRequest,
-  answer: Decoded<typeof apis.txnOffsetCommit.response.fields>,
+  response: Decoded<typeof apis.txnOffsetCommit.response.fields>,
 ): groups.OffsetCommitResponse {
-  const offsets = inPartitionOrderOf(request.offsets, flattened(answer.topics));
+  const offsets = inPartitionOrderOf(request.offsets, flattened(response.topics));
   const code = offsets.find(({ errorCode }) => !ofOnePartition.has(errorCode))?.errorCode ?? errorCodes.NONE;
   // The group was deleted, so the member must rejoin.
   const errorCode = code === errorCodes.GROUP_ID_NOT_FOUND ? errorCodes.UNKNOWN_MEMBER_ID : code;
@@ -47,13 +47,13 @@ export function commitFromKafka(
 
 const offsetCommit = translate(groupMethods.offsetCommit, async (request, { connection }) => {
   const hasIds = request.offsets.every(({ topicId }) => topicId && topicId !== zeroUuid);
-  const answer = await connection.call(apis.offsetCommit, commitToKafka(request), {
+  const response = await connection.call(apis.offsetCommit, commitToKafka(request), {
     min: 7,
     ...(hasIds ? {} : byName),
   });
   const names = namesById(nested(request.offsets, () => undefined));
-  const topics = answer.topics.map((one) => ({ ...one, name: one.name || (names.get(one.topicId) ?? '') }));
-  return commitFromKafka(request, { ...answer, topics });
+  const topics = response.topics.map((one) => ({ ...one, name: one.name || (names.get(one.topicId) ?? '') }));
+  return commitFromKafka(request, { ...response, topics });
 });
 
 const offsetFetch = translate(groupMethods.offsetFetch, async (request, { connection }) => {
@@ -68,8 +68,8 @@ const offsetFetch = translate(groupMethods.offsetFetch, async (request, { connec
     memberEpoch: generationId,
     topics: allPartitions ? null : topics,
   };
-  const answer = await connection.call(apis.offsetFetch, { groups: [asked], requireStable }, { min: 8, ...byName });
-  const [group] = answer.groups;
+  const response = await connection.call(apis.offsetFetch, { groups: [asked], requireStable }, { min: 8, ...byName });
+  const [group] = response.groups;
   const errorCode = group?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR;
   if (group === undefined || errorCode !== errorCodes.NONE) return { errorCode, errorMessage: '', offsets: [] };
   const offsets = flattened(group.topics)

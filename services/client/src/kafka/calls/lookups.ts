@@ -15,21 +15,21 @@ export function metadataOf(connection: KafkaConnection, names: readonly string[]
 }
 
 const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics }, { connection, state }) => {
-  const answer = await metadataOf(connection, allTopics ? undefined : topics);
-  if (answer.brokers.length === 0) throw new RpcError('unavailable', 'the broker does not know its cluster yet');
-  const isKept = state.openChangesCount > 0 && answer.brokers.some(({ nodeId }) => nodeId === state.controllerId);
-  if (!isKept) state.controllerId = answer.controllerId;
+  const response = await metadataOf(connection, allTopics ? undefined : topics);
+  if (response.brokers.length === 0) throw new RpcError('unavailable', 'the broker does not know its cluster yet');
+  const isKept = state.openChangesCount > 0 && response.brokers.some(({ nodeId }) => nodeId === state.controllerId);
+  if (!isKept) state.controllerId = response.controllerId;
   return {
-    clusterId: answer.clusterId ?? '',
+    clusterId: response.clusterId ?? '',
     controllerId: state.controllerId,
-    brokers: answer.brokers.map(({ nodeId, host, port, rack }) => ({
+    brokers: response.brokers.map(({ nodeId, host, port, rack }) => ({
       id: nodeId,
       host,
       port,
       rack: rack ?? '',
       brokerEpoch: -1,
     })),
-    topics: answer.topics.map(topicOf),
+    topics: response.topics.map(topicOf),
   };
 });
 
@@ -38,7 +38,7 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
  * different controller id as an election and resend a slow change. The id is therefore kept while a change is in flight
  * and that broker is alive.
  */
-export function keepingController<Answer>({ state }: CallContext, change: Promise<Answer>): Promise<Answer> {
+export function keepingController<Response>({ state }: CallContext, change: Promise<Response>): Promise<Response> {
   state.openChangesCount++;
   return change.finally(() => state.openChangesCount--);
 }

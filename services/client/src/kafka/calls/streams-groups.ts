@@ -1,7 +1,7 @@
 import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
 import { groupMethods, type groups, RpcError } from '@naru/rpc';
 import type { KafkaConnection } from '../connection.ts';
-import { assumedSessionMs, needsAnswer, notFound } from './consumer-groups.ts';
+import { assumedSessionMs, needsResponse, notFound } from './consumer-groups.ts';
 import { type CallContext, inOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
 type Described = Decoded<typeof apis.streamsGroupDescribe.response.fields>['groups'][number];
@@ -18,9 +18,9 @@ async function heartbeat(
 ): Promise<groups.StreamsGroupHeartbeatResponse> {
   const member = state.streamsMember;
   if (request.memberEpoch === 0) member.status = [];
-  const hasMissedAnswer = member.isUnanswered && request.memberEpoch > 0;
-  member.isUnanswered = true;
-  const answer = writable(
+  const hasMissedResponse = member.isResponseMissing && request.memberEpoch > 0;
+  member.isResponseMissing = true;
+  const response = writable(
     await connection.call(apis.streamsGroupHeartbeat, {
       ...request,
       ...(request.owned ?? { activeTasks: [], standbyTasks: [], warmupTasks: [] }),
@@ -31,19 +31,19 @@ async function heartbeat(
       taskOffsets: null,
     }),
   );
-  const { activeTasks, standbyTasks, warmupTasks, partitionsByUserEndpoint } = answer;
+  const { activeTasks, standbyTasks, warmupTasks, partitionsByUserEndpoint } = response;
   let assignment =
     activeTasks === null
       ? undefined
       : { activeTasks, standbyTasks: standbyTasks ?? [], warmupTasks: warmupTasks ?? [] };
-  if (answer.errorCode === errorCodes.NONE) {
-    member.status = answer.status ?? member.status;
-    if (hasMissedAnswer) assignment ??= await assignmentOf(connection, request);
-    member.isUnanswered = false;
+  if (response.errorCode === errorCodes.NONE) {
+    member.status = response.status ?? member.status;
+    if (hasMissedResponse) assignment ??= await assignmentOf(connection, request);
+    member.isResponseMissing = false;
   }
   return {
-    ...withMessage(answer),
-    sessionTimeoutMs: assumedSessionMs(answer.heartbeatIntervalMs),
+    ...withMessage(response),
+    sessionTimeoutMs: assumedSessionMs(response.heartbeatIntervalMs),
     status: member.status,
     assignment,
     hasEndpoints: partitionsByUserEndpoint !== null,
@@ -72,9 +72,9 @@ async function describe(
 ): Promise<groups.DescribedStreamsGroup[]> {
   const none = groupIds.map((groupId) => ({ ...notFound(groupId), topology: undefined }));
   if (connection.versionOf(apis.streamsGroupDescribe) === undefined) return none;
-  const answer = await connection.call(apis.streamsGroupDescribe, { groupIds, includeAuthorizedOperations: false });
-  if (answer.groups[0]?.errorCode === errorCodes.UNSUPPORTED_VERSION) return none;
-  return inOrderOf(groupIds, writable(answer.groups).map(groupOf), ({ groupId }) => groupId);
+  const response = await connection.call(apis.streamsGroupDescribe, { groupIds, includeAuthorizedOperations: false });
+  if (response.groups[0]?.errorCode === errorCodes.UNSUPPORTED_VERSION) return none;
+  return inOrderOf(groupIds, writable(response.groups).map(groupOf), ({ groupId }) => groupId);
 }
 
 function groupOf({ topology, members, ...group }: Writable<Described>): groups.DescribedStreamsGroup {
@@ -93,7 +93,7 @@ function groupOf({ topology, members, ...group }: Writable<Described>): groups.D
 }
 
 export const streamsGroupCalls: readonly Translation[] = [
-  translate(groupMethods.streamsGroupHeartbeat, heartbeat, { needsAnswer }),
+  translate(groupMethods.streamsGroupHeartbeat, heartbeat, { needsResponse }),
   translate(groupMethods.streamsGroupDescribe, async ({ groupIds }, { connection }) => ({
     groups: await describe(connection, groupIds),
   })),

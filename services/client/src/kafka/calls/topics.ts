@@ -44,18 +44,21 @@ const deleteRecords = translate(brokerMethods.deleteRecords, async ({ partitions
     partitionIndex: partition,
     offset: beforeOffset,
   }));
-  const answer = await connection.call(apis.deleteRecords, { topics, timeoutMs: Math.ceil(timeoutMs) });
-  return { partitions: inPartitionOrderOf(partitions, flattened(answer.topics)) };
+  const response = await connection.call(apis.deleteRecords, { topics, timeoutMs: Math.ceil(timeoutMs) });
+  return { partitions: inPartitionOrderOf(partitions, flattened(response.topics)) };
 });
 
-interface TopicAnswer extends Partial<Pick<broker.TopicResult, 'topicId' | 'numPartitions' | 'replicationFactor'>> {
+interface TopicResponse extends Partial<Pick<broker.TopicResult, 'topicId' | 'numPartitions' | 'replicationFactor'>> {
   readonly name: string | null;
   readonly errorCode: number;
   readonly errorMessage: string | null;
 }
 
-function resultsOf(asked: readonly { readonly name: string }[], answers: readonly TopicAnswer[]): broker.TopicResult[] {
-  const results = answers.map(({ name, topicId = zeroUuid, errorCode, errorMessage, ...sizes }) => ({
+function resultsOf(
+  asked: readonly { readonly name: string }[],
+  responses: readonly TopicResponse[],
+): broker.TopicResult[] {
+  const results = responses.map(({ name, topicId = zeroUuid, errorCode, errorMessage, ...sizes }) => ({
     name: name ?? '',
     topicId: topicId === zeroUuid ? '' : topicId,
     errorCode,

@@ -27,11 +27,11 @@ const commitOffsets = translate(transactionMethods.commitTransactionOffsets, asy
   if (errorCode !== errorCodes.NONE) return { errorCode, errorMessage: '', offsets: [] };
   const body = { ...commitToKafka(commit), transactionalId, producerId: producer.id, producerEpoch: producer.epoch };
   const versions = registry === undefined ? { min: 5, max: 5 } : { min: 3, max: 4 };
-  const answered = afterMarkers(state.timers, async () =>
+  const responded = afterMarkers(state.timers, async () =>
     commitFromKafka(commit, await connection.call(apis.txnOffsetCommit, body, versions)),
   );
-  registry?.delayEndFor(answered);
-  return answered;
+  registry?.delayEndFor(responded);
+  return responded;
 });
 
 const listTransactions = translate(transactionMethods.listTransactions, async (request, { connection }) => {
@@ -44,14 +44,14 @@ const listTransactions = translate(transactionMethods.listTransactions, async (r
   };
   // An earlier version would silently omit the filter.
   const min = pattern !== '' ? 2 : durationMs > 0 ? 1 : 0;
-  const answer = await connection.call(apis.listTransactions, body, { min });
-  const transactions = answer.transactionStates.map(({ transactionState: state, ...ids }) => ({ ...ids, state }));
-  return { ...withMessage(answer), unknownStates: [...answer.unknownStateFilters], transactions };
+  const response = await connection.call(apis.listTransactions, body, { min });
+  const transactions = response.transactionStates.map(({ transactionState: state, ...ids }) => ({ ...ids, state }));
+  return { ...withMessage(response), unknownStates: [...response.unknownStateFilters], transactions };
 });
 
 const describeTransactions = translate(transactionMethods.describeTransactions, async (request, { connection }) => {
-  const answer = await connection.call(apis.describeTransactions, request);
-  const described = answer.transactionStates.map((one) => ({
+  const response = await connection.call(apis.describeTransactions, request);
+  const described = response.transactionStates.map((one) => ({
     ...withMessage(one),
     state: one.transactionState,
     timeoutMs: one.transactionTimeoutMs,

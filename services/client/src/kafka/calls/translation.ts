@@ -16,13 +16,13 @@ export interface Translation<Request = unknown, Response = unknown> {
   readonly path: string;
   run(request: Request, context: CallContext): Promise<Response>;
   /** Whether the response is important enough that an abort should wait briefly for it. */
-  needsAnswer?(request: Request): boolean;
+  needsResponse?(request: Request): boolean;
 }
 
 export function translate<Request, Response>(
   { path }: UnaryMethod<Request, Response>,
   run: (request: Request, context: CallContext) => Promise<NoInfer<Response>>,
-  options: Pick<Translation<Request>, 'needsAnswer'> = {},
+  options: Pick<Translation<Request>, 'needsResponse'> = {},
 ): Translation<Request, Response> {
   return { path, run, ...options };
 }
@@ -43,7 +43,7 @@ export function inOrderOf<Result>(
   const byKey = new Map(results.map((result) => [keyOf(result), result]));
   return keys.map((key) => {
     const result = byKey.get(key);
-    if (result === undefined) throw new RpcError('internal', `the broker has left ${key} out of its answer`);
+    if (result === undefined) throw new RpcError('internal', `the response of the broker omits ${key}`);
     return result;
   });
 }

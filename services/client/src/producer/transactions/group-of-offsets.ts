@@ -13,9 +13,9 @@ export interface GroupOfOffsets {
 }
 
 export function checkGroup(call: string, group: unknown): void {
-  const isRight = isObject(group) && isText(group.groupId) && group.groupId !== '';
+  const isValid = isObject(group) && isText(group.groupId) && group.groupId !== '';
   mustBe(
-    isRight,
+    isValid,
     `${call} takes offsets and the group: ${call}([{ topic, partition, offset }], consumer.groupMetadata())`,
   );
 }

@@ -24,6 +24,9 @@ async function abortAfter<K, V>(error: unknown, transaction: Transaction<K, V>, 
   } catch (failure) {
     // The reason why a record could not be written is more useful than the resulting error.
     if (error instanceof KafkaError && failure instanceof KafkaError && failure.fatal) throw failure;
-    logger.warn({ err: failure }, 'the transaction was not aborted yet; the next one or the brokers will do it');
+    logger.warn(
+      { err: failure },
+      'the transaction was not aborted yet; the next transaction or the brokers will abort it',
+    );
   }
 }

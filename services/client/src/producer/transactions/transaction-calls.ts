@@ -9,7 +9,7 @@ import { errorFromCode } from '../../errors-from-wire.ts';
 import type { ProducerIdentity } from '../partition-sequence.ts';
 import { fatalAtCoordinator } from './transaction-errors.ts';
 
-interface Answer {
+interface ErrorFields {
   readonly errorCode: number;
   readonly errorMessage: string;
 }
@@ -72,14 +72,15 @@ export class TransactionCalls {
         deadlineMs: this.#deadline(),
         onRetry,
       });
-      if (next === undefined) throw errorFromCode(errorCodes.UNKNOWN_SERVER_ERROR, 'the answer names no producer');
+      if (next === undefined)
+        throw errorFromCode(errorCodes.UNKNOWN_SERVER_ERROR, 'the response contains no producer id');
       return { producerId: next.id, epoch: next.epoch };
     } catch (cause) {
       const error = cause as KafkaError;
       const isClosed = this.#closing.signal.aborted;
       if (!error.retriable && !isClosed) throw fatalAtCoordinator(error, this.#config, committed && mayHaveEnded);
       const limit = isClosed ? 'before the producer was closed' : 'within max.block.ms';
-      const isLate = `no coordinator has answered ${limit}: ${error.message}`;
+      const isLate = `no coordinator has responded ${limit}: ${error.message}`;
       if (!committed) throw new TimeoutError(`the transaction was not aborted yet; ${isLate}`, { cause: error });
       throw new UnknownTransactionEndError(`it is unknown whether the transaction is committed; ${isLate}`, { cause });
     }
@@ -97,11 +98,11 @@ export class TransactionCalls {
     const coordinator = link;
     await this.#repeat('commit of offsets', { deadlineMs: this.#deadline() }, async (timeoutMs) => {
       const options = { timeoutMs, signal: this.#closing.signal };
-      const answer = await coordinator.call(transactionMethods.commitTransactionOffsets, request, options);
-      if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage);
-      const refused = answer.offsets.find(({ errorCode }) => errorCode !== 0);
-      if (refused === undefined) return;
-      const error = errorFromCode(refused.errorCode, '', { topic: refused.topic, partition: refused.partition });
+      const response = await coordinator.call(transactionMethods.commitTransactionOffsets, request, options);
+      if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage);
+      const rejected = response.offsets.find(({ errorCode }) => errorCode !== 0);
+      if (rejected === undefined) return;
+      const error = errorFromCode(rejected.errorCode, '', { topic: rejected.topic, partition: rejected.partition });
       if (error.retriable) coordinator.moved();
       throw error;
     });
@@ -116,7 +117,7 @@ export class TransactionCalls {
     return this.#cluster.nowMs() + this.#config['max.block.ms'];
   }
 
-  #ask<Request, Response extends Answer>(
+  #ask<Request, Response extends ErrorFields>(
     method: UnaryMethod<Request, Response>,
     request: Request,
     attempts: Attempts,
@@ -124,9 +125,9 @@ export class TransactionCalls {
     const name = method.path.slice(method.path.lastIndexOf('/') + 1);
     return this.#repeat(name, attempts, async (timeoutMs) => {
       const options = { timeoutMs, signal: this.#closing.signal };
-      const answer = await this.#coordinator.call(method, request, options);
-      if (answer.errorCode !== 0) throw errorFromCode(answer.errorCode, answer.errorMessage);
-      return answer;
+      const response = await this.#coordinator.call(method, request, options);
+      if (response.errorCode !== 0) throw errorFromCode(response.errorCode, response.errorMessage);
+      return response;
     });
   }
 

@@ -48,10 +48,10 @@ function fencedReason(settings: Settings): string {
 function reasonOf(cause: KafkaError, settings: Settings): string {
   const id = settings['transactional.id'];
   if (cause.code === errorCodes.INVALID_PRODUCER_ID_MAPPING) {
-    return `the brokers have forgotten the unused transactional.id '${id}', and another producer may have had it since; create another producer`;
+    return `the unused transactional.id '${id}' has expired, and another producer may have used it since; create another producer`;
   }
   if (cause.code === errorCodes.INVALID_TRANSACTION_TIMEOUT) {
     return `transaction.timeout.ms (${settings['transaction.timeout.ms']}) exceeds the brokers' transaction.max.timeout.ms`;
   }
-  return `the transaction coordinator has refused '${id}': ${cause.message}; create another producer`;
+  return `the transaction coordinator has rejected '${id}': ${cause.message}; create another producer`;
 }

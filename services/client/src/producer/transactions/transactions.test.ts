@@ -121,7 +121,7 @@ describe('a transaction', () => {
   });
 });
 
-describe('a lost or refused answer to the end', () => {
+describe('a lost or rejected response to EndTxn', () => {
   test.each([
     ['the answer is lost', { kind: 'serve-silently' }],
     ['the request is lost', { kind: 'silence' }],
@@ -138,7 +138,7 @@ describe('a lost or refused answer to the end', () => {
     expect(transactions.committed).toEqual([0, 1]);
   });
 
-  test('is an error of its own when no coordinator answers, and the next transaction begins with InitProducerId', async () => {
+  test('is an error of its own when no coordinator responds, and the next transaction begins with InitProducerId', async () => {
     const { cluster, transactions, producer } = await setUp();
     transactions.onCall = (api) => (api === 'end' ? { kind: 'serve-silently' } : { kind: 'serve' });
     const error = await cluster.run(failure(write(producer, 'a')));
@@ -214,19 +214,19 @@ describe('errors', () => {
   });
 
   test('a producer that was replaced is finished, and says whether its commit may have succeeded', async () => {
-    for (const isAnswerLost of [false, true]) {
+    for (const isResponseLost of [false, true]) {
       const { cluster, transactions, producer } = await setUp();
       await cluster.run(producer.initTransactions());
-      if (!isAnswerLost) transactions.takeOver();
+      if (!isResponseLost) transactions.takeOver();
       transactions.onCall = (api) => {
         const isFirst = transactions.ends.length === 1;
-        if (!isAnswerLost || api !== 'end' || !isFirst) return { kind: 'serve' };
+        if (!isResponseLost || api !== 'end' || !isFirst) return { kind: 'serve' };
         queueMicrotask(() => transactions.takeOver());
         return { kind: 'serve-silently' };
       };
       const error = await cluster.run(failure(write(producer, 'a')));
       expect(error).toBeInstanceOf(ProducerFencedError);
-      expect(error).toMatchObject({ fatal: true, outcome: isAnswerLost ? 'indefinite' : 'definite' });
+      expect(error).toMatchObject({ fatal: true, outcome: isResponseLost ? 'indefinite' : 'definite' });
       expect(error).toMatchObject({ message: expect.stringContaining("transactional.id 'shop'") });
       expect(await cluster.run(failure(write(producer, 'b'))), 'no further request').toBe(error);
       expect(producer.health()).toMatchObject({ status: 'failed', error });
@@ -252,7 +252,7 @@ describe('errors', () => {
   });
 });
 
-describe('wrong use is refused with the cure', () => {
+describe('misuse is rejected with the fix', () => {
   test('without a transactional.id, outside of a transaction, and beside a function', async () => {
     const { cluster, producer } = await setUp();
     const record = { topic: 't', value: 'a' };

@@ -191,13 +191,13 @@ export class Transactions {
       if (this.#isClosing) throw new IllegalStateError('the producer is closed');
       if (this.#open !== undefined && this.#open.state !== 'unsure') {
         if (isOwned) return undefined;
-        throw new IllegalStateError('a transaction is open already: commit or abort it first');
+        throw new IllegalStateError('a transaction is already open: commit or abort it first');
       }
       this.#open = new OpenTransaction(isOwned);
       return this.#open;
     };
     const message =
-      'the producer is still in another transaction after max.block.ms; transactions of a producer follow one another, so one must not wait for another';
+      'the producer is still in another transaction after max.block.ms; the transactions of a producer run sequentially, so one must not wait for another';
     const timeoutError = (): KafkaError => new TimeoutError(message, { outcome: 'definite' });
     const deadlineMs = this.#cluster.nowMs() + this.#config['max.block.ms'];
     return this.#waiters.waitUntil(take, { deadlineMs, timeoutError });
@@ -229,7 +229,7 @@ export class Transactions {
     isLost: boolean,
   ): Promise<void> {
     try {
-      if (isLost) throw new CommitFailedError('this consumer is not a member of its group any more');
+      if (isLost) throw new CommitFailedError('this consumer is no longer a member of its group');
       await this.init();
       if (open.failure !== undefined) throw open.failure;
       open.hasBegun = true;
@@ -247,7 +247,7 @@ export class Transactions {
     }
     const open = this.#current(owned);
     if (open.state === 'committing' || open.state === 'aborting') {
-      throw new IllegalStateError('the transaction is being ended already');
+      throw new IllegalStateError('the transaction is already being ended');
     }
     if (open.state === 'open') await this.#untilWritten(open);
     open.state = 'committing';
@@ -278,10 +278,10 @@ export class Transactions {
   async abort(owned: OpenTransaction | undefined): Promise<void> {
     const open = this.#current(owned);
     if (open.state === 'unsure') {
-      const message = 'no coordinator has answered whether the transaction is committed, so it cannot be aborted';
+      const message = 'no coordinator has confirmed whether the transaction is committed, so it cannot be aborted';
       throw new UnknownTransactionEndError(message);
     }
-    if (open.state !== 'open') throw new IllegalStateError('the transaction is being ended already');
+    if (open.state !== 'open') throw new IllegalStateError('the transaction is already being ended');
     open.state = 'aborting';
     const aborted = new TransactionAbortedError('the transaction was aborted');
     open.fail(aborted);
@@ -317,7 +317,7 @@ export class Transactions {
     if (mayWait) await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError }).catch(() => {});
     if (this.#open?.state === 'open') {
       const ended = this.abort(this.#open).catch((err: unknown) => {
-        this.#cluster.logger.warn({ err }, 'the open transaction was not aborted; the brokers will do it');
+        this.#cluster.logger.warn({ err }, 'the open transaction was not aborted; the brokers will abort it');
       });
       await this.#waiters.waitUntil(hasEnded, { deadlineMs, timeoutError }).catch(() => {});
       if (this.#isIdle) await ended;

@@ -32,71 +32,72 @@ const nonceBytes = 24;
  * Authenticates or re-authenticates a connection. Returns the session lifetime in milliseconds, or 0 if it is
  * unlimited.
  */
-export type LogIn = (peer: LoginPeer) => Promise<number>;
+export type Authenticate = (peer: SaslPeer) => Promise<number>;
 
 /** The broker's side of a SASL exchange, in either protocol. */
-export interface LoginPeer {
+export interface SaslPeer {
   readonly remote: Address;
   authenticate(request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse>;
 }
 
-type LoginRuntime = Pick<Runtime, 'clock' | 'timers' | 'random'>;
+type SaslRuntime = Pick<Runtime, 'clock' | 'timers' | 'random'>;
 
 /** The returned function throws an `AuthenticationError` that explains how to fix the problem. */
-export function loginWith(credentials: Credentials, runtime: LoginRuntime, logger: ClientLogger): LogIn {
-  if (credentials.mechanism === 'OAUTHBEARER') return tokenLogin(credentials.origin, runtime, logger);
-  return passwordLogin(credentials, runtime.random);
+export function authenticatorOf(credentials: Credentials, runtime: SaslRuntime, logger: ClientLogger): Authenticate {
+  if (credentials.mechanism === 'OAUTHBEARER') return tokenAuthenticator(credentials.origin, runtime, logger);
+  return passwordAuthenticator(credentials, runtime.random);
 }
 
-function tokenLogin(origin: TokenOrigin, runtime: LoginRuntime, logger: ClientLogger): LogIn {
+function tokenAuthenticator(origin: TokenOrigin, runtime: SaslRuntime, logger: ClientLogger): Authenticate {
   const tokens = new Tokens(origin, runtime, logger);
   return async (peer) => {
     const token = await tokens.current();
     const first = { mechanism: 'OAUTHBEARER', token: formatBearer(token) };
-    const answer = await callTo(peer, first);
-    if (answer.authenticated) return answer.sessionLifetimeMs;
+    const response = await callTo(peer, first);
+    if (response.authenticated) return response.sessionLifetimeMs;
     // The broker first reports the invalid token in a challenge, and then fails the authentication.
-    const isChallenge = answer.errorCode === errorCodes.NONE;
+    const isChallenge = response.errorCode === errorCodes.NONE;
     const acknowledgement = { mechanism: '', token: bearerAcknowledgement };
-    const refusal = isChallenge ? await callTo(peer, acknowledgement) : answer;
+    const rejection = isChallenge ? await callTo(peer, acknowledgement) : response;
     tokens.forget();
-    throw new AuthenticationError(tokenRefusal(refusal, token), { code: refusal.errorCode });
+    throw new AuthenticationError(tokenRejection(rejection, token), { code: rejection.errorCode });
   };
 }
 
-function tokenRefusal(answer: broker.AuthenticateResponse, token: string): string {
-  if (answer.errorCode !== errorCodes.SASL_AUTHENTICATION_FAILED) return refusalText(answer, '');
-  const cure = 'compare this with the settings sasl.oauthbearer.* of the brokers; their audit.log has the reason';
-  return `${answer.errorMessage} The token was ${describeToken(token)}: ${cure}`;
+function tokenRejection(response: broker.AuthenticateResponse, token: string): string {
+  if (response.errorCode !== errorCodes.SASL_AUTHENTICATION_FAILED) return rejectionText(response, '');
+  const fix = 'compare this with the sasl.oauthbearer.* settings of the brokers; their audit.log contains the reason';
+  return `${response.errorMessage} The token was ${describeToken(token)}: ${fix}`;
 }
 
-function passwordLogin(credentials: PasswordCredentials, random: Random): LogIn {
+function passwordAuthenticator(credentials: PasswordCredentials, random: Random): Authenticate {
   const { mechanism, username } = credentials;
   const scram = mechanism === 'PLAIN' ? undefined : new ScramClient(mechanism, credentials, random);
   return async (peer) => {
     const send = async (token: Uint8Array, name = ''): Promise<broker.AuthenticateResponse> => {
-      const answer = await callTo(peer, { mechanism: name, token });
-      if (answer.errorCode === errorCodes.NONE) return answer;
-      throw new AuthenticationError(refusalText(answer, username), { code: answer.errorCode });
+      const response = await callTo(peer, { mechanism: name, token });
+      if (response.errorCode === errorCodes.NONE) return response;
+      throw new AuthenticationError(rejectionText(response, username), { code: response.errorCode });
     };
-    const done = await (scram?.logIn(send) ??
+    const done = await (scram?.authenticate(send) ??
       send(formatPlain({ user: username, password: credentials.password }), mechanism));
-    if (!done.authenticated) throw new AuthenticationError(`${formatAddress(peer.remote)} did not finish the login`);
+    if (!done.authenticated)
+      throw new AuthenticationError(`${formatAddress(peer.remote)} did not complete the authentication`);
     return done.sessionLifetimeMs;
   };
 }
 
-async function callTo(peer: LoginPeer, request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse> {
+async function callTo(peer: SaslPeer, request: broker.AuthenticateRequest): Promise<broker.AuthenticateResponse> {
   try {
     return await peer.authenticate(request);
   } catch (error) {
     if (!(error instanceof RpcError) || error.code !== 'unimplemented') throw error;
-    const text = "this broker has no logins: set 'security.protocol' to PLAINTEXT or SSL, or use another port";
+    const text = "this listener does not use SASL: set 'security.protocol' to PLAINTEXT or SSL, or use another port";
     throw new AuthenticationError(text, { cause: error });
   }
 }
 
-function refusalText({ errorCode, errorMessage }: broker.AuthenticateResponse, username: string): string {
+function rejectionText({ errorCode, errorMessage }: broker.AuthenticateResponse, username: string): string {
   switch (errorCode) {
     case errorCodes.SASL_AUTHENTICATION_FAILED:
       return `${errorMessage} The user was '${username}': check the name, the password and 'sasl.mechanism'`;
@@ -122,14 +123,14 @@ class ScramClient {
     this.#random = random;
   }
 
-  async logIn(send: Send): Promise<broker.AuthenticateResponse> {
+  async authenticate(send: Send): Promise<broker.AuthenticateResponse> {
     const nonce = Buffer.from(this.#random.nextBytes(nonceBytes)).toString('base64');
     const first = formatClientFirst(this.#credentials.username, nonce);
     const challenge = await send(Buffer.from(first.header + first.bare), this.#mechanism);
     const text = Buffer.from(challenge.token).toString();
     const server = parseServerFirst(text);
     if (server === undefined || !server.nonce.startsWith(nonce) || server.iterations > iterationsMax)
-      throw new AuthenticationError('the broker does not follow SCRAM');
+      throw new AuthenticationError('the broker sent an invalid SCRAM challenge');
     const keys = this.#keysFor(server);
     const withoutProof = formatClientFinal(first.header, server.nonce);
     const signed = authMessageOf(first.bare, text, withoutProof);
@@ -137,7 +138,7 @@ class ScramClient {
     const done = await send(Buffer.from(`${withoutProof},p=${proof}`));
     const signature = parseServerFinal(Buffer.from(done.token).toString());
     if (signature === undefined || !sameBytes(signature, serverSignature(this.#mechanism, keys, signed)))
-      throw new AuthenticationError('the broker did not prove that it knows the user: it may be another server');
+      throw new AuthenticationError('the broker sent an invalid SCRAM signature, so it may not be the intended server');
     return done;
   }
 

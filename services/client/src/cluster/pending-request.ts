@@ -18,7 +18,7 @@ const lateAfterMs = 2_000;
 const checkIntervalMs = 500;
 
 /** A request in flight. Determines whether waiting for the response is still useful. */
-export class UnansweredRequest {
+export class PendingRequest {
   #nextCheckMs: number;
   #isLate = false;
 
@@ -67,14 +67,14 @@ export async function unlessReplaced<Response>(
   attempt: (signal: AbortSignal) => Promise<Response>,
 ): Promise<Response> {
   const replaced = new AbortController();
-  const answered = new AbortController();
+  const responded = new AbortController();
   const watch = async (): Promise<void> => {
-    await sleep(cluster.runtime.timers, lateAfterMs, answered.signal);
+    await sleep(cluster.runtime.timers, lateAfterMs, responded.signal);
     while ((responsible() ?? brokerId) === brokerId) {
       cluster.metadata.suspect(brokerId);
-      await sleep(cluster.runtime.timers, checkIntervalMs, answered.signal);
+      await sleep(cluster.runtime.timers, checkIntervalMs, responded.signal);
     }
-    const message = `broker ${brokerId} did not answer, and broker ${responsible()} has taken its place`;
+    const message = `broker ${brokerId} did not respond, and broker ${responsible()} has replaced it`;
     replaced.abort(new DisconnectError(message, { broker: brokerId, outcome: 'indefinite' }));
   };
   // Stops when the attempt has ended.
@@ -84,6 +84,6 @@ export async function unlessReplaced<Response>(
   } catch (error) {
     throw replaced.signal.aborted ? replaced.signal.reason : error;
   } finally {
-    answered.abort();
+    responded.abort();
   }
 }
