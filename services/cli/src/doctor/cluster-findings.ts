@@ -81,7 +81,7 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       what: `${countText(offline.length, 'partition')} no leader: ${listed(offline.map(({ name }) => name))}`,
       why: 'clients cannot write to them or read from them.',
       remedy:
-        'start the brokers with their replicas. If they are lost: docs/operations/maintenance.md, Partitions without a leader.',
+        'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
     });
   }
   if (behind.length > 0) {

@@ -58,6 +58,6 @@ function slowSyncs(names: string, directory: string, syncMs: number): Finding {
     severity: 'warning',
     what: `syncs on the disk of ${names} are slow: ${syncMs.toFixed(0)} ms for 4 KiB in ${directory}`,
     why: 'every acknowledgement with acks=all, and every change in the coordinators, waits for one.',
-    remedy: 'use a local SSD that no other program writes to; docs/operations/maintenance.md has more under Disks.',
+    remedy: 'use a local SSD that no other program writes to; docs/operations/recovery.md has more under Disks.',
   };
 }

@@ -41,7 +41,7 @@ export async function replaceCoordinator(
   const others = members.filter((member) => member.id !== id);
   if (self === undefined || others.length === 0) {
     throw new CommandError(
-      `coordinator ${id} is the only one, so no other node has a copy of its state; docs/operations/maintenance.md says what can be recovered`,
+      `coordinator ${id} is the only one, so no other node has a copy of its state; docs/operations/recovery.md says what can be recovered`,
     );
   }
   // The other coordinators know this one by its certificate.
