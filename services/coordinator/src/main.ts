@@ -29,7 +29,7 @@ const service: Service<CoordinatorConfig> = {
 function withRecoveryStep(error: unknown): unknown {
   if (!isDamage(error)) return error;
   const step =
-    'there is no other coordinator with a copy; restore the original file to start this node (docs/operations/maintenance.md explains what can be recovered)';
+    'there is no other coordinator with a copy; restore the original file to start this node (docs/operations/recovery.md explains what can be recovered)';
   return new Error(`${error.message}; ${step}`, { cause: error });
 }
 
