@@ -142,7 +142,7 @@ describe('a client that cannot connect fails immediately, and the error names th
   test.each([
     ['an unknown CA', 'SSL', { ssl: { ca: foreign.certificate } }, "'ssl.truststore.location'"],
     ['a private CA without ca', 'SSL', { ssl: true }, "'ssl.truststore.location'"],
-    ['another name', 'OTHER', { ssl: trusting }, 'connect with a name that the certificate has'],
+    ['another name', 'OTHER', { ssl: trusting }, 'connect with a host name that the certificate contains'],
     ['no certificate where one is required', 'MUTUAL', { ssl: trusting }, "'ssl.keystore.location'"],
     ['a foreign certificate', 'MUTUAL', withUser(user('alice', foreign)), notAccepted],
     ['a self-signed certificate', 'MUTUAL', withUser(TestAuthority.selfSigned('alice')), notAccepted],

@@ -30,7 +30,7 @@ export function securityScenarios(broker: ApacheKafka): Record<string, Scenario>
     'missing credentials': refused(port, /set 'sasl'/),
     'credentials on a listener without SASL': refused(
       { bootstrapServers: broker.servers('PLAINTEXT'), sasl: plain },
-      /has no logins/,
+      /does not use SASL/,
     ),
     'missing TLS': refused({ bootstrapServers: broker.servers('SSL') }, /expects TLS/),
   };
