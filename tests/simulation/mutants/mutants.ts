@@ -43,8 +43,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'cut-to-the-answer-alone',
     file: reconciliation,
-    line: 'return Math.min(answered.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
-    wrong: 'return answered.endOffset;',
+    line: 'return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
+    wrong: 'return leaderEnd.endOffset;',
     guard: 'row 3 (KIP-279): L7, by liveness',
     known: { seed: 32, taken: 32 },
   },

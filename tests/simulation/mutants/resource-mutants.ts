@@ -61,7 +61,7 @@ export const resourceMutants: readonly Mutant[] = [
   {
     name: 'truncate-on-a-full-disk',
     file: `${broker}log/shortage.ts`,
-    line: 'if ((await disk.freeBytes(directory)) >= roomBytes) return;',
+    line: 'if ((await disk.freeBytes(directory)) >= freeBytesMin) return;',
     wrong: 'return;',
     ...ofLogs,
   },
