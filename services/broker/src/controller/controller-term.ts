@@ -8,7 +8,7 @@ import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Member } from '../metadata/partition-state.ts';
 import type { Election } from './controller-election.ts';
-import { brokersAway, planAbsences, planUnregistration } from './core/away-brokers.ts';
+import { absentBrokers, planAbsences, planUnregistration } from './core/absent-brokers.ts';
 import { planStopping } from './core/broker-changes.ts';
 import { planAlterBrokerConfig } from './core/broker-config-change.ts';
 import { type ControllerSettings, partitionSettings } from './core/controller-settings.ts';
@@ -268,7 +268,7 @@ export class ControllerTerm {
       stopping: new Set(
         [...this.#image.brokers.values()].filter((broker) => broker.stopping).map((broker) => broker.id),
       ),
-      away: brokersAway(this.#image, this.#nowMs),
+      away: absentBrokers(this.#image, this.#nowMs),
       settingsOf: (topic) => this.#settingsOf(topic),
     };
   }

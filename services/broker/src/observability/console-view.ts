@@ -48,7 +48,7 @@ function timelineRoute(timeline: Timeline, { clock }: Runtime): Route {
     isPrivate: true,
     handle: () => {
       const nowMs = clock.wallMs();
-      const answer = { sinceMs: timeline.sinceMs, nowMs, stories: timeline.stories(nowMs) };
+      const answer = { sinceMs: timeline.sinceMs, nowMs, stories: timeline.entries(nowMs) };
       return { headers: { 'content-type': 'application/json; charset=utf-8' }, body: JSON.stringify(answer) };
     },
   };

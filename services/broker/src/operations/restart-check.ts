@@ -10,7 +10,7 @@ export interface RestartView {
   readonly minIsrOf: (topic: TopicImage) => number;
 }
 
-export interface RestartAnswer {
+export interface RestartVerdict {
   readonly canRestart: boolean;
   /** Why not, and what to wait for. */
   readonly reasons: readonly string[];
@@ -28,7 +28,7 @@ interface Finding extends PartitionNote {
  * of Kubernetes operators for Kafka: enough other replicas must be in sync. A partition that has no more replicas than
  * `min.insync.replicas` cannot be protected by waiting: it is a warning.
  */
-export function checkRestart(view: RestartView): RestartAnswer {
+export function checkRestart(view: RestartView): RestartVerdict {
   const findings = [...partitionsOn(view)].flatMap(([name, topic, partition]) => {
     return check(view, name, view.minIsrOf(topic), partition);
   });

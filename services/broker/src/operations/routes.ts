@@ -5,7 +5,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { noLeader } from '../metadata/partition-state.ts';
 import type { MaintenanceMode } from './maintenance.ts';
 import { linesOf } from './partition-notes.ts';
-import { checkRestart, type RestartAnswer, type RestartView } from './restart-check.ts';
+import { checkRestart, type RestartVerdict, type RestartView } from './restart-check.ts';
 
 /** What `/v1/can-restart` asks. The parts exist before this broker has joined the cluster, or not yet. */
 export interface RestartedBroker {
@@ -30,7 +30,7 @@ export function restartRoute(broker: RestartedBroker): Route {
   };
 }
 
-async function restartAnswer(broker: RestartedBroker): Promise<RestartAnswer> {
+async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
   const { brokerId, cluster, minIsrOf, conditions, silentBrokers } = broker;
   const { publisher, membership } = cluster();
   // Without a registration the metadata may be old, and a start may be in the middle of a recovery.
@@ -46,7 +46,7 @@ async function restartAnswer(broker: RestartedBroker): Promise<RestartAnswer> {
   return checkRestart({ image: { ...image, brokers }, brokerId, minIsrOf });
 }
 
-function no(reason: string): RestartAnswer {
+function no(reason: string): RestartVerdict {
   return { canRestart: false, reasons: [reason], warnings: [] };
 }
 

@@ -2,7 +2,7 @@ import { clusterName, type Operation, type ResourceAcls, type ResourceType, reso
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { SharedMap } from '../metadata/shared-map.ts';
 import { AclIndex } from './acl-index.ts';
-import { isAllowed } from './acl-rights.ts';
+import { isAllowed } from './acl-permissions.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
@@ -46,7 +46,7 @@ export class AclAuthorizer implements Authorizer {
   allows(caller: Caller, operation: Operation, type: ResourceType, name: string): boolean {
     if (this.#superUsers.has(caller.principal)) return true;
     const index = this.#index(type);
-    return index !== undefined && isAllowed(index.rightsFor(caller, name), operation, this.#allowsWithoutAcls);
+    return index !== undefined && isAllowed(index.permissionsFor(caller, name), operation, this.#allowsWithoutAcls);
   }
 
   allowsAny(caller: Caller, operation: Operation, type: ResourceType): boolean {

@@ -1,6 +1,6 @@
 import type { Operation, ResourceAcls } from '../metadata/acl.ts';
+import { isAllowed, isDenied, noPermissions, PatternPermissions, type Permissions } from './acl-permissions.ts';
 import { PrefixTable } from './acl-prefixes.ts';
-import { isAllowed, isDenied, noRights, PatternRights, type Rights } from './acl-rights.ts';
 
 /** The client of a request, as ACLs see it. */
 export interface Subject {
@@ -23,10 +23,10 @@ const rememberedLengthMax = 249;
 
 /** The ACLs of one resource type, prepared for look-ups. Their cost does not grow with the number of ACLs. */
 export class AclIndex {
-  readonly #literal = new Map<string, PatternRights>();
+  readonly #literal = new Map<string, PatternPermissions>();
   readonly #prefixed = new PrefixTable();
   /** The patterns that match a name. */
-  readonly #matching = new Map<string, readonly PatternRights[]>();
+  readonly #matching = new Map<string, readonly PatternPermissions[]>();
   /** The patterns that have ACLs for a principal. */
   readonly #patterns = new Map<string, Map<string, Pattern>>();
 
@@ -34,16 +34,16 @@ export class AclIndex {
     const { name, patternType } = ((after ?? before) as ResourceAcls).pattern;
     const pattern = { name, isPrefix: patternType === 'prefixed' };
     for (const { principal } of before?.entries ?? []) this.#forget(principal, pattern);
-    const rights = after && new PatternRights(after.entries);
-    for (const principal of rights?.principals ?? []) this.#remember(principal, pattern);
+    const permissions = after && new PatternPermissions(after.entries);
+    for (const principal of permissions?.principals ?? []) this.#remember(principal, pattern);
     const table = pattern.isPrefix ? this.#prefixed : this.#literal;
-    if (rights === undefined) table.delete(name);
-    else table.set(name, rights);
+    if (permissions === undefined) table.delete(name);
+    else table.set(name, permissions);
     this.#matching.clear();
   }
 
   /** What all ACLs for a resource say to this client. */
-  rightsFor(subject: Subject, name: string): Rights {
+  permissionsFor(subject: Subject, name: string): Permissions {
     return combined(this.#matching.get(name) ?? this.#find(name), subject);
   }
 
@@ -55,14 +55,14 @@ export class AclIndex {
     if (isAllowed(forAll, operation, otherwise)) return true;
     for (const principal of [subject.principal, everybody]) {
       for (const { isPrefix, name } of this.#patterns.get(principal)?.values() ?? []) {
-        const rights = isPrefix ? combined(this.#prefixed.of(name), subject) : this.rightsFor(subject, name);
-        if (isAllowed(rights, operation, false)) return true;
+        const permissions = isPrefix ? combined(this.#prefixed.of(name), subject) : this.permissionsFor(subject, name);
+        if (isAllowed(permissions, operation, false)) return true;
       }
     }
     return false;
   }
 
-  #find(name: string): readonly PatternRights[] {
+  #find(name: string): readonly PatternPermissions[] {
     const literal = this.#literal.get(name);
     const found = [...this.#forAllNames(), ...(literal === undefined ? [] : [literal]), ...this.#prefixed.of(name)];
     if (name.length <= rememberedLengthMax) {
@@ -72,7 +72,7 @@ export class AclIndex {
     return found;
   }
 
-  #forAllNames(): readonly PatternRights[] {
+  #forAllNames(): readonly PatternPermissions[] {
     const all = this.#literal.get(allNames);
     return all === undefined ? [] : [all];
   }
@@ -89,10 +89,10 @@ export class AclIndex {
   }
 }
 
-function combined(patterns: readonly PatternRights[], { principal, host }: Subject): Rights {
-  let rights = noRights;
-  for (const pattern of patterns) rights |= pattern.of(principal, host);
-  return rights;
+function combined(patterns: readonly PatternPermissions[], { principal, host }: Subject): Permissions {
+  let permissions = noPermissions;
+  for (const pattern of patterns) permissions |= pattern.of(principal, host);
+  return permissions;
 }
 
 function keyOf({ isPrefix, name }: Pattern): string {

@@ -1,9 +1,9 @@
-import type { PatternRights } from './acl-rights.ts';
+import type { PatternPermissions } from './acl-permissions.ts';
 
 /** A prefix with the longest other prefix that it begins with. */
 interface Prefix {
   readonly text: string;
-  rights: PatternRights;
+  permissions: PatternPermissions;
   shorter: Prefix | undefined;
 }
 
@@ -14,20 +14,21 @@ interface Prefix {
 export class PrefixTable {
   readonly #sorted: Prefix[] = [];
 
-  /** The rights of all prefixes of `name`. */
-  of(name: string): readonly PatternRights[] {
-    const found: PatternRights[] = [];
-    for (let prefix = this.#longestOf(name); prefix !== undefined; prefix = prefix.shorter) found.push(prefix.rights);
+  /** The permissions of all prefixes of `name`. */
+  of(name: string): readonly PatternPermissions[] {
+    const found: PatternPermissions[] = [];
+    for (let prefix = this.#longestOf(name); prefix !== undefined; prefix = prefix.shorter)
+      found.push(prefix.permissions);
     return found;
   }
 
-  set(text: string, rights: PatternRights): void {
+  set(text: string, permissions: PatternPermissions): void {
     const shorter = this.#longestOf(text);
     if (shorter?.text === text) {
-      shorter.rights = rights;
+      shorter.permissions = permissions;
       return;
     }
-    const added: Prefix = { text, rights, shorter };
+    const added: Prefix = { text, permissions, shorter };
     const at = this.#countUpTo(text);
     for (const longer of this.#beginningWith(text, at)) if (longer.shorter === shorter) longer.shorter = added;
     this.#sorted.splice(at, 0, added);

@@ -1,5 +1,5 @@
 import type { Principal } from './principal.ts';
-import type { Login } from './sasl/login.ts';
+import type { Authenticator } from './sasl/authenticator.ts';
 
 /** The client that sent a request. */
 export interface Caller {
@@ -8,7 +8,7 @@ export interface Caller {
   readonly listener: string;
   readonly principal: Principal;
   /** The login of the connection; undefined on a listener without logins. */
-  readonly login?: Login | undefined;
+  readonly login?: Authenticator | undefined;
   /** The name that the client gives itself. */
   readonly clientId?: string;
   /** When its connection was accepted, by the monotonic clock. */
@@ -20,7 +20,7 @@ export class ClientSession implements Caller {
   readonly host: string;
   readonly listener: string;
   readonly connectedMs: number;
-  login: Login | undefined;
+  login: Authenticator | undefined;
   /** In our own protocol, a connection belongs to one client id; in Kafka's, each request names it. */
   clientId = '';
   #principal: Principal;

@@ -1,7 +1,7 @@
 import type { ListenerSasl, SaslMechanism } from '../config/sasl-config.ts';
 import { emptyImage } from '../metadata/metadata-image.ts';
+import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import type { Mechanism } from '../security/sasl/exchange.ts';
-import type { LoginRules } from '../security/sasl/login.ts';
 import { OauthExchange } from '../security/sasl/oauth-exchange.ts';
 import { checkListedPasswords, checkScramPasswords } from '../security/sasl/passwords.ts';
 import { type PasswordCheck, PlainExchange } from '../security/sasl/plain-exchange.ts';
@@ -12,7 +12,7 @@ import type { BrokerContext } from './broker-context.ts';
 import { openTokenValidators } from './token-validators.ts';
 
 /** How clients log in, by the names of the listeners that ask for it. */
-export async function loginRules(context: BrokerContext): Promise<ReadonlyMap<string, LoginRules>> {
+export async function authenticationRules(context: BrokerContext): Promise<ReadonlyMap<string, AuthenticationRules>> {
   const { runtime, config, late } = context;
   const validators = await openTokenValidators(context);
   // Listeners serve only when the metadata is there.
@@ -24,7 +24,10 @@ export async function loginRules(context: BrokerContext): Promise<ReadonlyMap<st
     const validator = validators.get(listener) as TokenValidator;
     return () => new OauthExchange(validator);
   };
-  const rulesOf = (listener: string, { mechanisms, plainPasswords, oauth: _, ...limits }: ListenerSasl): LoginRules => {
+  const rulesOf = (
+    listener: string,
+    { mechanisms, plainPasswords, oauth: _, ...limits }: ListenerSasl,
+  ): AuthenticationRules => {
     const checkPlain = plainPasswords === undefined ? checkScram : checkListedPasswords(plainPasswords);
     const named = mechanisms.map((name) => [name, mechanismOf(name, listener, checkPlain)] as const);
     return { ...limits, mechanisms: new Map(named) };

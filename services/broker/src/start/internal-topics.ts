@@ -1,4 +1,4 @@
-import { brokersAway } from '../controller/core/away-brokers.ts';
+import { absentBrokers } from '../controller/core/absent-brokers.ts';
 import { createInternalTopics } from '../requests/admin/create-topics.ts';
 import { CoordinatorLookup } from '../state-topics/coordinator-lookup.ts';
 import { type InternalTopic, internalTopicError, internalTopicRequest } from '../state-topics/internal-topic.ts';
@@ -18,7 +18,7 @@ export function lookUpCoordinators(
   const { clock, random } = runtime;
   const create = async (): Promise<string | undefined> => {
     const { image } = publisher;
-    const away = brokersAway(image, clock.wallMs());
+    const away = absentBrokers(image, clock.wallMs());
     const reason = obstacle(away);
     if (reason !== undefined) return reason;
     const request = internalTopicRequest(topic, image.brokers.size + away.length);

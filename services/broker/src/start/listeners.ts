@@ -6,7 +6,7 @@ import { ListenerSet } from '../listeners/listener-set.ts';
 import type { ListenerSecurity } from '../listeners/shared-listener.ts';
 import type { Endpoint } from '../metadata/endpoint.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
-import { loginRules } from './authentication.ts';
+import { authenticationRules } from './authentication.ts';
 import type { BrokerContext } from './broker-context.ts';
 
 export interface Ports {
@@ -27,7 +27,7 @@ export async function bindPorts(
   const { network, timers, clock, descriptors } = runtime;
   const { bound, interBroker } = config.listening;
   const limits = connectionLimits(dynamic);
-  const logins = await loginRules(context);
+  const logins = await authenticationRules(context);
   const edges = { network, timers, clock, descriptors, logger, audit };
   const listeners = new ListenerSet({ ...edges, limits, listeners: bound, interBroker, brokers, tls, logins });
   parts.started('listeners', () => listeners.close());

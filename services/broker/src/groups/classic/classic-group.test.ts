@@ -365,14 +365,14 @@ describe('static members (KIP-345)', () => {
 
 describe('a new coordinator', () => {
   const settings = { initialRebalanceDelayMs: 0, sessionTimeoutMsMin: 1, sessionTimeoutMsMax: 100_000, membersMax: 9 };
-  const surroundings = { settings, newMemberId: () => 'new', wallMs: () => 0 };
+  const context = { settings, newMemberId: () => 'new', wallMs: () => 0 };
 
   test('continues a generation that has assignments (G7)', () => {
     const first = join();
     replicate();
     const leader = joinedAs(first).memberId;
     sync(leader, { [leader]: 'x' });
-    const next = ClassicGroup.restore('g', written.at(-1)?.value as GroupMetadataValue, surroundings, 0);
+    const next = ClassicGroup.restore('g', written.at(-1)?.value as GroupMetadataValue, context, 0);
     expect(next.heartbeat(claim(leader, 1), 1)).toBeUndefined();
     next.tick(10_000);
     expect(next.membersCount).toBe(1);
@@ -382,7 +382,7 @@ describe('a new coordinator', () => {
 
   test('makes all members of a reserved generation rejoin, in a higher one (G2)', () => {
     join();
-    const next = ClassicGroup.restore('g', written.at(-1)?.value as GroupMetadataValue, surroundings, 0);
+    const next = ClassicGroup.restore('g', written.at(-1)?.value as GroupMetadataValue, context, 0);
     const id = [...next.members][0]?.id ?? '';
     expect(next.heartbeat(claim(id, 1), 1)).toBe('REBALANCE_IN_PROGRESS');
     const request = { ...claim(id, 1), protocolType: '', protocol: '', assignments: new Map() };

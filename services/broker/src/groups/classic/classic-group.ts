@@ -2,10 +2,10 @@ import { assert } from '@naru/runtime';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import type {
   Claim,
+  GroupContext,
   GroupEffect,
   GroupError,
   GroupState,
-  GroupSurroundings,
   JoinRequest,
   SyncRequest,
   Token,
@@ -38,7 +38,7 @@ const never = Number.POSITIVE_INFINITY;
  */
 export class ClassicGroup {
   readonly id: string;
-  readonly #surroundings: GroupSurroundings;
+  readonly #context: GroupContext;
   readonly #members = new Membership();
   /** Member ids that were handed out and have not joined yet, with the time at which they expire. */
   readonly #pendingIds = new Map<string, number>();
@@ -46,19 +46,19 @@ export class ClassicGroup {
   readonly #deadline = new NextDeadline();
   readonly #rebalance: Rebalance;
 
-  constructor(id: string, surroundings: GroupSurroundings) {
+  constructor(id: string, context: GroupContext) {
     this.id = id;
-    this.#surroundings = surroundings;
+    this.#context = context;
     const parts = { members: this.#members, pendingIds: this.#pendingIds, out: this.#out, deadline: this.#deadline };
-    this.#rebalance = new Rebalance({ surroundings, ...parts });
+    this.#rebalance = new Rebalance({ context, ...parts });
   }
 
   /**
    * Restores the group from the log. All sessions restart. A reserved generation is repeated: its members have to
    * rejoin.
    */
-  static restore(id: string, value: GroupMetadataValue, surroundings: GroupSurroundings, nowMs: number): ClassicGroup {
-    const group = new ClassicGroup(id, surroundings);
+  static restore(id: string, value: GroupMetadataValue, context: GroupContext, nowMs: number): ClassicGroup {
+    const group = new ClassicGroup(id, context);
     group.#rebalance.restore(value, nowMs);
     group.#refreshNextDeadline();
     return group;
@@ -136,11 +136,11 @@ export class ClassicGroup {
       pendingIds: this.#pendingIds,
       protocolType: this.#rebalance.generation.protocolType,
     };
-    return joinError({ request, settings: this.#surroundings.settings, ...group });
+    return joinError({ request, settings: this.#context.settings, ...group });
   }
 
   #joinWithoutId(request: JoinRequest, token: Token, nowMs: number): void {
-    const { newMemberId } = this.#surroundings;
+    const { newMemberId } = this.#context;
     if (request.instanceId !== '') {
       const id = newMemberId(request.instanceId);
       const currentId = this.#members.idOfInstance(request.instanceId);

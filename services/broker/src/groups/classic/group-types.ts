@@ -30,7 +30,7 @@ export interface GroupSettings {
   readonly membersMax: number;
 }
 
-export interface GroupSurroundings {
+export interface GroupContext {
   readonly settings: GroupSettings;
   /** Returns an unused member id that starts with `prefix`. */
   readonly newMemberId: (prefix: string) => string;

@@ -1,6 +1,6 @@
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import { Generation } from './generation.ts';
-import type { GroupError, GroupState, GroupSurroundings, Joined, Synced, Written } from './group-types.ts';
+import type { GroupContext, GroupError, GroupState, Joined, Synced, Written } from './group-types.ts';
 import { InitialDelay } from './initial-delay.ts';
 import { electProtocol, type Member, noBytes, restoredMember } from './member.ts';
 import type { Membership } from './membership.ts';
@@ -11,7 +11,7 @@ const never = Number.POSITIVE_INFINITY;
 
 /** Parts of the group that the rebalance uses and changes. */
 export interface RebalanceParts {
-  readonly surroundings: GroupSurroundings;
+  readonly context: GroupContext;
   readonly members: Membership;
   /** Member ids that were handed out and have not joined yet: the rebalance waits for them. */
   readonly pendingIds: ReadonlyMap<string, unknown>;
@@ -36,7 +36,7 @@ export interface RebalanceParts {
  */
 export class Rebalance {
   readonly generation = new Generation();
-  readonly #surroundings: GroupSurroundings;
+  readonly #context: GroupContext;
   readonly #members: Membership;
   readonly #pendingIds: ReadonlyMap<string, unknown>;
   readonly #out: Outbox;
@@ -57,7 +57,7 @@ export class Rebalance {
   readonly #fencing = new Map<number, string>();
 
   constructor(parts: RebalanceParts) {
-    this.#surroundings = parts.surroundings;
+    this.#context = parts.context;
     this.#members = parts.members;
     this.#pendingIds = parts.pendingIds;
     this.#out = parts.out;
@@ -116,7 +116,7 @@ export class Rebalance {
     this.#syncDeadlineMs = never;
     this.#state = 'PreparingRebalance';
     this.#joinDeadlineMs = this.#deadline.by(nowMs + this.#members.rebalanceTimeoutMs);
-    const { initialRebalanceDelayMs } = this.#surroundings.settings;
+    const { initialRebalanceDelayMs } = this.#context.settings;
     if (isFirst && initialRebalanceDelayMs > 0) {
       this.#initialDelay = new InitialDelay(initialRebalanceDelayMs, this.#members.rebalanceTimeoutMs, nowMs);
       this.#deadline.by(this.#initialDelay.untilMs);
@@ -276,7 +276,7 @@ export class Rebalance {
 
   /** `assignments` undefined: a reservation. */
   #value(assignments: ReadonlyMap<string, Uint8Array> | undefined): GroupMetadataValue {
-    return this.generation.value(this.#members, assignments, this.#surroundings.wallMs());
+    return this.generation.value(this.#members, assignments, this.#context.wallMs());
   }
 
   joined(member: Member): Joined {

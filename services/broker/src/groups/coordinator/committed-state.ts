@@ -5,7 +5,7 @@ import type { OffsetCommitValue } from '../records/offset-commit-value.ts';
 import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { ServerAssignedGroupState } from '../server-assigned/group-state.ts';
 import { StreamsGroupState } from '../streams/group-state.ts';
-import { UndecidedOffsets } from './undecided-offsets.ts';
+import { PendingTransactionalOffsets } from './pending-transactional-offsets.ts';
 
 export interface CommittedOffset {
   readonly topic: string;
@@ -29,7 +29,7 @@ export class CommittedState {
   readonly #streamsGroups = new Map<string, StreamsGroupState>();
   readonly #offsets = new Map<string, Map<string, Map<number, OffsetCommitValue>>>();
   /** Offsets of open transactions. */
-  readonly undecided = new UndecidedOffsets();
+  readonly undecided = new PendingTransactionalOffsets();
 
   /** Classic groups. */
   get classicGroups(): ReadonlyMap<string, GroupMetadataValue> {

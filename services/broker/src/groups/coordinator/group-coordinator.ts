@@ -22,9 +22,9 @@ import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
   Claim,
   Failed,
+  GroupContext,
   GroupEffect,
   GroupError,
-  GroupSurroundings,
   Joined,
   JoinRequest,
   Synced,
@@ -84,7 +84,7 @@ export class GroupCoordinator {
   readonly serverAssignedGroups: ServerAssignedGroups;
   readonly streamsGroups: StreamsGroups;
   readonly #options: GroupCoordinatorOptions;
-  readonly #surroundings: GroupSurroundings;
+  readonly #context: GroupContext;
   readonly #shards: Shards<GroupShard>;
   readonly #joins = new Map<number, (answer: Joined | Failed) => void>();
   readonly #syncs = new Map<number, (answer: Synced | Failed) => void>();
@@ -101,7 +101,7 @@ export class GroupCoordinator {
     this.settings = settings;
     this.publisher = publisher;
     this.clock = clock;
-    this.#surroundings = {
+    this.#context = {
       settings,
       newMemberId: (prefix) => `${prefix.slice(0, memberIdPrefixMax)}-${randomUuid(random)}`,
       wallMs: () => clock.wallMs(),
@@ -119,7 +119,7 @@ export class GroupCoordinator {
       turnEnd,
       catalog: this.catalog,
       settings: settings.serverAssigned,
-      surroundings: this.#surroundings,
+      context: this.#context,
       logger: options.logger,
       onChanged: (groupId) => this.#waiting.changed(groupId),
       onDowngraded: (group) => this.#alarm.by(group.nextDeadlineMs),
@@ -156,7 +156,7 @@ export class GroupCoordinator {
       clock,
       deadlines,
       turnEnd,
-      surroundings: this.#surroundings,
+      context: this.#context,
       serverAssignedSettings: settings.serverAssigned,
       streamsSettings: settings.streams,
       catalog: this.catalog,

@@ -6,7 +6,7 @@ import { StateLog } from '../../state-topics/state-log.ts';
 import type { Marker, TransactionOfWrite } from '../../state-topics/transactional-writes.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { ClassicGroup } from '../classic/classic-group.ts';
-import type { GroupEffect, GroupSurroundings } from '../classic/group-types.ts';
+import type { GroupContext, GroupEffect } from '../classic/group-types.ts';
 import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 import { type ConsumerGroupRecord, decodeRecord, encodeRecord, type GroupRecord } from '../records/group-record.ts';
 import type { StreamsGroupRecord } from '../records/streams-group-records.ts';
@@ -16,14 +16,14 @@ import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 import type { StreamsGroupSettings } from '../streams/group-types.ts';
 import { StreamsGroup } from '../streams/streams-group.ts';
 import { CommittedState } from './committed-state.ts';
-import type { OffsetRecord } from './undecided-offsets.ts';
+import type { OffsetRecord } from './pending-transactional-offsets.ts';
 
 export interface GroupShardOptions {
   readonly partition: Partition;
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
-  readonly surroundings: GroupSurroundings;
+  readonly context: GroupContext;
   readonly serverAssignedSettings: ServerAssignedGroupSettings;
   readonly streamsSettings: (groupId: string) => StreamsGroupSettings;
   readonly catalog: TopicCatalog;
@@ -111,7 +111,7 @@ export class GroupShard {
   groupOf(id: string): ClassicGroup {
     const existing = this.classicGroups.get(id);
     if (existing !== undefined) return existing;
-    const group = new ClassicGroup(id, this.#options.surroundings);
+    const group = new ClassicGroup(id, this.#options.context);
     this.classicGroups.set(id, group);
     return group;
   }
@@ -157,7 +157,7 @@ export class GroupShard {
 
   /** Adds a classic group with the contents of its record. */
   restoreGroup(id: string, value: GroupMetadataValue): ClassicGroup {
-    const group = ClassicGroup.restore(id, value, this.#options.surroundings, this.#options.clock.monotonicMs());
+    const group = ClassicGroup.restore(id, value, this.#options.context, this.#options.clock.monotonicMs());
     this.classicGroups.set(id, group);
     return group;
   }

@@ -7,7 +7,7 @@ import { expired } from './offset-expiry.ts';
 const retentionMs = 1_000;
 const subscriptionToA = Buffer.from('0001000000010001 61ffffffff00000000'.replaceAll(' ', ''), 'hex');
 const settings = { initialRebalanceDelayMs: 0, sessionTimeoutMsMin: 1, sessionTimeoutMsMax: 100_000, membersMax: 9 };
-const surroundings = { settings, newMemberId: () => 'm', wallMs: () => 0 };
+const context = { settings, newMemberId: () => 'm', wallMs: () => 0 };
 
 /** Offsets of topics a and b were committed at 100; the group entered its state at 500. */
 function setUp(metadata: Partial<GroupMetadataValue> | undefined) {
@@ -27,7 +27,7 @@ function setUp(metadata: Partial<GroupMetadataValue> | undefined) {
     ...metadata,
   };
   committed.apply({ kind: 'group', group: 'g', value });
-  return { committed, group: ClassicGroup.restore('g', value, surroundings, 0) };
+  return { committed, group: ClassicGroup.restore('g', value, context, 0) };
 }
 
 function expiredAt(nowWallMs: number, metadata: Partial<GroupMetadataValue> | undefined): string[] {

@@ -1,7 +1,7 @@
 import type { ClassicGroup } from '../classic/classic-group.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import type { CommittedState } from './committed-state.ts';
-import type { OffsetRecord } from './undecided-offsets.ts';
+import type { OffsetRecord } from './pending-transactional-offsets.ts';
 
 export interface ExpiryInput {
   readonly committed: CommittedState;

@@ -6,8 +6,8 @@ import type { ClassicGroup } from '../classic/classic-group.ts';
 import type {
   Claim,
   Failed,
+  GroupContext,
   GroupError,
-  GroupSurroundings,
   Joined,
   JoinRequest,
   Synced,
@@ -25,7 +25,7 @@ import {
 } from '../server-assigned/classic-members.ts';
 import type {
   Decision,
-  HeartbeatAnswer,
+  HeartbeatResponse,
   MemberHeartbeat,
   ServerAssignedGroupError,
   ServerAssignedGroupSettings,
@@ -44,7 +44,7 @@ export interface ServerAssignedGroupsOptions {
   readonly turnEnd: TurnEnd;
   readonly catalog: TopicCatalog;
   readonly settings: ServerAssignedGroupSettings;
-  readonly surroundings: GroupSurroundings;
+  readonly context: GroupContext;
   readonly logger: Logger;
   /** The group has changed: waiting heartbeats of the classic protocol are checked again. */
   readonly onChanged: (groupId: string) => void;
@@ -53,10 +53,10 @@ export interface ServerAssignedGroupsOptions {
 }
 
 /** Answer to a request of the classic protocol. */
-export type ClassicAnswer<Answer> = Answer | Failed;
+export type ClassicResponse<Answer> = Answer | Failed;
 
 export type HeartbeatResult =
-  | (HeartbeatAnswer & { readonly ok: true })
+  | (HeartbeatResponse & { readonly ok: true })
   | Refused<ServerAssignedGroupError | CoordinatorError | 'GROUP_ID_NOT_FOUND' | 'MESSAGE_TOO_LARGE'>;
 
 /**
@@ -85,7 +85,7 @@ export class ServerAssignedGroups {
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
     if (maxWaitMs > 0 && isNoNews(decision, request)) return this.#wait(shard, group, request, maxWaitMs);
-    return this.#carryOut(shard, group, decision);
+    return this.#execute(shard, group, decision);
   }
 
   /** `memberEpoch` -1: the member leaves. -2: a static member leaves temporarily. */
@@ -93,18 +93,18 @@ export class ServerAssignedGroups {
     const found = this.#groupFor(groupId, false);
     if (!found.ok) return found;
     this.#waiting.end(groupId, memberId);
-    return this.#carryOut(found.shard, found.group, found.group.leave(memberId, instanceId, memberEpoch));
+    return this.#execute(found.shard, found.group, found.group.leave(memberId, instanceId, memberEpoch));
   }
 
   // Members of the classic protocol.
 
-  async join(shard: GroupShard, group: ServerAssignedGroup, request: JoinRequest): Promise<ClassicAnswer<Joined>> {
-    const decision = joinClassic(group, request, this.#options.surroundings, this.#options.clock.monotonicMs());
+  async join(shard: GroupShard, group: ServerAssignedGroup, request: JoinRequest): Promise<ClassicResponse<Joined>> {
+    const decision = joinClassic(group, request, this.#options.context, this.#options.clock.monotonicMs());
     const memberId = decision.ok ? decision.answer.memberId : '';
     return this.#carryOutClassic(shard, group, memberId, decision);
   }
 
-  async sync(shard: GroupShard, group: ServerAssignedGroup, request: SyncRequest): Promise<ClassicAnswer<Synced>> {
+  async sync(shard: GroupShard, group: ServerAssignedGroup, request: SyncRequest): Promise<ClassicResponse<Synced>> {
     const decision = syncClassic(group, request, this.#options.clock.monotonicMs());
     return this.#carryOutClassic(shard, group, request.memberId, decision);
   }
@@ -135,7 +135,7 @@ export class ServerAssignedGroups {
     group: ServerAssignedGroup,
     memberId: string,
     decision: ClassicDecision<Answer>,
-  ): Promise<ClassicAnswer<Answer>> {
+  ): Promise<ClassicResponse<Answer>> {
     this.#alarm.by(group.nextDeadlineMs);
     if (!decision.ok) return decision;
     const outcome = await this.#write(shard, group, decision.records);
@@ -196,10 +196,10 @@ export class ServerAssignedGroups {
   }
 
   /** Writes even without records: the answer may depend on earlier records that are not replicated yet. */
-  async #carryOut(
+  async #execute(
     shard: GroupShard,
     group: ServerAssignedGroup,
-    decision: Decision<HeartbeatAnswer>,
+    decision: Decision<HeartbeatResponse>,
   ): Promise<HeartbeatResult> {
     if (!decision.ok) return decision;
     const outcome = await this.#write(shard, group, decision.records);
@@ -247,9 +247,9 @@ export class ServerAssignedGroups {
    * server-assigned.
    */
   #downgradeIfDue(shard: GroupShard, group: ServerAssignedGroup): void {
-    const { surroundings, settings, clock } = this.#options;
+    const { context, settings, clock } = this.#options;
     if (shard.serverAssignedGroups.get(group.id) !== group) return;
-    const value = downgrade(group, surroundings.settings, settings, clock.wallMs());
+    const value = downgrade(group, context.settings, settings, clock.wallMs());
     if (value === undefined) return;
     const records: GroupRecord[] = [...group.tombstones(), { kind: 'group', group: group.id, value }];
     const onAppended = (): void => {
@@ -285,14 +285,14 @@ export class ServerAssignedGroups {
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
         if (occasion === 'changed' && isNoNews(decision, request)) return false;
-        void this.#carryOut(shard, group, decision).then(resolve);
+        void this.#execute(shard, group, decision).then(resolve);
         return true;
       });
     });
   }
 }
 
-function isNoNews(decision: Decision<HeartbeatAnswer>, { memberEpoch }: MemberHeartbeat): boolean {
+function isNoNews(decision: Decision<HeartbeatResponse>, { memberEpoch }: MemberHeartbeat): boolean {
   if (!decision.ok || decision.records.length > 0) return false;
   return decision.answer.assignment === undefined && decision.answer.memberEpoch === memberEpoch;
 }

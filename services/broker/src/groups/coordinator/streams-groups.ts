@@ -4,7 +4,7 @@ import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import type { GroupRecord } from '../records/group-record.ts';
 import { isOfStreamsGroup, type StreamsGroupRecord } from '../records/streams-group-records.ts';
 import { tombstonesFor } from '../streams/group-state.ts';
-import type { StreamsAnswer, StreamsDecision, StreamsHeartbeat, StreamsRefusal } from '../streams/group-types.ts';
+import type { StreamsDecision, StreamsHeartbeat, StreamsRefusal, StreamsResponse } from '../streams/group-types.ts';
 import type { StreamsGroup } from '../streams/streams-group.ts';
 import type { InternalTopic } from '../streams/topology.ts';
 import type { GroupShard } from './group-shard.ts';
@@ -22,7 +22,7 @@ export interface StreamsGroupsOptions {
   readonly logger: Logger;
 }
 
-export type StreamsResult = (StreamsAnswer & { readonly ok: true }) | StreamsRefusal;
+export type StreamsResult = (StreamsResponse & { readonly ok: true }) | StreamsRefusal;
 
 /** Creates topics with the rights of a member. Returns the problem, or undefined. */
 export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<string | undefined>;
@@ -66,7 +66,7 @@ export class StreamsGroups {
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
     const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.isNews;
-    const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#carryOut(found, decision));
+    const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#execute(found, decision));
     // The answer does not wait for the controller: a slow one must not end sessions.
     if (result.ok && result.memberEpoch > 0) void this.#createMissing(group, createTopics);
     return result;
@@ -123,7 +123,7 @@ export class StreamsGroups {
   }
 
   /** Writes even without records: the answer may depend on earlier records that are not replicated yet. */
-  async #carryOut(found: Found, decision: StreamsDecision): Promise<StreamsResult> {
+  async #execute(found: Found, decision: StreamsDecision): Promise<StreamsResult> {
     if (!decision.ok) return decision;
     const outcome = await this.#write(found, decision.records);
     return outcome === 'committed' ? { ok: true, ...decision.answer } : { ok: false, error: errorOf[outcome] };
@@ -154,7 +154,7 @@ export class StreamsGroups {
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
         if (occasion === 'changed' && decision.ok && !decision.answer.isNews) return false;
-        resolve(this.#carryOut(found, decision));
+        resolve(this.#execute(found, decision));
         return true;
       });
     });

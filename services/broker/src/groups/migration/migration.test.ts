@@ -1,7 +1,7 @@
 import { decodeAssignment, encodeAssignment, encodeSubscription } from '@naru/kafka-protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ClassicGroup } from '../classic/classic-group.ts';
-import type { GroupSurroundings, JoinRequest } from '../classic/group-types.ts';
+import type { GroupContext, JoinRequest } from '../classic/group-types.ts';
 import type { GroupMemberValue, GroupMetadataValue } from '../records/group-metadata-value.ts';
 import { heartbeatClassic, joinClassic, syncClassic } from '../server-assigned/classic-members.ts';
 import { awayEpoch } from '../server-assigned/group-state.ts';
@@ -27,7 +27,7 @@ const catalog: TopicCatalog = {
   nameOf: (id) => (id === 'T' ? 't' : undefined),
 };
 let ids = 0;
-const surroundings: GroupSurroundings = {
+const context: GroupContext = {
   settings: {
     initialRebalanceDelayMs: 0,
     sessionTimeoutMsMin: 6_000,
@@ -71,7 +71,7 @@ function member(memberId: string, assigned: readonly number[], owned = assigned,
 function classic(members: readonly GroupMemberValue[], fields: Partial<GroupMetadataValue> = {}): ClassicGroup {
   const value = { protocolType: 'consumer', generation, protocol: 'cooperative-sticky', stateTimestampMs: 1 };
   const leader = members[0]?.memberId ?? null;
-  return ClassicGroup.restore('g', { ...value, leader, members, ...fields }, surroundings, nowMs);
+  return ClassicGroup.restore('g', { ...value, leader, members, ...fields }, context, nowMs);
 }
 
 function upgraded(members: readonly GroupMemberValue[]): ServerAssignedGroup {
@@ -117,7 +117,7 @@ function join(
     protocols: [{ name: 'cooperative-sticky', metadata: subscription(owned, generationId) }],
     admitWithoutMemberId: true,
   };
-  const decision = joinClassic(group, request, surroundings, nowMs);
+  const decision = joinClassic(group, request, context, nowMs);
   if (!decision.ok) return decision.error;
   group.apply(decision.records, nowMs);
   return decision.answer.generation;
@@ -259,11 +259,11 @@ describe('downgrade of a server-assigned group with only classic members to a cl
 
   test("the classic group starts with a reservation of its members' generation: they can commit, and join the next one", () => {
     const group = mixed();
-    expect(downgrade(group, surroundings.settings, settings, 77)).toBeUndefined();
+    expect(downgrade(group, context.settings, settings, 77)).toBeUndefined();
     leave(group);
-    const value = downgrade(group, surroundings.settings, settings, 77) as GroupMetadataValue;
+    const value = downgrade(group, context.settings, settings, 77) as GroupMetadataValue;
     expect(value).toMatchObject({ generation: 6, leader: null, protocol: 'cooperative-sticky', stateTimestampMs: 77 });
-    const again = ClassicGroup.restore('g', value, surroundings, nowMs);
+    const again = ClassicGroup.restore('g', value, context, nowMs);
     const claim = { memberId: 'a', instanceId: '', generation: 6 };
     expect(again.checkCommit(claim, nowMs)).toBeUndefined();
     expect(again.heartbeat(claim, nowMs)).toBe('REBALANCE_IN_PROGRESS');
@@ -274,7 +274,7 @@ describe('downgrade of a server-assigned group with only classic members to a cl
     const group = mixed();
     leave(group);
     const onlyUp = { migrationPolicy: 'upgrade' } as const;
-    expect(downgrade(group, surroundings.settings, onlyUp, 77)).toBeUndefined();
+    expect(downgrade(group, context.settings, onlyUp, 77)).toBeUndefined();
     sync(group, 'a', 6);
     expect(heartbeat(group, 'a', 6)).toBe('REBALANCE_IN_PROGRESS');
     expect(join(group, 'a', [], 6)).toBe(7);
@@ -286,12 +286,10 @@ describe('downgrade of a server-assigned group with only classic members to a cl
     beat(group, 'c', 0, { instanceId: 'i' });
     const away = group.leave('c', 'i', awayEpoch);
     if (away.ok) group.apply(away.records, nowMs);
-    expect(downgrade(group, surroundings.settings, settings, 77)).toBeUndefined();
-    const small = { ...surroundings.settings, membersMax: 1 };
+    expect(downgrade(group, context.settings, settings, 77)).toBeUndefined();
+    const small = { ...context.settings, membersMax: 1 };
     expect(downgrade(upgraded([member('a', [0]), member('b', [1])]), small, settings, 77)).toBeUndefined();
-    expect(
-      downgrade(new ServerAssignedGroup('g', settings, catalog), surroundings.settings, settings, 77),
-    ).toBeUndefined();
+    expect(downgrade(new ServerAssignedGroup('g', settings, catalog), context.settings, settings, 77)).toBeUndefined();
   });
 });
 

@@ -8,9 +8,9 @@ import {
 import type {
   Claim,
   Failed,
+  GroupContext,
   GroupError,
   GroupSettings,
-  GroupSurroundings,
   Joined,
   JoinRequest,
   Synced,
@@ -47,14 +47,14 @@ const pendingIdsMax = 10_000;
 export function joinClassic(
   group: ServerAssignedGroup,
   request: JoinRequest,
-  surroundings: GroupSurroundings,
+  context: GroupContext,
   nowMs: number,
 ): ClassicDecision<Joined> {
-  const error = joinError(group, request, surroundings.settings);
+  const error = joinError(group, request, context.settings);
   if (error !== undefined) return { ok: false, error: error };
   const subscription = subscriptionOf(request.protocols[0]?.metadata);
   if (subscription === undefined) return { ok: false, error: 'INCONSISTENT_GROUP_PROTOCOL' };
-  const identified = memberIdOf(group, request, surroundings, nowMs);
+  const identified = memberIdOf(group, request, context, nowMs);
   if (!identified.ok) return identified;
   const { memberId } = identified;
   const caller = group.callerOf(memberId, request.instanceId);
@@ -100,7 +100,7 @@ function joinError(group: ServerAssignedGroup, request: JoinRequest, settings: G
 function memberIdOf(
   group: ServerAssignedGroup,
   { memberId, instanceId, clientId, admitWithoutMemberId, sessionTimeoutMs }: JoinRequest,
-  { newMemberId }: GroupSurroundings,
+  { newMemberId }: GroupContext,
   nowMs: number,
 ): { readonly ok: true; readonly memberId: string } | Failed {
   for (const [id, untilMs] of group.pendingIds) if (untilMs <= nowMs) group.pendingIds.delete(id);

@@ -71,7 +71,7 @@ export interface MemberHeartbeat {
   readonly view: TopicView;
 }
 
-export interface HeartbeatAnswer {
+export interface HeartbeatResponse {
   readonly memberId: string;
   readonly memberEpoch: number;
   /** Undefined when the member's assignment is unchanged. */

@@ -16,7 +16,7 @@ import {
 } from './group-state.ts';
 import {
   type Decision,
-  type HeartbeatAnswer,
+  type HeartbeatResponse,
   type MemberHeartbeat,
   type ServerAssignedGroupError,
   type ServerAssignedGroupSettings,
@@ -145,7 +145,7 @@ export class ServerAssignedGroup {
 
   // Heartbeats.
 
-  heartbeat(request: MemberHeartbeat, nowMs: number): Decision<HeartbeatAnswer> {
+  heartbeat(request: MemberHeartbeat, nowMs: number): Decision<HeartbeatResponse> {
     const error = this.#heartbeatError(request);
     if (error !== undefined) return { ok: false, error: error };
     const found = this.callerOf(request.memberId, request.instanceId);
@@ -283,7 +283,7 @@ export class ServerAssignedGroup {
    * `memberEpoch` -1: the member leaves. -2: a static member leaves temporarily and keeps its partitions until its
    * session expires.
    */
-  leave(memberId: string, instanceId: string, memberEpoch: number): Decision<HeartbeatAnswer> {
+  leave(memberId: string, instanceId: string, memberEpoch: number): Decision<HeartbeatResponse> {
     const id = memberId === '' ? (this.state.idOfInstance(instanceId) ?? '') : memberId;
     const error = this.identityError(id, instanceId);
     if (error !== undefined) return { ok: false, error: error };

@@ -64,7 +64,7 @@ export interface EndpointPartitions {
   readonly standbyPartitions: TopicPartitions[];
 }
 
-export interface StreamsAnswer {
+export interface StreamsResponse {
   readonly memberEpoch: number;
   /** Undefined: unchanged. */
   readonly assignment: TaskSet | undefined;
@@ -86,5 +86,5 @@ export interface StreamsRefusal {
 
 /** The records to write before the answer is sent. The group does not change until `apply` is called with them. */
 export type StreamsDecision =
-  | { readonly ok: true; readonly records: readonly StreamsGroupRecord[]; readonly answer: StreamsAnswer }
+  | { readonly ok: true; readonly records: readonly StreamsGroupRecord[]; readonly answer: StreamsResponse }
   | StreamsRefusal;

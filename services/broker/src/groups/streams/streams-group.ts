@@ -14,10 +14,10 @@ import { memberRecords, newMember, StreamsGroupState, type StreamsMember, tombst
 import type {
   MemberMetadata,
   Status,
-  StreamsAnswer,
   StreamsDecision,
   StreamsGroupSettings,
   StreamsHeartbeat,
+  StreamsResponse,
   StreamsStateName,
   TaskOffset,
 } from './group-types.ts';
@@ -48,7 +48,7 @@ type Catalog = Pick<TopicCatalog, 'version' | 'find'>;
 const leaveEpoch = -1;
 /** The hash of an epoch in which the first assignment is delayed. */
 const delayedHash = -1;
-const left: StreamsAnswer = {
+const left: StreamsResponse = {
   memberEpoch: leaveEpoch,
   assignment: undefined,
   status: [],
@@ -214,7 +214,7 @@ export class StreamsGroup {
     return [...targets].filter(([id, target]) => !isSameSet(target, this.state.members.get(id)?.target ?? noTasks));
   }
 
-  #answer(request: StreamsHeartbeat, member: StreamsMember, plan: Planned, isChanged: boolean): StreamsAnswer {
+  #answer(request: StreamsHeartbeat, member: StreamsMember, plan: Planned, isChanged: boolean): StreamsResponse {
     const { epoch: memberEpoch, assigned, state } = member.current;
     const before = this.state.members.get(member.id)?.current.assigned ?? noTasks;
     const knowsTasks =

@@ -37,8 +37,10 @@ function imageOf({ brokers, stopping, controller = 1, topics = {} }: Cluster): M
   };
 }
 
-/** Returns the stories after these states, one second apart, the newest first. */
-function told(...states: readonly Cluster[]): readonly (readonly [title: string, ...steps: readonly string[]])[] {
+/** Returns the entries after these states, one second apart, the newest first. */
+function entriesAfter(
+  ...states: readonly Cluster[]
+): readonly (readonly [title: string, ...steps: readonly string[]])[] {
   let nowMs = 0;
   let image = imageOf(states[0] as Cluster);
   const timeline = new Timeline(3, image, () => nowMs);
@@ -48,7 +50,7 @@ function told(...states: readonly Cluster[]): readonly (readonly [title: string,
     timeline.observe(next, diffImages(image, next));
     image = next;
   }
-  return timeline.stories(nowMs).map(({ title, steps }) => [title, ...steps.map(({ text }) => text)]);
+  return timeline.entries(nowMs).map(({ title, steps }) => [title, ...steps.map(({ text }) => text)]);
 }
 
 const all = { 1: 1, 2: 1, 3: 1 };
@@ -56,8 +58,8 @@ const names = Array.from({ length: 100 }, (_, i) => `t${i}`);
 const each = (state: readonly [number, ...number[]]): NonNullable<Cluster['topics']> =>
   Object.fromEntries(names.map((name) => [name, state]));
 
-test('the restart of a broker with a hundred partitions is one story', () => {
-  const stories = told(
+test('the restart of a broker with a hundred partitions is one entry', () => {
+  const entries = entriesAfter(
     { brokers: all, topics: each([1, 1, 2, 3]) },
     { brokers: all, topics: each([1, 1, 2, 3]), stopping: 1 },
     { brokers: all, topics: each([2, 2, 3]), stopping: 1 },
@@ -67,7 +69,7 @@ test('the restart of a broker with a hundred partitions is one story', () => {
     { brokers: { ...all, 1: 9 }, topics: each([2, 2, 3, 1]), controller: 2 },
     { brokers: { ...all, 1: 9 }, topics: each([1, 2, 3, 1]), controller: 2 },
   );
-  expect(stories).toEqual([
+  expect(entries).toEqual([
     [
       'Broker 1 restarted, away for 2.0 s',
       'it began to stop',
@@ -86,13 +88,17 @@ test('the restart of a broker with a hundred partitions is one story', () => {
 test('a broker that falls behind, a partition without a leader, a broker that stays away', () => {
   const isr = { a: [1, 1, 2, 3] } as const;
   expect(
-    told({ brokers: all, topics: isr }, { brokers: all, topics: { a: [1, 1, 3] } }, { brokers: all, topics: isr })[0],
+    entriesAfter(
+      { brokers: all, topics: isr },
+      { brokers: all, topics: { a: [1, 1, 3] } },
+      { brokers: all, topics: isr },
+    )[0],
   ).toEqual([
     'Broker 2 fell behind, for 1.0 s',
     'it left the ISR of one partition (a-0)',
     'it is in sync with all partitions again',
   ]);
-  const away = told(
+  const away = entriesAfter(
     { brokers: all, topics: { a: [1, 1] } },
     { brokers: { 2: 1, 3: 1 }, topics: { a: [-1, 1] }, controller: 2 },
   );
@@ -105,13 +111,13 @@ test('a broker that falls behind, a partition without a leader, a broker that st
 });
 
 test('topics, moves of leaders and new brokers', () => {
-  const stories = told(
+  const entries = entriesAfter(
     { brokers: { 1: 1, 3: 1 }, topics: { gone: [1, 1, 3] } },
     { brokers: { 1: 1, 3: 1 }, topics: { a: [1, 1, 3], b: [1, 1, 3] } },
     { brokers: all, topics: { a: [1, 1, 3], b: [1, 1, 3], c: [1, 1, 3] } },
     { brokers: all, topics: { a: [3, 1, 3], b: [1, 1, 3], c: [1, 1, 3] }, controller: 2 },
   );
-  expect(stories.map(([title]) => title)).toEqual([
+  expect(entries.map(([title]) => title)).toEqual([
     'Broker 2 became the controller (epoch 2)',
     'Broker 2 joined the cluster',
     'Topic gone was deleted',

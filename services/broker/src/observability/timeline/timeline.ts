@@ -1,22 +1,22 @@
 import type { MetadataDelta, PartitionChange } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { BrokerEpisode } from './broker-episode.ts';
-import { type EventKind, GatheredEvents, SingleEvent } from './gathered-events.ts';
-import type { Chapter, Story } from './story.ts';
+import { BrokerOutage } from './broker-outage.ts';
+import { type EventKind, GroupedEvents, SingleEvent } from './grouped-events.ts';
+import type { EntrySource, TimelineEntry } from './timeline-entry.ts';
 
-const storiesMax = 200;
+const entriesMax = 200;
 
 /**
- * What happened to the cluster, as this broker saw it in the metadata. Events are gathered into stories: the restart of
+ * What happened to the cluster, as this broker saw it in the metadata. Events are gathered into entries: the restart of
  * a broker with a thousand partitions is one.
  */
 export class Timeline {
   readonly sinceMs: number;
   readonly #wallMs: () => number;
   /** The oldest first. */
-  readonly #chapters: { readonly id: number; readonly chapter: Chapter }[] = [];
-  readonly #episodes = new Map<number, BrokerEpisode>();
-  readonly #gathered = new Map<EventKind, GatheredEvents>();
+  readonly #sources: { readonly id: number; readonly source: EntrySource }[] = [];
+  readonly #outages = new Map<number, BrokerOutage>();
+  readonly #gathered = new Map<EventKind, GroupedEvents>();
   /** The last broker that was the controller, also while there is none. */
   #controllerId: number;
   #stopping: ReadonlySet<number>;
@@ -28,12 +28,12 @@ export class Timeline {
     this.sinceMs = wallMs();
     this.#controllerId = image.controllerId;
     this.#stopping = stoppingIn(image);
-    this.#episodeOf(brokerId, this.sinceMs).started(partitionsBehind(brokerId, image), this.sinceMs);
+    this.#outageOf(brokerId, this.sinceMs).started(partitionsBehind(brokerId, image), this.sinceMs);
   }
 
   /** The newest first. */
-  stories(nowMs: number): Story[] {
-    return this.#chapters.map(({ id, chapter }) => chapter.story(id, nowMs)).reverse();
+  entries(nowMs: number): TimelineEntry[] {
+    return this.#sources.map(({ id, source }) => source.entry(id, nowMs)).reverse();
   }
 
   readonly observe = (image: MetadataImage, delta: MetadataDelta): void => {
@@ -48,13 +48,13 @@ export class Timeline {
 
   #observeBrokers(image: MetadataImage, delta: MetadataDelta, nowMs: number): void {
     const stopping = stoppingIn(image);
-    for (const id of stopping) if (!this.#stopping.has(id)) this.#episodeOf(id, nowMs).stopping(nowMs);
+    for (const id of stopping) if (!this.#stopping.has(id)) this.#outageOf(id, nowMs).stopping(nowMs);
     this.#stopping = stopping;
-    for (const { id } of delta.brokersGone) this.#episodeOf(id, nowMs).gone(nowMs);
-    for (const { after } of delta.brokersBounced) this.#episodeOf(after.id, nowMs).back(nowMs);
+    for (const { id } of delta.brokersGone) this.#outageOf(id, nowMs).gone(nowMs);
+    for (const { after } of delta.brokersBounced) this.#outageOf(after.id, nowMs).back(nowMs);
     for (const { id } of delta.brokersAppeared) {
-      const episode = this.#episodes.get(id);
-      if (episode?.isOpen) episode.back(nowMs);
+      const outage = this.#outages.get(id);
+      if (outage?.isOpen) outage.back(nowMs);
       else this.#add(new SingleEvent(`Broker ${id} joined the cluster`, nowMs));
     }
   }
@@ -67,28 +67,28 @@ export class Timeline {
     for (const id of oldIsr) {
       if (nextIsr.includes(id)) continue;
       // A replica that was moved away has not fallen behind.
-      if (after.replicas.includes(id)) this.#episodeOf(id, nowMs).leftIsr(name, nowMs);
-      else this.#episodes.get(id)?.forget((other) => other === name, nowMs);
+      if (after.replicas.includes(id)) this.#outageOf(id, nowMs).leftIsr(name, nowMs);
+      else this.#outages.get(id)?.forget((other) => other === name, nowMs);
     }
     for (const id of nextIsr) {
       if (oldIsr.includes(id)) continue;
-      const episode = this.#episodes.get(id);
-      if (episode?.isOpen) episode.joinedIsr(name, nowMs);
+      const outage = this.#outages.get(id);
+      if (outage?.isOpen) outage.joinedIsr(name, nowMs);
       else this.#gather('isr-grown', name, nowMs);
     }
     if (old.leader !== next.leader) this.#leaderMoved(name, old.leader, next.leader, nowMs);
   }
 
   #leaderMoved(name: string, from: number, to: number, nowMs: number): void {
-    const [loser, winner] = [this.#episodes.get(from), this.#episodes.get(to)];
-    if (loser?.isOpen || to < 0) this.#episodeOf(from, nowMs).lostLeadership(name, to, nowMs);
+    const [loser, winner] = [this.#outages.get(from), this.#outages.get(to)];
+    if (loser?.isOpen || to < 0) this.#outageOf(from, nowMs).lostLeadership(name, to, nowMs);
     else if (winner?.continuesAt(nowMs)) winner.gotLeadership(name, nowMs);
     else this.#gather('leaders-moved', name, nowMs);
   }
 
   #observeController({ controllerId, controllerEpoch }: MetadataImage, nowMs: number): void {
     if (controllerId < 0 || controllerId === this.#controllerId) return;
-    const former = this.#episodes.get(this.#controllerId);
+    const former = this.#outages.get(this.#controllerId);
     if (former?.isOpen) former.controllerMoved(controllerId, nowMs);
     else this.#add(new SingleEvent(`Broker ${controllerId} became the controller (epoch ${controllerEpoch})`, nowMs));
     this.#controllerId = controllerId;
@@ -97,31 +97,31 @@ export class Timeline {
   #forgetDeleted({ topicsDeleted }: MetadataDelta, nowMs: number): void {
     const deleted = new Set(topicsDeleted.map(({ name }) => name));
     const isDeleted = (partition: string): boolean => deleted.has(partition.slice(0, partition.lastIndexOf('-')));
-    for (const episode of this.#episodes.values()) if (episode.isOpen) episode.forget(isDeleted, nowMs);
+    for (const outage of this.#outages.values()) if (outage.isOpen) outage.forget(isDeleted, nowMs);
   }
 
-  #episodeOf(brokerId: number, nowMs: number): BrokerEpisode {
-    const last = this.#episodes.get(brokerId);
+  #outageOf(brokerId: number, nowMs: number): BrokerOutage {
+    const last = this.#outages.get(brokerId);
     if (last?.continuesAt(nowMs)) return last;
-    const episode = new BrokerEpisode(brokerId, nowMs);
-    this.#episodes.set(brokerId, episode);
-    this.#add(episode);
-    return episode;
+    const outage = new BrokerOutage(brokerId, nowMs);
+    this.#outages.set(brokerId, outage);
+    this.#add(outage);
+    return outage;
   }
 
   #gather(kind: EventKind, name: string, nowMs: number): void {
     let events = this.#gathered.get(kind);
     if (!events?.continuesAt(nowMs)) {
-      events = new GatheredEvents(kind, nowMs);
+      events = new GroupedEvents(kind, nowMs);
       this.#gathered.set(kind, events);
       this.#add(events);
     }
     events.add(name, nowMs);
   }
 
-  #add(chapter: Chapter): void {
-    this.#chapters.push({ id: this.#nextId++, chapter });
-    if (this.#chapters.length > storiesMax) this.#chapters.shift();
+  #add(source: EntrySource): void {
+    this.#sources.push({ id: this.#nextId++, source });
+    if (this.#sources.length > entriesMax) this.#sources.shift();
   }
 }
 

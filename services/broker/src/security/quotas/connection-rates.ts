@@ -1,5 +1,5 @@
-import { Account, type Allowance } from './account.ts';
 import type { QuotaLedger } from './quota-ledger.ts';
+import { type Allowance, TokenBucket } from './token-bucket.ts';
 
 export interface ConnectionRatesOptions {
   /** `connection_creation_rate` of addresses. */
@@ -77,11 +77,11 @@ export class ConnectionRates {
 
 /** New connections that wait for each other. */
 class Line {
-  #account: Account | undefined;
+  #account: TokenBucket | undefined;
 
   /** Returns how long another connection has to wait; undefined when too many wait already. */
   enter(allowance: Allowance, nowMs: number): number | undefined {
-    this.#account ??= new Account(allowance, nowMs);
+    this.#account ??= new TokenBucket(allowance, nowMs);
     if (this.#account.waitMs(allowance, nowMs) > lineMsMax) return undefined;
     this.#account.use(1, allowance, nowMs);
     return Math.ceil(this.#account.waitMs(allowance, nowMs));

@@ -1,8 +1,8 @@
 import type { ClientQuota } from '../../metadata/client-quota.ts';
 import type { Principal } from '../principal.ts';
-import { Account, type Allowance } from './account.ts';
 import { FadingSum } from './fading-sum.ts';
 import { type FoundQuota, QuotaRules } from './quota-rules.ts';
+import { type Allowance, TokenBucket } from './token-bucket.ts';
 
 /** A client as quotas know it. */
 export interface QuotaClient {
@@ -36,7 +36,7 @@ const sweepIntervalMs = 1_000;
 export interface LedgerEntry {
   readonly user: string;
   readonly clientId: string;
-  readonly account: Account;
+  readonly account: TokenBucket;
   allowance: Allowance;
   readonly used: FadingSum;
   readonly waitedMs: FadingSum;
@@ -88,7 +88,7 @@ export class QuotaLedger {
     const nowMs = this.#options.nowMs();
     const { account, allowance } = entry;
     account.use(amount, allowance, nowMs);
-    account.forgive(this.#options.waitMsMax, allowance);
+    account.limitDebt(this.#options.waitMsMax, allowance);
     entry.used.add(amount, allowance.windowMs, nowMs);
     return this.#waitMs(entry, nowMs);
   }
@@ -152,7 +152,7 @@ export class QuotaLedger {
     const entry: LedgerEntry = {
       user: isRoom ? user : others,
       clientId: isRoom ? clientId : '',
-      account: new Account(allowance, nowMs),
+      account: new TokenBucket(allowance, nowMs),
       allowance,
       used: new FadingSum(),
       waitedMs: new FadingSum(),

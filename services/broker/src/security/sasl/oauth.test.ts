@@ -5,8 +5,8 @@ import type { Timer } from '@naru/runtime';
 import { createSimulation } from '@naru/runtime/simulated';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { Authenticator } from './authenticator.ts';
 import { IssuerKeys } from './issuer-keys.ts';
-import { Login } from './login.ts';
 import { OauthExchange } from './oauth-exchange.ts';
 import { TokenIssuer, type TokenOptions } from './testing/token-issuer.ts';
 import { TokenValidator } from './token-validator.ts';
@@ -191,7 +191,7 @@ function immediately(_: number, callback: () => void): Timer {
 test('a refused client is told so first, then gets the error; the reason is logged once', async () => {
   const { clock, validator, token } = await setUp();
   const events: string[] = [];
-  const login = new Login({
+  const authenticator = new Authenticator({
     rules: {
       mechanisms: new Map([['OAUTHBEARER', () => new OauthExchange(validator)]]),
       validMsMax: 60_000,
@@ -203,17 +203,17 @@ test('a refused client is told so first, then gets the error; the reason is logg
     onAuthenticated: (principal, validMs) => void events.push(`${principal} ${validMs}`),
     onRefused: (reason) => void events.push(reason),
   });
-  login.begin('OAUTHBEARER');
+  authenticator.begin('OAUTHBEARER');
   // The limit of the listener is smaller than the rest of the token.
-  expect(await login.respond(formatBearer(await token('alice')))).toMatchObject({
+  expect(await authenticator.respond(formatBearer(await token('alice')))).toMatchObject({
     kind: 'authenticated',
     validMs: 60_000,
   });
-  login.begin('OAUTHBEARER');
+  authenticator.begin('OAUTHBEARER');
   const ended = formatBearer(await token('alice', { seconds: -100 }));
-  expect(await login.respond(ended)).toEqual({ kind: 'challenge', token: Buffer.from(bearerRefusal) });
-  expect(await login.respond(bearerAcknowledgement)).toEqual({ kind: 'refused' });
-  expect([login.isDue, events]).toEqual([
+  expect(await authenticator.respond(ended)).toEqual({ kind: 'challenge', token: Buffer.from(bearerRefusal) });
+  expect(await authenticator.respond(bearerAcknowledgement)).toEqual({ kind: 'refused' });
+  expect([authenticator.isDue, events]).toEqual([
     true,
     ['User:alice 60000', expect.stringContaining('OAUTHBEARER failed: the token of "alice" ended')],
   ]);

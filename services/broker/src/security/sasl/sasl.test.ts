@@ -17,7 +17,7 @@ import { createSimulation } from '@naru/runtime/simulated';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { UserImage } from '../../metadata/user-image.ts';
-import { Login, type LoginRules } from './login.ts';
+import { type AuthenticationRules, Authenticator } from './authenticator.ts';
 import { checkListedPasswords, checkScramPasswords } from './passwords.ts';
 import { PlainExchange } from './plain-exchange.ts';
 import { ScramExchange } from './scram-exchange.ts';
@@ -194,7 +194,7 @@ test('whatever a client sends is refused or answered, at once', () => {
 });
 
 describe('the login of a connection', () => {
-  const rules: LoginRules = {
+  const rules: AuthenticationRules = {
     mechanisms: new Map([['PLAIN', () => new PlainExchange((user, password) => user === password)]]),
     validMsMax: 5_000,
     refusalDelayMs: 100,
@@ -204,44 +204,44 @@ describe('the login of a connection', () => {
     const sim = createSimulation({ seed: 1 });
     const { clock, timers } = sim.addNode('b').runtime;
     const events: string[] = [];
-    const login = new Login({
+    const authenticator = new Authenticator({
       rules,
       clock,
       timers,
       onAuthenticated: (principal) => void events.push(principal),
       onRefused: (reason) => void events.push(reason),
     });
-    const logIn = (user: string, password = user) => {
-      login.begin('PLAIN');
-      return sim.complete(login.respond(formatPlain({ user, password })));
+    const authenticate = (user: string, password = user) => {
+      authenticator.begin('PLAIN');
+      return sim.complete(authenticator.respond(formatPlain({ user, password })));
     };
-    return { sim, login, events, logIn };
+    return { sim, authenticator, events, authenticate };
   };
 
   test('is due until it is done, and again when it has expired', async () => {
-    const { sim, login, events, logIn } = start();
-    expect([login.begin('GSSAPI'), login.isDue]).toEqual([false, true]);
-    expect(await logIn('alice')).toMatchObject({ kind: 'authenticated', validMs: 5_000 });
-    expect(login.isDue).toBe(false);
+    const { sim, authenticator, events, authenticate } = start();
+    expect([authenticator.begin('GSSAPI'), authenticator.isDue]).toEqual([false, true]);
+    expect(await authenticate('alice')).toMatchObject({ kind: 'authenticated', validMs: 5_000 });
+    expect(authenticator.isDue).toBe(false);
     await sim.runFor(4_000);
-    expect(await logIn('alice')).toMatchObject({ kind: 'authenticated' });
+    expect(await authenticate('alice')).toMatchObject({ kind: 'authenticated' });
     await sim.runFor(4_000);
-    expect(login.isDue).toBe(false);
+    expect(authenticator.isDue).toBe(false);
     await sim.runFor(1_001);
-    expect([login.isDue, events]).toEqual([true, ['User:alice', 'User:alice']]);
+    expect([authenticator.isDue, events]).toEqual([true, ['User:alice', 'User:alice']]);
   });
 
   test('ends when another user logs in on the same connection', async () => {
-    const { login, events, logIn } = start();
-    await logIn('alice');
-    expect(await logIn('bob')).toEqual({ kind: 'refused' });
-    expect([login.isDue, events]).toEqual([true, ['User:alice', expect.stringContaining('as another user')]]);
+    const { authenticator, events, authenticate } = start();
+    await authenticate('alice');
+    expect(await authenticate('bob')).toEqual({ kind: 'refused' });
+    expect([authenticator.isDue, events]).toEqual([true, ['User:alice', expect.stringContaining('as another user')]]);
   });
 
   test('a refused client cannot try again', async () => {
-    const { login, logIn } = start();
-    expect(await logIn('alice', 'wrong')).toEqual({ kind: 'refused' });
-    expect(await logIn('alice')).toEqual({ kind: 'refused' });
-    expect(login.isDue).toBe(true);
+    const { authenticator, authenticate } = start();
+    expect(await authenticate('alice', 'wrong')).toEqual({ kind: 'refused' });
+    expect(await authenticate('alice')).toEqual({ kind: 'refused' });
+    expect(authenticator.isDue).toBe(true);
   });
 });

@@ -6,7 +6,7 @@ import { type MetadataImage, topicById } from '../../metadata/metadata-image.ts'
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import type { PeerChannels } from '../../replication/peer-channels.ts';
-import { Gathering } from './gathering.ts';
+import { Batcher } from './batcher.ts';
 import type { PreparedTransaction } from './transaction-coordinator.ts';
 
 export interface MarkerSenderOptions {
@@ -37,7 +37,7 @@ interface Waiting {
  */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions;
-  readonly #waiting = new Map<number, Gathering<Waiting>>();
+  readonly #waiting = new Map<number, Batcher<Waiting>>();
   #number = 0;
   #leaderless = 0;
 
@@ -104,7 +104,7 @@ export class MarkerSender {
     return new Promise((answer) => {
       let waiting = this.#waiting.get(brokerId);
       if (waiting === undefined) {
-        waiting = new Gathering(this.#options, (group, done) => void this.#send(brokerId, group).then(done));
+        waiting = new Batcher(this.#options, (group, done) => void this.#send(brokerId, group).then(done));
         this.#waiting.set(brokerId, waiting);
       }
       waiting.add({ marker, answer });

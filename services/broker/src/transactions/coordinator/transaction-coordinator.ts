@@ -10,13 +10,14 @@ import { Shards } from '../../state-topics/shards.ts';
 import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { type AddPartitions, addPartitions, isInTransaction } from '../core/add-partitions.ts';
 import type { Decision, Refused } from '../core/decision.ts';
-import { afterTime, completed, type EndTransaction, endTransaction } from '../core/end-transaction.ts';
+import { completed, type EndTransaction, endTransaction } from '../core/end-transaction.ts';
 import { fencing } from '../core/fencing.ts';
 import { type InitProducer, initProducer } from '../core/init-producer.ts';
+import { checkTimeout } from '../core/timeout.ts';
 import { isPrepared, type Producer, type Transaction, type TransactionTopic } from '../core/transaction.ts';
-import { JoinedAdditions } from './joined-additions.ts';
-import type { Sender } from './newest-connections.ts';
+import type { Sender } from './connection-fence.ts';
 import { olderBrokers } from './older-brokers.ts';
+import { PartitionAdditions } from './partition-additions.ts';
 import { TransactionShard } from './transaction-shard.ts';
 import { transactionsTopic } from './transactions-topic.ts';
 
@@ -84,16 +85,16 @@ function whenUnavailable(error: unknown): undefined {
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
   readonly #shards: Shards<TransactionShard>;
-  readonly #additions: JoinedAdditions;
+  readonly #additions: PartitionAdditions;
   readonly #closing = new Map<TransactionShard, AbortController>();
   #timer: Timer | undefined;
   #isClosed = false;
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options;
-    this.#additions = new JoinedAdditions(options.turnEnd);
+    this.#additions = new PartitionAdditions(options.turnEnd);
     this.#shards = new Shards({ ...options, topic: transactionsTopic, open: (partition) => this.#open(partition) });
-    this.#checkTimesLater();
+    this.#scheduleTimeoutCheck();
   }
 
   get shards(): readonly TransactionShard[] {
@@ -281,25 +282,25 @@ export class TransactionCoordinator {
     }
   }
 
-  #checkTimesLater(): void {
+  #scheduleTimeoutCheck(): void {
     if (this.#isClosed) return;
     this.#timer = this.#options.timers.after(this.#options.settings.timeoutCheckMs, () => {
-      for (const shard of this.shards) this.#checkTimes(shard);
-      this.#checkTimesLater();
+      for (const shard of this.shards) this.#checkTimeouts(shard);
+      this.#scheduleTimeoutCheck();
     });
   }
 
-  #checkTimes(shard: TransactionShard): void {
+  #checkTimeouts(shard: TransactionShard): void {
     const { settings, logger } = this.#options;
     for (const transactionalId of shard.transactions.keys()) {
       const transaction = shard.stateOf(transactionalId, this.#nowMs) as Transaction;
       const openMs = shard.openMs(transactionalId);
-      const next = afterTime(transaction, this.#nowMs, settings.expirationMs, openMs);
-      if (next === undefined || shard.isChanging(transactionalId)) continue;
+      const action = checkTimeout(transaction, this.#nowMs, settings.expirationMs, openMs);
+      if (action.kind === 'keep' || shard.isChanging(transactionalId)) continue;
       const { startedMs, timeoutMs } = transaction;
-      if (next === null) logger.info({ transactionalId }, 'removes a transactional id that was not used');
+      if (action.kind === 'expire') logger.info({ transactionalId }, 'removes a transactional id that was not used');
       else logger.warn({ transactionalId, startedMs, timeoutMs }, 'aborts a transaction that took too long');
-      void shard.write(transactionalId, next);
+      void shard.write(transactionalId, action.kind === 'abort' ? action.next : null);
     }
   }
 

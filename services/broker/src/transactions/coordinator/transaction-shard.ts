@@ -7,8 +7,8 @@ import type { WriteOutcome } from '../../state-topics/write-queue.ts';
 import { completed } from '../core/end-transaction.ts';
 import type { Transaction } from '../core/transaction.ts';
 import { type TransactionRecord, transactionRecords } from '../records/transaction-record.ts';
-import { Gathering } from './gathering.ts';
-import { NewestConnections } from './newest-connections.ts';
+import { Batcher } from './batcher.ts';
+import { ConnectionFence } from './connection-fence.ts';
 
 export interface TransactionShardOptions {
   readonly partition: Partition;
@@ -40,7 +40,7 @@ export class TransactionShard implements Shard {
   readonly partition: Partition;
   readonly leaderEpoch: number;
   readonly transactions = new Map<string, Transaction>();
-  readonly connections: NewestConnections;
+  readonly connections: ConnectionFence;
   /** Decided transactions that have all their markers. */
   readonly #ended = new WeakSet<Transaction>();
   /** When this coordinator learned of each open transaction, by the monotonic clock: wall clocks may jump. */
@@ -51,15 +51,15 @@ export class TransactionShard implements Shard {
   readonly #waiting = new Map<string, Set<() => void>>();
   readonly #options: TransactionShardOptions;
   readonly #log: StateLog<TransactionRecord>;
-  readonly #gathering: Gathering<GatheredWrite>;
+  readonly #batcher: Batcher<GatheredWrite>;
 
   constructor(options: TransactionShardOptions) {
     const { partition, hasReturned, clock, logger } = options;
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
-    this.connections = new NewestConnections(hasReturned ? clock.monotonicMs() : undefined);
-    this.#gathering = new Gathering(options, (writes, done) => this.#append(writes, done));
+    this.connections = new ConnectionFence(hasReturned ? clock.monotonicMs() : undefined);
+    this.#batcher = new Batcher(options, (writes, done) => this.#append(writes, done));
     this.#log = new StateLog({
       ...options,
       contents: 'transactions',
@@ -127,7 +127,7 @@ export class TransactionShard implements Shard {
   write(transactionalId: string, value: Transaction | null): Promise<WriteOutcome> {
     this.#changing.add(transactionalId);
     return new Promise((resolve) => {
-      this.#gathering.add({ record: { transactionalId, value }, resolve });
+      this.#batcher.add({ record: { transactionalId, value }, resolve });
     });
   }
 

@@ -99,19 +99,3 @@ export function completed(current: Transaction, nowMs: number): Transaction {
     updatedMs: nowMs,
   };
 }
-
-/**
- * The next state of a transactional id that its client has left alone; null: it is removed. `openMs`: how long its
- * transaction has been open.
- */
-export function afterTime(
-  current: Transaction,
-  nowMs: number,
-  expirationMs: number,
-  openMs = nowMs - current.startedMs,
-): Transaction | null | undefined {
-  const { status, timeoutMs, updatedMs } = current;
-  if (isEnding(current)) return undefined;
-  if (status === 'ongoing') return openMs >= timeoutMs ? aborted(current, nowMs) : undefined;
-  return nowMs >= updatedMs + expirationMs ? null : undefined;
-}

@@ -3,8 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { addPartitions, isInTransaction } from './add-partitions.ts';
 import type { Decision } from './decision.ts';
-import { afterTime, completed, endTransaction } from './end-transaction.ts';
+import { completed, endTransaction } from './end-transaction.ts';
 import { initProducer } from './init-producer.ts';
+import { checkTimeout } from './timeout.ts';
 import { clientOf, type Producer, type Transaction, type TransactionStatus } from './transaction.ts';
 
 const timeoutMs = 60_000;
@@ -26,7 +27,7 @@ function transaction(status: TransactionStatus, changes: Partial<Transaction> = 
 }
 
 /** "0", an error, "wait", or the status that is written with its epoch. */
-function inWords(decision: Decision<unknown>): string {
+function summary(decision: Decision<unknown>): string {
   if (decision.kind === 'write') return `${decision.next.status} ${decision.next.producer.epoch}`;
   if (decision.kind !== 'answer') return decision.kind;
   const { answer } = decision;
@@ -48,7 +49,7 @@ describe('EndTxn in the second protocol: the epoch tells a repeated request from
     const state = status === 'ongoing' ? transaction(status, { previous: undefined }) : transaction(status);
     const epochs = status === 'ongoing' ? [current, current] : [repeated, current];
     const end = (epoch: number, isCommit: boolean) =>
-      inWords(endTransaction(state, { producer: { id: 1, epoch }, isCommit, protocol: 2 }, 0, undefined));
+      summary(endTransaction(state, { producer: { id: 1, epoch }, isCommit, protocol: 2 }, 0, undefined));
     const results = [false, true].flatMap((isCommit) => epochs.map((epoch) => end(epoch, isCommit)));
     expect(results).toEqual(expected);
   });
@@ -64,7 +65,7 @@ describe('EndTxn in the first protocol', () => {
     ['complete-commit', 'INVALID_TXN_STATE', '0'],
   ] as const)('%s', (status, abort, commit) => {
     const end = (isCommit: boolean) =>
-      inWords(endTransaction(transaction(status), { producer: { id: 1, epoch: 5 }, isCommit, protocol: 1 }, 0, 9));
+      summary(endTransaction(transaction(status), { producer: { id: 1, epoch: 5 }, isCommit, protocol: 1 }, 0, 9));
     expect([end(false), end(true)]).toEqual([abort, commit]);
   });
 });
@@ -83,14 +84,14 @@ describe('InitProducerId', () => {
     (status, ...expected) => {
       const state = status === 'ongoing' ? transaction(status, { previous: undefined }) : transaction(status);
       const claims = [undefined, { id: 1, epoch: 5 }, { id: 1, epoch: 4 }, { id: 1, epoch: 3 }];
-      expect(claims.map((claim) => inWords(init(state, claim)))).toEqual(expected);
+      expect(claims.map((claim) => summary(init(state, claim)))).toEqual(expected);
     },
   );
 
   test('an unknown transactional id gets a new producer id; one that claims to be an old producer does not', () => {
     expect(init(undefined)).toEqual({ kind: 'take-producer-id' });
     expect(init(undefined, undefined, 7)).toMatchObject({ kind: 'write', answer: { id: 7, epoch: 0 } });
-    expect(inWords(init(undefined, { id: 1, epoch: 0 }, 7))).toBe('INVALID_PRODUCER_ID_MAPPING');
+    expect(summary(init(undefined, { id: 1, epoch: 0 }, 7))).toBe('INVALID_PRODUCER_ID_MAPPING');
   });
 
   test('a producer that asks in the middle of its own transaction continues with the next epoch', () => {
@@ -102,14 +103,16 @@ describe('InitProducerId', () => {
 });
 
 test('an idle transactional id expires, an ongoing transaction is aborted and its producer fenced', () => {
-  expect(afterTime(transaction('ongoing'), timeoutMs - 1, 0)).toBeUndefined();
-  const next = afterTime(transaction('ongoing'), timeoutMs, 0) as Transaction;
+  expect(checkTimeout(transaction('ongoing'), timeoutMs - 1, 0).kind).toBe('keep');
+  const action = checkTimeout(transaction('ongoing'), timeoutMs, 0);
+  if (action.kind !== 'abort') throw new Error(action.kind);
+  const { next } = action;
   expect([next.status, next.producer.epoch]).toEqual(['prepare-abort', 6]);
   const late = { producer: { id: 1, epoch: 5 }, isCommit: false, protocol: 2 } as const;
-  expect(inWords(endTransaction(completed(next, 0), late, 0, undefined))).toBe('PRODUCER_FENCED');
-  expect(afterTime(transaction('prepare-abort'), Number.MAX_SAFE_INTEGER, 0)).toBeUndefined();
-  expect(afterTime(transaction('complete-abort'), 100, 101)).toBeUndefined();
-  expect(afterTime(transaction('complete-abort'), 101, 101)).toBeNull();
+  expect(summary(endTransaction(completed(next, 0), late, 0, undefined))).toBe('PRODUCER_FENCED');
+  expect(checkTimeout(transaction('prepare-abort'), Number.MAX_SAFE_INTEGER, 0).kind).toBe('keep');
+  expect(checkTimeout(transaction('complete-abort'), 100, 101).kind).toBe('keep');
+  expect(checkTimeout(transaction('complete-abort'), 101, 101).kind).toBe('expire');
 });
 
 test('the next transaction is registered while the markers of the one before are written', () => {
@@ -120,13 +123,13 @@ test('the next transaction is registered while the markers of the one before are
   expect(added.answer, 'records have to wait for the markers').toBeUndefined();
   const { next } = added;
   expect(next).toMatchObject({ status: 'ongoing', producer, ending: prepared });
-  const end = (state: Transaction) => inWords(endTransaction(state, { producer, isCommit: true, protocol: 2 }, 0, 9));
+  const end = (state: Transaction) => summary(endTransaction(state, { producer, isCommit: true, protocol: 2 }, 0, 9));
   const add = (state: Transaction, topics = [orders]) =>
-    inWords(addPartitions(state, { producer, topics, protocol: 2 }, 0));
-  const init = (state: Transaction) => inWords(initProducer(state, { claim: undefined, timeoutMs }, 0, 9));
+    summary(addPartitions(state, { producer, topics, protocol: 2 }, 0));
+  const init = (state: Transaction) => summary(initProducer(state, { claim: undefined, timeoutMs }, 0, 9));
   expect([end(next), add(next), init(next)]).toEqual(['wait', 'wait', 'wait']);
   expect(isInTransaction(next, { producer, topics: [orders] })).toBe('CONCURRENT_TRANSACTIONS');
-  expect(afterTime(next, Number.MAX_SAFE_INTEGER, 0)).toBeUndefined();
+  expect(checkTimeout(next, Number.MAX_SAFE_INTEGER, 0).kind).toBe('keep');
   const hasMarkers = { ...next, ending: undefined };
   expect([end(hasMarkers), add(hasMarkers), init(hasMarkers)]).toEqual(['prepare-commit 6', '0', 'prepare-abort 6']);
 });
@@ -137,7 +140,7 @@ test.each([
 ] as const)('the next transaction waits for the markers of the one before when %s', (_, protocol, changes) => {
   const prepared = transaction('prepare-commit', changes);
   const producer = clientOf(prepared);
-  expect(inWords(addPartitions(prepared, { producer, topics: [orders], protocol }, 0))).toBe('wait');
+  expect(summary(addPartitions(prepared, { producer, topics: [orders], protocol }, 0))).toBe('wait');
 });
 
 test('a leader may append when its partition is registered', () => {
@@ -232,8 +235,8 @@ class World {
 
   passTime(): void {
     this.#nowMs += timeoutMs;
-    const next = this.state && afterTime(this.state, this.#nowMs, Number.POSITIVE_INFINITY);
-    if (next) this.#write(next, undefined);
+    const action = this.state && checkTimeout(this.state, this.#nowMs, Number.POSITIVE_INFINITY);
+    if (action?.kind === 'abort') this.#write(action.next, undefined);
   }
 }
 

@@ -33,22 +33,39 @@ export type TransactionStatus =
  */
 export type TransactionProtocol = 1 | 2;
 
-/** The state of a transactional id, as its last replicated record says. */
+/** The state of a transactional id, according to its last replicated record. */
 export interface Transaction {
-  /** Its epoch is that of the markers while the transaction is prepared. */
+  /**
+   * The epoch never decreases for a producer id, and exceeds `epochMax` by at most one. In the prepare states, this is
+   * the producer id and epoch that the markers carry. `clientOf` returns the pair that the client must use.
+   */
   readonly producer: Producer;
-  /** What the client was before its last step. A request from this producer is a repetition of that step. */
+  /**
+   * The client's id and epoch before its own request raised the epoch. A request that carries this pair is a retry.
+   * Undefined while `ongoing`, and after a timeout or a new producer has fenced the client.
+   */
   readonly previous: Producer | undefined;
-  /** Follows the current producer id when the transaction is complete: the epochs are used up. */
+  /** Set only in the prepare states, when the epochs are exhausted. Replaces `producer.id` on completion. */
   readonly nextProducerId: number | undefined;
+  /** The producer's `transaction.timeout.ms`. Always positive, and changed only by InitProducerId. */
   readonly timeoutMs: number;
+  /** A prepared transaction can only complete with the outcome that was decided. */
   readonly status: TransactionStatus;
+  /**
+   * Every partition that may hold records of the transaction. The set only grows while `ongoing`, is fixed in the
+   * prepare states, and is empty in all other states.
+   */
   readonly topics: readonly TransactionTopic[];
-  /** When the transaction began, in milliseconds since the epoch; -1 for none. */
+  /** Wall-clock time at which the latest transaction began, or -1 if none has begun since InitProducerId. */
   readonly startedMs: number;
+  /** Wall-clock time of the last state change. The transactional id expires relative to this time. */
   readonly updatedMs: number;
+  /** The protocol of the last request that added partitions or ended a transaction. Initially 1. */
   readonly protocol: TransactionProtocol;
-  /** The decided transaction before this one, while its partitions may lack their markers. */
+  /**
+   * The previous transaction, while its partitions may still lack their markers. Set only while `ongoing`, and always
+   * in a prepare state with the same `producer`. Until it is cleared, this transaction can neither append nor end.
+   */
   readonly ending?: Transaction | undefined;
 }
 

@@ -2,7 +2,7 @@ import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { type Member, noLeader, type PartitionState } from '../../../metadata/partition-state.ts';
 import { ClusterModel, topicIdOf } from '../../../metadata/testing/cluster-model.ts';
 import { type DamagedReplicas, replicaKey } from '../../../metadata/znode-codecs.ts';
-import { brokersAway } from '../away-brokers.ts';
+import { absentBrokers } from '../absent-brokers.ts';
 import type { ClusterView } from '../leader-election.ts';
 import { type PartitionWrite, plan } from '../planner.ts';
 
@@ -20,7 +20,7 @@ export function viewOf(
     image,
     controllerEpoch: 5,
     stopping: new Set(stopping),
-    away: brokersAway(image, 0),
+    away: absentBrokers(image, 0),
     settingsOf: () => ({ minInsyncReplicas: minIsr, uncleanLeaderElection: unclean }),
   };
 }

@@ -2,7 +2,7 @@ import { assert, unreachable } from '@naru/runtime';
 import { CommittedState } from '../../coordinator/committed-state.ts';
 import type { GroupMetadataValue } from '../../records/group-metadata-value.ts';
 import { ClassicGroup } from '../classic-group.ts';
-import type { Failed, GroupEffect, GroupSurroundings, Joined, JoinRequest, Synced } from '../group-types.ts';
+import type { Failed, GroupContext, GroupEffect, Joined, JoinRequest, Synced } from '../group-types.ts';
 
 export const sessionTimeoutMs = 10_000;
 export const rebalanceTimeoutMs = 20_000;
@@ -39,7 +39,7 @@ export class ClassicGroupWorld {
   /** Replicated records. */
   readonly log: GroupMetadataValue[] = [];
   group: ClassicGroup;
-  readonly #surroundings: GroupSurroundings;
+  readonly #context: GroupContext;
   #writes: PendingWrite[] = [];
   #token = 0;
   #ids = 0;
@@ -51,7 +51,7 @@ export class ClassicGroupWorld {
   readonly #currentOf = new Map<string, string>();
 
   constructor(initialRebalanceDelayMs = 0) {
-    this.#surroundings = {
+    this.#context = {
       settings: {
         initialRebalanceDelayMs,
         sessionTimeoutMsMin: 1,
@@ -61,7 +61,7 @@ export class ClassicGroupWorld {
       newMemberId: (prefix) => `${prefix}#${++this.#ids}`,
       wallMs: () => this.nowMs,
     };
-    this.group = new ClassicGroup(groupId, this.#surroundings);
+    this.group = new ClassicGroup(groupId, this.#context);
   }
 
   get waitingCount(): number {
@@ -192,8 +192,8 @@ export class ClassicGroupWorld {
     const value = state.classicGroups.get(groupId);
     const { group } = this;
     return value === undefined
-      ? new ClassicGroup(group.id, this.#surroundings)
-      : ClassicGroup.restore(group.id, value, this.#surroundings, this.nowMs);
+      ? new ClassicGroup(group.id, this.#context)
+      : ClassicGroup.restore(group.id, value, this.#context, this.nowMs);
   }
 
   end(): void {

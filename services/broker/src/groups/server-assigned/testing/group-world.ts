@@ -1,10 +1,10 @@
 import { decodeAssignment, encodeSubscription } from '@naru/kafka-protocol';
 import { assert } from '@naru/runtime';
-import type { GroupSurroundings, Joined, JoinRequest, Synced } from '../../classic/group-types.ts';
+import type { GroupContext, Joined, JoinRequest, Synced } from '../../classic/group-types.ts';
 import { CommittedState } from '../../coordinator/committed-state.ts';
 import type { ConsumerGroupRecord } from '../../records/group-record.ts';
 import { type ClassicDecision, heartbeatClassic, joinClassic, syncClassic } from '../classic-members.ts';
-import type { Decision, HeartbeatAnswer, MemberHeartbeat, ServerAssignedGroupSettings } from '../group-types.ts';
+import type { Decision, HeartbeatResponse, MemberHeartbeat, ServerAssignedGroupSettings } from '../group-types.ts';
 import { isSameSet, noPartitions, type PartitionSet, partitionsById, partitionsByName } from '../partition-set.ts';
 import { ServerAssignedGroup } from '../server-assigned-group.ts';
 import { type TopicCatalog, wholeView } from '../topic-catalog.ts';
@@ -46,7 +46,7 @@ export interface WorldMember {
 interface PendingWrite {
   readonly records: readonly ConsumerGroupRecord[];
   readonly member: WorldMember | undefined;
-  readonly answer: HeartbeatAnswer | Joined | Synced | undefined;
+  readonly answer: HeartbeatResponse | Joined | Synced | undefined;
 }
 
 const protocol = 'cooperative-sticky';
@@ -69,7 +69,7 @@ export class ServerAssignedGroupWorld {
   /** The log refuses all writes. */
   isRefusing = false;
   readonly #catalog: TopicCatalog & { version: number };
-  readonly #surroundings: GroupSurroundings;
+  readonly #context: GroupContext;
   #writes: PendingWrite[] = [];
   #ids = 0;
   #sequence = 0;
@@ -84,7 +84,7 @@ export class ServerAssignedGroupWorld {
       find: (name) => this.topics.get(name),
       nameOf: (id) => [...this.topics].find(([, topic]) => topic.id === id)?.[0],
     };
-    this.#surroundings = {
+    this.#context = {
       settings: {
         initialRebalanceDelayMs: 0,
         sessionTimeoutMsMin: 1,
@@ -123,7 +123,7 @@ export class ServerAssignedGroupWorld {
   heartbeat(member: WorldMember): void {
     if (member.isGone || member.waiting) return;
     if (member.classic !== undefined) this.#actClassic(member);
-    else this.#carryOut(this.group.heartbeat(this.#request(member), this.nowMs), member);
+    else this.#execute(this.group.heartbeat(this.#request(member), this.nowMs), member);
   }
 
   /** Does what a client of the classic protocol does next. It adopts its assignment before it rejoins. */
@@ -135,7 +135,7 @@ export class ServerAssignedGroupWorld {
       if (member.newAssignment === undefined) this.#joinClassic(member);
     } else if (member.next === 'sync') {
       const request = { ...claim, protocolType: '', protocol, assignments: new Map() };
-      this.#carryOut(syncClassic(this.group, request, this.nowMs), member);
+      this.#execute(syncClassic(this.group, request, this.nowMs), member);
     } else {
       const error = heartbeatClassic(this.group, claim, this.nowMs);
       if (error !== undefined) this.#refused(member, error);
@@ -159,7 +159,7 @@ export class ServerAssignedGroupWorld {
       protocols: [{ name: protocol, metadata }],
       admitWithoutMemberId: false,
     };
-    this.#carryOut(joinClassic(this.group, request, this.#surroundings, this.nowMs), member);
+    this.#execute(joinClassic(this.group, request, this.#context, this.nowMs), member);
   }
 
   /** The client gives up a heartbeat that is still on its way. */
@@ -169,7 +169,7 @@ export class ServerAssignedGroupWorld {
 
   arrive(): void {
     const request = this.#delayed.shift();
-    if (request !== undefined) this.#carryOut(this.group.heartbeat(request, this.nowMs), undefined);
+    if (request !== undefined) this.#execute(this.group.heartbeat(request, this.nowMs), undefined);
   }
 
   #request({ memberId, epoch: memberEpoch, instanceId, topics, assignor, ...member }: WorldMember): MemberHeartbeat {
@@ -207,7 +207,7 @@ export class ServerAssignedGroupWorld {
     const isAway = forAWhile && member.instanceId !== '' && member.classic === undefined;
     member.isGone = true;
     member.owned = noPartitions;
-    this.#carryOut(this.group.leave(member.memberId, member.instanceId, isAway ? -2 : -1), undefined);
+    this.#execute(this.group.leave(member.memberId, member.instanceId, isAway ? -2 : -1), undefined);
   }
 
   /** The client stops without leaving the group. */
@@ -254,8 +254,8 @@ export class ServerAssignedGroupWorld {
     return ServerAssignedGroup.restore(groupId, records, settings, this.#catalog, this.nowMs);
   }
 
-  #carryOut(
-    decision: Decision<HeartbeatAnswer> | ClassicDecision<Joined | Synced>,
+  #execute(
+    decision: Decision<HeartbeatResponse> | ClassicDecision<Joined | Synced>,
     member: WorldMember | undefined,
   ): void {
     if (!decision.ok) {
@@ -275,7 +275,7 @@ export class ServerAssignedGroupWorld {
     this.#checkOwners();
   }
 
-  #answered(member: WorldMember, answer: HeartbeatAnswer | Joined | Synced): void {
+  #answered(member: WorldMember, answer: HeartbeatResponse | Joined | Synced): void {
     member.waiting = false;
     if ('assignment' in answer && 'protocol' in answer) {
       const { partitions } = decodeAssignment(answer.assignment);

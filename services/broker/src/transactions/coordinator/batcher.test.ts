@@ -1,6 +1,6 @@
 import { type Timers, TurnEnd } from '@naru/runtime';
 import { expect, test } from 'vitest';
-import { Gathering } from './gathering.ts';
+import { Batcher } from './batcher.ts';
 
 function make() {
   const due = { turn: new Set<() => void>(), timer: new Set<() => void>() };
@@ -11,7 +11,7 @@ function make() {
   const timers: Timers = { after: (_, call) => set(due.timer, call), nextTurn: (call) => set(due.turn, call) };
   const groups: string[] = [];
   const ends: (() => void)[] = [];
-  const gathering = new Gathering<string>({ timers, turnEnd: new TurnEnd(timers) }, (items, done) => {
+  const batcher = new Batcher<string>({ timers, turnEnd: new TurnEnd(timers) }, (items, done) => {
     groups.push(items.join(''));
     ends.push(done);
   });
@@ -19,13 +19,13 @@ function make() {
     for (const call of [...due[kind]]) if (due[kind].delete(call)) call();
   };
   const turn = (...items: string[]): void => {
-    for (const item of items) gathering.add(item);
+    for (const item of items) batcher.add(item);
     fire('turn');
   };
   return { groups, ends, turn, fire };
 }
 
-test('items leave with their turn, or together when the group before is done', () => {
+test('items flush with their turn, or together when the group before is done', () => {
   const { groups, ends, turn } = make();
   turn('a', 'b');
   turn('c');

@@ -1,5 +1,5 @@
 /** What belongs together, such as everything that a broker's restart caused. */
-export interface Story {
+export interface TimelineEntry {
   readonly id: number;
   readonly startedMs: number;
   /** Null while it goes on. */
@@ -9,10 +9,10 @@ export interface Story {
   readonly steps: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
-/** Something that writes its story when it is asked for, from what it has counted. */
-export interface Chapter {
+/** Something that writes its entry when it is asked for, from what it has counted. */
+export interface EntrySource {
   readonly startedMs: number;
-  story(id: number, nowMs: number): Story;
+  entry(id: number, nowMs: number): TimelineEntry;
 }
 
 /** Names that a text contains; the others are counted. */

@@ -25,7 +25,7 @@ export class OutdatedConnectionError extends Error {
  * While another broker was the coordinator, the producer may have repeated its request there. So a broker that becomes
  * the coordinator again accepts no connection from before its return.
  */
-export class NewestConnections {
+export class ConnectionFence {
   readonly #newest = new Map<string, Sender>();
   readonly #returnedMs: number;
 

@@ -1,12 +1,13 @@
 import { assert, type Clock, sleep, type Timers } from '@naru/runtime';
 import { type Principal, userPrincipal } from '../principal.ts';
-import { type Exchange, type Mechanism, type Refusal, refused, type Step } from './exchange.ts';
+import type { Exchange, Mechanism, Refusal, Step } from './exchange.ts';
+import { checkReauthentication, type SaslSession, sessionLifetimeMs } from './reauthentication.ts';
 
 /** The same for all reasons: it does not tell whether the user exists. */
-export const refusedLogin = 'Authentication failed: unknown user, wrong password or expired token.';
+export const authenticationFailedMessage = 'Authentication failed: unknown user, wrong password or expired token.';
 
 /** How clients of one listener log in. */
-export interface LoginRules {
+export interface AuthenticationRules {
   /** By name, in the order in which clients are told of them. */
   readonly mechanisms: ReadonlyMap<string, Mechanism>;
   /** `connections.max.reauth.ms`; 0: a login is valid as long as its connection. */
@@ -17,14 +18,14 @@ export interface LoginRules {
   readonly receivedBytesMax: number;
 }
 
-export type LoginAnswer =
+export type AuthenticationResult =
   | { readonly kind: 'challenge'; readonly token: Uint8Array }
   /** `validMs`: 0 without a limit. */
   | { readonly kind: 'authenticated'; readonly token: Uint8Array; readonly validMs: number }
   | { readonly kind: 'refused' };
 
-export interface LoginOptions {
-  readonly rules: LoginRules;
+export interface AuthenticatorOptions {
+  readonly rules: AuthenticationRules;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Called after every login, also after a later one on the same connection. */
@@ -37,29 +38,31 @@ export interface LoginOptions {
  * The login of one connection, in either protocol. A client logs in once, and again on the same connection before its
  * login has expired (KIP-368), with the same mechanism and as the same user.
  */
-export class Login {
-  readonly #options: LoginOptions;
+export class Authenticator {
+  readonly #options: AuthenticatorOptions;
   #exchange: { readonly mechanism: string; readonly running: Exchange } | undefined;
-  #done: { readonly mechanism: string; readonly principal: Principal; readonly untilMs: number } | undefined;
+  #session: SaslSession | undefined;
   #isRefused = false;
   #isBusy = false;
 
-  constructor(options: LoginOptions) {
+  constructor(options: AuthenticatorOptions) {
     this.#options = options;
   }
 
-  get rules(): LoginRules {
+  get rules(): AuthenticationRules {
     return this.#options.rules;
   }
 
   /** Whether the client has to log in, for the first time or again, before it may send other requests. */
   get isDue(): boolean {
-    return this.#isRefused || this.#done === undefined || this.#options.clock.monotonicMs() >= this.#done.untilMs;
+    return (
+      this.#isRefused || this.#session === undefined || this.#options.clock.monotonicMs() >= this.#session.expiresMs
+    );
   }
 
   /** The client was logged in, and has to log in again. */
   get isExpired(): boolean {
-    return this.#done !== undefined && !this.#isRefused && this.isDue;
+    return this.#session !== undefined && !this.#isRefused && this.isDue;
   }
 
   /** The client gave wrong credentials. `onRefused` has been or will be called. */
@@ -81,12 +84,13 @@ export class Login {
   }
 
   /** Answers the next message. An answer that refuses the client comes late, which slows down guessing. */
-  async respond(token: Uint8Array): Promise<LoginAnswer> {
-    assert(this.#exchange !== undefined, 'no login was begun');
+  async respond(token: Uint8Array): Promise<AuthenticationResult> {
+    assert(this.#exchange !== undefined, 'authentication has not begun');
     const { mechanism, running } = this.#exchange;
     if (this.#isRefused || this.#isBusy) return { kind: 'refused' };
     this.#isBusy = true;
-    const step = this.#checked(mechanism, await running.respond(token));
+    const proposed = await running.respond(token);
+    const step = checkReauthentication(this.#session, mechanism, proposed);
     this.#isBusy = false;
     if (step.kind === 'challenge') return step;
     if (step.kind === 'refused') return this.#refuse(mechanism, step);
@@ -94,25 +98,17 @@ export class Login {
     return this.#accept(mechanism, step);
   }
 
-  #checked(mechanism: string, step: Step): Step {
-    if (step.kind !== 'authenticated' || this.#done === undefined) return step;
-    if (mechanism !== this.#done.mechanism) return refused('it changed the mechanism');
-    const isSame = userPrincipal(step.user) === this.#done.principal;
-    return isSame ? step : refused('it logged in again as another user');
-  }
-
-  #accept(mechanism: string, { user, token, validMs }: Extract<Step, { kind: 'authenticated' }>): LoginAnswer {
+  #accept(mechanism: string, { user, token, validMs }: Extract<Step, { kind: 'authenticated' }>): AuthenticationResult {
     const { clock, onAuthenticated } = this.#options;
-    const limits = [validMs, this.rules.validMsMax || undefined].filter((limit) => limit !== undefined);
-    const limitMs = limits.length === 0 ? 0 : Math.max(1, Math.min(...limits));
-    const untilMs = limitMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + limitMs;
+    const lifetimeMs = sessionLifetimeMs(validMs, this.rules.validMsMax);
+    const expiresMs = lifetimeMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + lifetimeMs;
     const principal = userPrincipal(user);
-    this.#done = { mechanism, principal, untilMs };
-    onAuthenticated(principal, limitMs);
-    return { kind: 'authenticated', token, validMs: limitMs };
+    this.#session = { mechanism, principal, expiresMs };
+    onAuthenticated(principal, lifetimeMs);
+    return { kind: 'authenticated', token, validMs: lifetimeMs };
   }
 
-  async #refuse(mechanism: string, { reason, challenge }: Refusal): Promise<LoginAnswer> {
+  async #refuse(mechanism: string, { reason, challenge }: Refusal): Promise<AuthenticationResult> {
     this.#isRefused = true;
     const { timers, onRefused } = this.#options;
     await sleep(timers, this.rules.refusalDelayMs);

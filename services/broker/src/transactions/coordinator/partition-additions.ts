@@ -3,7 +3,7 @@ import type { AddPartitions } from '../core/add-partitions.ts';
 import type { Refused } from '../core/decision.ts';
 import type { TransactionTopic } from '../core/transaction.ts';
 
-interface Joined {
+interface Addition {
   readonly topics: TransactionTopic[];
   readonly answer: Promise<true | Refused>;
 }
@@ -15,9 +15,9 @@ type Add = (topics: () => readonly TransactionTopic[], decided: () => void) => P
  * Joins the partitions that the leaders register for a producer into one record. Each record has all partitions of the
  * transaction, and the next one can only be written when it is replicated.
  */
-export class JoinedAdditions {
+export class PartitionAdditions {
   readonly #turnEnd: TurnEnd;
-  readonly #waiting = new Map<string, Joined>();
+  readonly #waiting = new Map<string, Addition>();
 
   constructor(turnEnd: TurnEnd) {
     this.#turnEnd = turnEnd;
@@ -32,13 +32,13 @@ export class JoinedAdditions {
     }
     const all = [...topics];
     const decided = (): void => {
-      if (this.#waiting.get(key) === joined) this.#waiting.delete(key);
+      if (this.#waiting.get(key) === addition) this.#waiting.delete(key);
     };
     const answer = this.#endOfTurn()
       .then(() => add(() => all, decided))
       .finally(decided);
-    const joined = { topics: all, answer };
-    this.#waiting.set(key, joined);
+    const addition = { topics: all, answer };
+    this.#waiting.set(key, addition);
     return answer;
   }
 

@@ -15,7 +15,7 @@ export const absenceMsMax = 7 * 24 * 3_600_000;
  * The brokers that have registered before, are not registered now and are expected to return, those that left last
  * first. A broker without a record of its absence counts as one that has just left.
  */
-export function brokersAway({ brokers, directories, absences }: MetadataImage, nowMs: number): readonly number[] {
+export function absentBrokers({ brokers, directories, absences }: MetadataImage, nowMs: number): readonly number[] {
   const away = [...directories.keys()].flatMap((brokerId) => {
     if (brokers.has(brokerId)) return [];
     const { sinceMs, unregistered } = absences.get(brokerId) ?? { sinceMs: nowMs, unregistered: false };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { logConfigDefinition } from '../../log/log-config.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { ClusterModel, topicIdOf } from '../../metadata/testing/cluster-model.ts';
-import { absenceMsMax, brokersAway, planAbsences, planUnregistration } from './away-brokers.ts';
+import { absenceMsMax, absentBrokers, planAbsences, planUnregistration } from './absent-brokers.ts';
 import { viewOf } from './testing/planned-cluster.ts';
 import { planCreateTopic } from './topic-changes.ts';
 import type { TopicSpec } from './topic-spec.ts';
@@ -37,7 +37,7 @@ function create(
     assignments: [],
     configs: new Map(),
   };
-  const view = { ...viewOf(image, { stopping }), away: brokersAway(image, nowMs) };
+  const view = { ...viewOf(image, { stopping }), away: absentBrokers(image, nowMs) };
   const plan = planCreateTopic(view, { ...spec, ...extra }, rules);
   return plan.ok ? plan.replicas : plan;
 }
@@ -50,19 +50,19 @@ describe('absent brokers', () => {
     cluster.kill(2);
     await note(cluster, 2_000);
     cluster.kill(4);
-    expect(brokersAway(cluster.image, 3_000)).toEqual([4, 2, 3]);
-    expect(brokersAway(cluster.image, 1_001 + absenceMsMax)).toEqual([4, 2]);
+    expect(absentBrokers(cluster.image, 3_000)).toEqual([4, 2, 3]);
+    expect(absentBrokers(cluster.image, 1_001 + absenceMsMax)).toEqual([4, 2]);
   });
 
   it('are no longer recorded when they are back, even after they were unregistered', async () => {
     const cluster = await ClusterModel.create([1, 2]);
     cluster.kill(2);
     await unregister(cluster, 2);
-    expect(brokersAway(cluster.image, 1)).toEqual([]);
+    expect(absentBrokers(cluster.image, 1)).toEqual([]);
     await cluster.start(2);
     await note(cluster, 2);
     cluster.kill(2);
-    expect(brokersAway(cluster.image, 3)).toEqual([2]);
+    expect(absentBrokers(cluster.image, 3)).toEqual([2]);
   });
 
   it('can be unregistered only if they have registered before and are not running', async () => {

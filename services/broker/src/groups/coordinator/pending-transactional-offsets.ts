@@ -9,7 +9,7 @@ interface Undecided {
 }
 
 /** Committed offsets that have no effect yet, because their transaction is still open (KIP-98, KIP-447). */
-export class UndecidedOffsets {
+export class PendingTransactionalOffsets {
   readonly #byProducer = new Map<number, Map<string, Undecided>>();
 
   add(producerId: number, record: OffsetRecord, offset: number): void {

@@ -1,12 +1,12 @@
-import { type Chapter, type Story, Tally } from './story.ts';
+import { type EntrySource, Tally, type TimelineEntry } from './timeline-entry.ts';
 
-/** Events of one kind with at most this pause between them are one story. */
+/** Events of one kind with at most this pause between them are one entry. */
 const pauseMsMax = 10_000;
 
 export type EventKind = 'topics-created' | 'topics-deleted' | 'leaders-moved' | 'isr-grown';
 
 /** Events of one kind that came together, such as the topics that a script created. */
-export class GatheredEvents implements Chapter {
+export class GroupedEvents implements EntrySource {
   readonly kind: EventKind;
   readonly startedMs: number;
   readonly #things = new Tally();
@@ -27,7 +27,7 @@ export class GatheredEvents implements Chapter {
     this.#lastMs = nowMs;
   }
 
-  story(id: number): Story {
+  entry(id: number): TimelineEntry {
     const { startedMs } = this;
     return { id, startedMs, endedMs: this.#lastMs, severity: 'info', title: this.#title(), steps: [] };
   }
@@ -48,7 +48,7 @@ export class GatheredEvents implements Chapter {
 }
 
 /** One event that needs no more words. */
-export class SingleEvent implements Chapter {
+export class SingleEvent implements EntrySource {
   readonly startedMs: number;
   readonly #title: string;
 
@@ -57,7 +57,7 @@ export class SingleEvent implements Chapter {
     this.startedMs = nowMs;
   }
 
-  story(id: number): Story {
+  entry(id: number): TimelineEntry {
     const { startedMs } = this;
     return { id, startedMs, endedMs: startedMs, severity: 'info', title: this.#title, steps: [] };
   }

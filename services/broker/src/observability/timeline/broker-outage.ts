@@ -1,4 +1,4 @@
-import { type Chapter, counted, durationText, type Story, Tally } from './story.ts';
+import { counted, durationText, type EntrySource, Tally, type TimelineEntry } from './timeline-entry.ts';
 
 type StepKind =
   | 'stopping'
@@ -11,13 +11,13 @@ type StepKind =
   | 'joined-isr'
   | 'leaders-back';
 
-/** An episode that goes on this soon after its end is one and the same, so that a broker that flaps has one story. */
+/** An outage that goes on this soon after its end is one and the same, so that a broker that flaps has one entry. */
 const pauseMsMax = 60_000;
 
 /**
  * What happens to one broker from the moment at which it leaves the cluster or an ISR until it is back in all of them.
  */
-export class BrokerEpisode implements Chapter {
+export class BrokerOutage implements EntrySource {
   readonly brokerId: number;
   readonly startedMs: number;
   /** In the order in which they began. */
@@ -40,7 +40,7 @@ export class BrokerEpisode implements Chapter {
     return this.#endedMs === undefined;
   }
 
-  /** Whether what happens now belongs to this episode. */
+  /** Whether what happens now belongs to this outage. */
   continuesAt(nowMs: number): boolean {
     return this.#endedMs === undefined || nowMs - this.#endedMs < pauseMsMax;
   }
@@ -100,7 +100,7 @@ export class BrokerEpisode implements Chapter {
     this.#endIfOver(nowMs);
   }
 
-  story(id: number, nowMs: number): Story {
+  entry(id: number, nowMs: number): TimelineEntry {
     return {
       id,
       startedMs: this.startedMs,

@@ -1,7 +1,7 @@
 import type { Timer, Timers, TurnEnd } from '@naru/runtime';
 
 /** Longest wait for the group before: it may hang on a partition that the next one does not need. */
-const gatherMsMax = 10;
+const lingerMsMax = 10;
 
 interface Scheduling {
   readonly timers: Timers;
@@ -9,16 +9,16 @@ interface Scheduling {
 }
 
 /**
- * Gathers items into groups, because a replicated write costs about the same for one record as for fifty. Items leave
- * at the end of their turn, unless a group is under way: then they leave together when it is done. So a single producer
+ * Gathers items into groups, because a replicated write costs about the same for one record as for fifty. Items flush
+ * at the end of their turn, unless a group is under way: then they flush together when it is done. So a single producer
  * does not wait, and groups grow with the load.
  */
-export class Gathering<Item> {
+export class Batcher<Item> {
   readonly #scheduling: Scheduling;
   readonly #send: (items: readonly Item[], done: () => void) => void;
   #items: Item[] = [];
   /** The last group, until it is done. */
-  #underWay: readonly Item[] | undefined;
+  #inFlight: readonly Item[] | undefined;
   #timer: Timer | undefined;
 
   constructor(scheduling: Scheduling, send: (items: readonly Item[], done: () => void) => void) {
@@ -28,20 +28,20 @@ export class Gathering<Item> {
 
   add(item: Item): void {
     if (this.#items.push(item) > 1) return;
-    if (this.#underWay === undefined) this.#scheduling.turnEnd.schedule(this.#leave);
-    else this.#timer = this.#scheduling.timers.after(gatherMsMax, this.#leave);
+    if (this.#inFlight === undefined) this.#scheduling.turnEnd.schedule(this.#flush);
+    else this.#timer = this.#scheduling.timers.after(lingerMsMax, this.#flush);
   }
 
-  readonly #leave = (): void => {
+  readonly #flush = (): void => {
     const items = this.#items;
     if (items.length === 0) return;
     this.#timer?.cancel();
     this.#items = [];
-    this.#underWay = items;
+    this.#inFlight = items;
     this.#send(items, () => {
-      if (this.#underWay !== items) return;
-      this.#underWay = undefined;
-      if (this.#items.length > 0) this.#scheduling.turnEnd.schedule(this.#leave);
+      if (this.#inFlight !== items) return;
+      this.#inFlight = undefined;
+      if (this.#items.length > 0) this.#scheduling.turnEnd.schedule(this.#flush);
     });
   };
 }

@@ -1,0 +1,97 @@
+import { type AclEntry, type Operation, operations } from '../metadata/acl.ts';
+import { canonicalHost } from './acl-host.ts';
+
+/**
+ * What the ACLs of a resource say to one client, as bits: an allowed and a denied bit for each operation, and one that
+ * says that there are ACLs at all. The permissions of several patterns are combined with `|`.
+ */
+export type Permissions = number;
+
+const deniedShift = operations.length;
+const allBits = (1 << operations.length) - 1;
+
+export const noPermissions: Permissions = 0;
+/** There are ACLs, perhaps for other clients. */
+const hasAcls: Permissions = 1 << (2 * operations.length);
+const everythingDenied: Permissions = hasAcls | (allBits << deniedShift);
+
+const bitOf = Object.fromEntries(operations.map((operation, index) => [operation, 1 << index])) as Readonly<
+  Record<Operation, number>
+>;
+
+/** Operations that an Allow includes. A Deny concerns only its own operation. */
+const included: Readonly<Record<string, readonly Operation[]>> = {
+  all: operations,
+  read: ['read', 'describe'],
+  write: ['write', 'describe'],
+  delete: ['delete', 'describe'],
+  alter: ['alter', 'describe'],
+  'alter-configs': ['alter-configs', 'describe-configs'],
+};
+
+export function isDenied(permissions: Permissions, operation: Operation): boolean {
+  return (permissions & (bitOf[operation] << deniedShift)) !== 0;
+}
+
+/** Whether the operation is allowed; `otherwise` is the answer when the resource has no ACLs. */
+export function isAllowed(permissions: Permissions, operation: Operation, otherwise: boolean): boolean {
+  if (permissions === noPermissions) return otherwise;
+  return !isDenied(permissions, operation) && (permissions & bitOf[operation]) !== 0;
+}
+
+function permissionsOf({ operation, permission }: AclEntry): Permissions {
+  const own = bitOf[operation as Operation] ?? 0;
+  if (permission === 'deny') return (operation === 'all' ? allBits : own) << deniedShift;
+  return (included[operation] ?? []).reduce((bits, each) => bits | bitOf[each], own);
+}
+
+const everybody = 'User:*';
+const allHosts = '*';
+
+/** The permissions of one principal. Most ACLs are for all hosts, and these need no look-up. */
+interface HostPermissions {
+  allHosts: Permissions;
+  at: Map<string, Permissions> | undefined;
+}
+
+/** The ACLs of one pattern, prepared for look-ups. */
+export class PatternPermissions {
+  readonly #isReadable: boolean;
+  readonly #byPrincipal = new Map<string, HostPermissions>();
+  readonly #forAllPrincipals: HostPermissions | undefined;
+
+  /** Without entries, because they could not be read, everything is denied. */
+  constructor(entries: readonly AclEntry[] | undefined) {
+    this.#isReadable = entries !== undefined;
+    for (const entry of entries ?? []) this.#add(entry);
+    this.#forAllPrincipals = this.#byPrincipal.get(everybody);
+  }
+
+  get principals(): Iterable<string> {
+    return this.#byPrincipal.keys();
+  }
+
+  of(principal: string, host: string): Permissions {
+    if (!this.#isReadable) return everythingDenied;
+    return (
+      hasAcls | permissionsAt(this.#byPrincipal.get(principal), host) | permissionsAt(this.#forAllPrincipals, host)
+    );
+  }
+
+  #add(entry: AclEntry): void {
+    const permissions = this.#byPrincipal.get(entry.principal) ?? { allHosts: noPermissions, at: undefined };
+    this.#byPrincipal.set(entry.principal, permissions);
+    if (entry.host === allHosts) {
+      permissions.allHosts |= permissionsOf(entry);
+      return;
+    }
+    const host = canonicalHost(entry.host) ?? entry.host;
+    permissions.at ??= new Map();
+    permissions.at.set(host, (permissions.at.get(host) ?? noPermissions) | permissionsOf(entry));
+  }
+}
+
+function permissionsAt(permissions: HostPermissions | undefined, host: string): Permissions {
+  if (permissions === undefined) return noPermissions;
+  return permissions.allHosts | (permissions.at?.get(host) ?? noPermissions);
+}

@@ -1,0 +1,24 @@
+import { type Principal, userPrincipal } from '../principal.ts';
+import { refused, type Step } from './exchange.ts';
+
+/** The result of a successful authentication. The client must re-authenticate before the session expires (KIP-368). */
+export interface SaslSession {
+  readonly mechanism: string;
+  readonly principal: Principal;
+  /** By the monotonic clock. */
+  readonly expiresMs: number;
+}
+
+/** The shorter of the credential's remaining lifetime and `connections.max.reauth.ms`. Zero means unlimited. */
+export function sessionLifetimeMs(credentialMs: number | undefined, reauthMsMax: number): number {
+  const limits = [credentialMs, reauthMsMax || undefined].filter((limit) => limit !== undefined);
+  return limits.length === 0 ? 0 : Math.max(1, Math.min(...limits));
+}
+
+/** Rejects a re-authentication that changes the mechanism or the user. Returns every other step unchanged. */
+export function checkReauthentication(session: SaslSession | undefined, mechanism: string, step: Step): Step {
+  if (step.kind !== 'authenticated' || session === undefined) return step;
+  if (mechanism !== session.mechanism) return refused('it changed the mechanism');
+  const isSame = userPrincipal(step.user) === session.principal;
+  return isSame ? step : refused('it logged in again as another user');
+}
