@@ -21,8 +21,8 @@ import type { KafkaDependencies } from '../../../services/broker/src/requests/ka
 import { saslApis } from '../../../services/broker/src/requests/kafka/sasl.ts';
 import { ClientSession } from '../../../services/broker/src/security/caller.ts';
 import { anonymous } from '../../../services/broker/src/security/principal.ts';
+import { Authenticator } from '../../../services/broker/src/security/sasl/authenticator.ts';
 import type { Mechanism } from '../../../services/broker/src/security/sasl/exchange.ts';
-import { Login } from '../../../services/broker/src/security/sasl/login.ts';
 import { checkListedPasswords } from '../../../services/broker/src/security/sasl/passwords.ts';
 import { PlainExchange } from '../../../services/broker/src/security/sasl/plain-exchange.ts';
 import { ScramExchange } from '../../../services/broker/src/security/sasl/scram-exchange.ts';
@@ -76,7 +76,7 @@ export const target: FuzzTarget = {
   check: async (input) => {
     const outcome = { answered: 0, isLoggedIn: false, closed: undefined as string | undefined };
     const session = new ClientSession('10.0.0.1', 'SASL_PLAINTEXT', anonymous);
-    const login = new Login({
+    const login = new Authenticator({
       rules,
       clock: { monotonicMs: () => 0, wallMs: () => 0 },
       timers,

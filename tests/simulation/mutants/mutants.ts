@@ -347,9 +347,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'ignore-a-deny',
-    file: 'services/broker/src/security/acl-rights.ts',
+    file: 'services/broker/src/security/acl-permissions.ts',
     line: "if (permission === 'deny') return (operation === 'all' ? allBits : own) << deniedShift;",
-    wrong: "if (permission === 'deny') return noRights;",
+    wrong: "if (permission === 'deny') return noPermissions;",
     guard: 'S1, S2',
     needsAccess: true,
     known: { seed: 15, taken: 1 },

@@ -1,7 +1,7 @@
 import { type Admit, brokerMethods, RpcError } from '@naru/rpc';
 import type { Clock, Connection, Timers } from '@naru/runtime';
 import type { ClientSession } from '../security/caller.ts';
-import { Login, type LoginRules } from '../security/sasl/login.ts';
+import { type AuthenticationRules, Authenticator } from '../security/sasl/authenticator.ts';
 import { checkGrpcSession } from './reauthentication.ts';
 
 /** Time within which a client must authenticate after its connection is accepted. */
@@ -10,7 +10,7 @@ const authenticationMsMax = 10_000;
 const failureLingerMs = 1_000;
 
 export interface AuthenticationOptions {
-  readonly rules: LoginRules;
+  readonly rules: AuthenticationRules;
   readonly clock: Clock;
   readonly timers: Timers;
   /** When the connection was accepted. */
@@ -40,7 +40,7 @@ export function requireAuthentication(
     });
   const leftMs = Math.max(0, acceptedMs + authenticationMsMax - clock.monotonicMs());
   let timer = closeAfter(leftMs, `did not authenticate within ${authenticationMsMax} ms`);
-  session.login = new Login({
+  session.login = new Authenticator({
     rules,
     clock,
     timers,

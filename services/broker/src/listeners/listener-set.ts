@@ -3,7 +3,7 @@ import type { RpcHost } from '@naru/rpc';
 import type { Address, Clock, DescriptorBudget, Network, Timers } from '@naru/runtime';
 import type { BrokerGate } from '../security/broker-gate.ts';
 import type { ConnectionRates } from '../security/quotas/connection-rates.ts';
-import type { LoginRules } from '../security/sasl/login.ts';
+import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import type { KafkaListener } from './kafka/kafka-listener.ts';
 import type { ConnectionLimits } from './limits/connection-quota.ts';
 import { ConnectionQuota } from './limits/connection-quota.ts';
@@ -24,7 +24,7 @@ export interface ListenerSetOptions {
   readonly interBroker: string;
   readonly brokers: Pick<BrokerGate, 'isUsed'>;
   /** The SASL configuration of each listener that requires authentication, by listener name. */
-  readonly logins: ReadonlyMap<string, LoginRules>;
+  readonly logins: ReadonlyMap<string, AuthenticationRules>;
   readonly audit?: SharedListenerOptions['audit'];
 }
 

@@ -18,7 +18,7 @@ import type { AuditLog } from '../security/audit-log.ts';
 import { ClientSession } from '../security/caller.ts';
 import { anonymous, type Principal } from '../security/principal.ts';
 import { type Arrival, atOnce, type ConnectionRates } from '../security/quotas/connection-rates.ts';
-import type { LoginRules } from '../security/sasl/login.ts';
+import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import { admitAuthenticated, requireAuthentication } from './authentication.ts';
 import { DisconnectLog } from './disconnect-log.ts';
 import type { KafkaListener } from './kafka/kafka-listener.ts';
@@ -83,7 +83,7 @@ export interface SharedListenerOptions {
   /** Whether other brokers may connect to this listener, possibly in addition to clients. */
   readonly servesBrokers?: boolean;
   /** Undefined if the listener does not use SASL. */
-  readonly login: LoginRules | undefined;
+  readonly login: AuthenticationRules | undefined;
   readonly audit?: Pick<AuditLog, 'connectionRefused'> | undefined;
 }
 

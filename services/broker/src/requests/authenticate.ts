@@ -1,7 +1,7 @@
 import { errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import type { Caller } from '../security/caller.ts';
-import { refusedLogin } from '../security/sasl/login.ts';
+import { authenticationFailedMessage } from '../security/sasl/authenticator.ts';
 import type { Rule } from './authorization/acl-rule.ts';
 import { nothing } from './authorization/required-acls.ts';
 
@@ -30,7 +30,7 @@ export async function authenticate(
   if (!login.isUnderWay)
     return failed('ILLEGAL_SASL_STATE', 'the first authentication request must name the mechanism');
   const step = await login.respond(token);
-  if (step.kind === 'refused') return failed('SASL_AUTHENTICATION_FAILED', refusedLogin);
+  if (step.kind === 'refused') return failed('SASL_AUTHENTICATION_FAILED', authenticationFailedMessage);
   const authenticated = step.kind === 'authenticated';
   const sessionLifetimeMs = step.kind === 'authenticated' ? step.validMs : 0;
   return { ...failed('NONE', ''), token: step.token, authenticated, sessionLifetimeMs };

@@ -13,12 +13,12 @@ import type { KafkaResult } from '../../requests/kafka/kafka-api.ts';
 import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import { isAllowedBeforeAuthentication, saslHandshakeKey } from '../../requests/kafka/sasl.ts';
 import type { ClientSession } from '../../security/caller.ts';
-import type { Login } from '../../security/sasl/login.ts';
+import type { Authenticator } from '../../security/sasl/authenticator.ts';
 
 export interface KafkaAuthenticationOptions {
   readonly registry: KafkaRegistry;
   readonly session: ClientSession;
-  readonly login: Login;
+  readonly login: Authenticator;
   /** Called with the bytes that follow the authentication exchange. */
   readonly onDone: (rest: readonly Uint8Array[]) => void;
   /** Called when the connection closes before authentication completes. `reason` is undefined if the peer closed it. */

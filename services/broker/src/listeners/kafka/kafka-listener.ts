@@ -5,7 +5,7 @@ import type { KafkaRegistry } from '../../requests/kafka/registry.ts';
 import { RequestScheduler } from '../../requests/limits/request-scheduler.ts';
 import type { AuditLog } from '../../security/audit-log.ts';
 import type { ClientSession } from '../../security/caller.ts';
-import type { Login } from '../../security/sasl/login.ts';
+import type { Authenticator } from '../../security/sasl/authenticator.ts';
 import { DisconnectLog } from '../disconnect-log.ts';
 import type { ClientLimits } from '../limits/client-limits.ts';
 import { closeIdleConnections, idleCheckIntervalMs } from '../limits/idle-connections.ts';
@@ -96,7 +96,7 @@ export class KafkaListener {
     else this.#authenticate(connection, head, accepted, login);
   }
 
-  #authenticate(connection: Connection, head: readonly Uint8Array[], accepted: Accepted, login: Login): void {
+  #authenticate(connection: Connection, head: readonly Uint8Array[], accepted: Accepted, login: Authenticator): void {
     const { session, onClose } = accepted;
     const pending = new KafkaAuthentication(connection, {
       registry: this.#options.registry,

@@ -1,5 +1,9 @@
 import { apis, errorCodes, type ResponseOf } from '@naru/kafka-protocol';
-import { type Login, type LoginAnswer, refusedLogin } from '../../security/sasl/login.ts';
+import {
+  type AuthenticationResult,
+  type Authenticator,
+  authenticationFailedMessage,
+} from '../../security/sasl/authenticator.ts';
 import { nothing } from '../authorization/required-acls.ts';
 import { type KafkaApi, type KafkaResult, kafkaApi, simpleApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
@@ -48,7 +52,7 @@ export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
  * On a listener without SASL, the response reports that no mechanism is enabled. Without that response, the client
  * would see only a closed connection and retry.
  */
-function handshake(login: Login | undefined, mechanism: string): KafkaResult<Handshake> {
+function handshake(login: Authenticator | undefined, mechanism: string): KafkaResult<Handshake> {
   const mechanisms = [...(login?.rules.mechanisms.keys() ?? [])];
   if (login?.begin(mechanism)) return { kind: 'response', response: { errorCode: errorCodes.NONE, mechanisms } };
   return {
@@ -60,7 +64,7 @@ function handshake(login: Login | undefined, mechanism: string): KafkaResult<Han
   };
 }
 
-async function authenticate(login: Login | undefined, token: Uint8Array): Promise<KafkaResult<Authenticated>> {
+async function authenticate(login: Authenticator | undefined, token: Uint8Array): Promise<KafkaResult<Authenticated>> {
   if (!login?.isUnderWay) {
     const errorMessage = login ? 'SaslHandshake must be sent first.' : 'This listener does not use SASL.';
     const response = { errorCode: errorCodes.ILLEGAL_SASL_STATE, errorMessage, authBytes: new Uint8Array() };
@@ -71,10 +75,10 @@ async function authenticate(login: Login | undefined, token: Uint8Array): Promis
   return { kind: 'response', response: responseOf(step), closing };
 }
 
-function responseOf(step: LoginAnswer): Authenticated {
+function responseOf(step: AuthenticationResult): Authenticated {
   if (step.kind === 'refused') {
     const errorCode = errorCodes.SASL_AUTHENTICATION_FAILED;
-    return { errorCode, errorMessage: refusedLogin, authBytes: new Uint8Array() };
+    return { errorCode, errorMessage: authenticationFailedMessage, authBytes: new Uint8Array() };
   }
   const sessionLifetimeMs = step.kind === 'authenticated' ? step.validMs : 0;
   return { errorCode: errorCodes.NONE, authBytes: step.token, sessionLifetimeMs };

@@ -1,6 +1,6 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { Sender } from '../../transactions/coordinator/newest-connections.ts';
+import type { Sender } from '../../transactions/coordinator/connection-fence.ts';
 import type { TransactionTopic } from '../../transactions/core/transaction.ts';
 import type { TransactionDependencies } from './transaction-dependencies.ts';
 

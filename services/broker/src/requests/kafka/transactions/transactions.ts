@@ -1,7 +1,7 @@
 import { apis, errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
 import { offsetsTopic } from '../../../groups/coordinator/offsets-topic.ts';
 import { partitionOf } from '../../../state-topics/key-partition.ts';
-import { OutdatedConnectionError, type Sender } from '../../../transactions/coordinator/newest-connections.ts';
+import { OutdatedConnectionError, type Sender } from '../../../transactions/coordinator/connection-fence.ts';
 import { Access } from '../../authorization/access.ts';
 import { type Needs, need } from '../../authorization/required-acls.ts';
 import { addPartitions, knownTopic } from '../../transactions/add-partitions.ts';
