@@ -1,6 +1,6 @@
 /**
- * Compares the CPU time of the two gRPC transports, with the client and the server in this process. It shows why records
- * use the built-in transport. Run: node bench/limits/grpc-js.ts
+ * Compares the CPU time of the two gRPC transports, with the client and the server in this process. It shows why
+ * records use the built-in transport. Run: node bench/limits/grpc-js.ts
  */
 import { brokerMethods, createRpcWith, stream, type Transport } from '@naru/rpc';
 import { createNodeRuntime } from '@naru/runtime/node';

@@ -1,6 +1,6 @@
 import { consoleUrl } from '@naru/cli';
 import { Client } from '@naru/client';
-import { findChromium, launchChromium } from '../../tests/console/chromium.ts';
+import { findChromium, launchChromium } from '../../tests/harness/chromium.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { type Figure, quantile } from '../report.ts';
 

@@ -35,8 +35,8 @@ const [security, restOfSecurity] = securityMatrix(
   [sdkClient, kcat, ...scriptClients, javaClient(newest), javaTools(newest)],
   [kcat, javaClient(newest)],
 );
-/** Three independent implementations of the protocol that install within seconds: librdkafka, KafkaJS and Java. */
-const shortClients = [kcat, kafkaJs, javaClient(newest)];
+/** Three independent implementations of the protocol that install within seconds: Java, librdkafka and KafkaJS. */
+const shortClients = [javaClient(newest), kcat, kafkaJs];
 /** The suites of `--short`: all checks of those clients, and every listener type and SASL mechanism once. */
 const short: readonly (Suite | OwnSuite)[] = [
   ...shortClients.map(asSuite),
@@ -77,6 +77,7 @@ Exit status 1: a check failed. 2: invalid arguments.`;
 interface Options {
   readonly suites: readonly (Suite | OwnSuite)[];
   readonly minutes: number;
+  readonly concurrency: number;
 }
 
 await runCommand(async () => {
@@ -92,7 +93,9 @@ await runCommand(async () => {
   else if (values.list) for (const { name } of suites) console.log(name);
   if (values.help || values.list) return 0;
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : positiveNumber('minutes', values.minutes);
-  return summarize(await examineAll({ suites, minutes })) ? 0 : 1;
+  // The short suites inject no faults, so they can share the machine.
+  const concurrency = values.short ? 2 : 1;
+  return summarize(await examineAll({ suites, minutes, concurrency })) ? 0 : 1;
 });
 
 function chosen(suites: Options['suites'], only: string | undefined): Options['suites'] {
@@ -103,18 +106,22 @@ function chosen(suites: Options['suites'], only: string | undefined): Options['s
   return suites.filter(({ name }) => prefixes.some((prefix) => name.startsWith(prefix)));
 }
 
-async function examineAll({ suites, minutes }: Options): Promise<readonly Report[]> {
+async function examineAll({ suites, minutes, concurrency }: Options): Promise<readonly Report[]> {
   const endMs = performance.now() + minutes * 60_000;
   const reports: Report[] = [];
   await using world = new SharedWorld();
-  for (const suite of suites) {
-    const isInTime = performance.now() <= endMs;
-    const report = isInTime
-      ? await examine(suite, world)
-      : { name: suite.name, skipped: `the limit of ${minutes} minutes was reached` };
-    print(report);
-    reports.push(report);
-  }
+  const waiting = suites.values();
+  const work = async (): Promise<void> => {
+    for (const suite of waiting) {
+      const isInTime = performance.now() <= endMs;
+      const report = isInTime
+        ? await examine(suite, world)
+        : { name: suite.name, skipped: `the limit of ${minutes} minutes was reached` };
+      print(report);
+      reports.push(report);
+    }
+  };
+  await Promise.all(Array.from({ length: concurrency }, work));
   return reports;
 }
 

@@ -1,7 +1,7 @@
 import { Client } from '@naru/client';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { findChromium, launchChromium } from './chromium.ts';
+import { findChromium, launchChromium } from '../harness/chromium.ts';
 import { ConsoleCluster } from './console-cluster.ts';
 
 const chromium = findChromium();

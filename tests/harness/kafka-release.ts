@@ -35,8 +35,16 @@ export class KafkaRelease {
     const { classes, token } = options;
     const jars = await this.classPath();
     const classPath = classes === undefined ? jars : `${classes}:${jars}`;
-    // For a short run the optimising compiler costs more than it saves.
-    const java = ['-Xmx256m', '-XX:TieredStopAtLevel=1', ...allowing(token), '-cp', classPath, mainClass];
+    // In a short run, the optimizing compiler and a concurrent garbage collector cost more than they save.
+    const java = [
+      '-Xmx256m',
+      '-XX:TieredStopAtLevel=1',
+      '-XX:+UseSerialGC',
+      ...allowing(token),
+      '-cp',
+      classPath,
+      mainClass,
+    ];
     const output = await run('java', [...java, ...argv], { timeoutMs: 90_000, ...options });
     // Remove SLF4J's messages about its choice of logger.
     return { ...output, stderr: output.stderr.replaceAll(/^SLF4J:.*\n/gm, '') };

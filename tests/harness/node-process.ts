@@ -21,7 +21,7 @@ export class NodeProcess {
   readonly name: string;
   /** The working directory, which contains the properties file and `output.txt`. */
   readonly directory: string;
-  #launch: NodeLaunch;
+  readonly #launch: NodeLaunch;
   #program: Program | undefined;
 
   constructor(parent: string, name: string, launch: NodeLaunch) {
@@ -40,10 +40,10 @@ export class NodeProcess {
     return this.#program?.exitReason ?? 'has not exited';
   }
 
-  /** Starts the node and resolves when it is ready. By default, the command and settings are those of the last start. */
-  async start(launch = this.#launch): Promise<void> {
+  /** Starts the node and resolves when it is ready. */
+  async start(): Promise<void> {
     if (this.isUp) throw new Error(`${this.name} is already running`);
-    this.#launch = launch;
+    const launch = this.#launch;
     const properties = writeProperties(join(this.directory, `${this.name}.properties`), launch.settings);
     const [command = '', ...argv] = launch.command;
     const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };

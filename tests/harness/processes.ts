@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitUntil } from './wait.ts';
 
-export const projectRoot = join(import.meta.dirname, '../..');
+const projectRoot = join(import.meta.dirname, '../..');
 
 // The compile cache halves the startup time of the Node.js processes that a test starts, as it does in `bin/naru`.
 process.env.NODE_COMPILE_CACHE ??= join(projectRoot, 'node_modules/.cache/naru');

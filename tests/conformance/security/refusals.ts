@@ -28,6 +28,6 @@ export async function checkRefusals(
   const results = await client.run(servers.PLAINTEXT, commands);
   for (const [i, [title, , , expected]] of cases.entries()) {
     const errors = results.slice(2 * i, 2 * i + 2).map((result) => ('error' in result ? result.error : ''));
-    list.verdict(`${name} is told about ${title}`, expected.test(errors.join('')), JSON.stringify(errors));
+    list.verdict(`${name} reports ${title}`, expected.test(errors.join('')), JSON.stringify(errors));
   }
 }

@@ -4,7 +4,7 @@ import { numberOf } from './records.ts';
 
 type Keyed = Pick<ConsumerRecord, 'key' | 'value'>;
 
-/** Returns the differences between a copy and its input. The copy must have each record once, in the order of its key. */
+/** Returns the differences from the input. A copy must contain each record once, in the order of its key. */
 export function differences(input: readonly Keyed[], output: readonly Keyed[]): readonly string[] {
   const idOf = (record: Keyed): string => String(numberOf(record));
   const expected = new Set(input.map(idOf));

@@ -17,7 +17,7 @@ export interface Delivery {
   readonly read: readonly Delivered[];
 }
 
-/** Returns the faults of a delivery. No write may fail, and each partition must deliver its values once and in order. */
+/** Returns the faults of a delivery. No write may fail, and each partition delivers its values once and in order. */
 export function faultsOf({ acknowledged, failures, read }: Delivery): string[] {
   const { lost, duplicated, reordered } = judgeDelivery(acknowledged, read, ({ partition, value }) => ({
     id: value,
