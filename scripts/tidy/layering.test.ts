@@ -12,6 +12,9 @@ test.each([
   ['services/broker/src/replication/a.ts', "import { open } from 'node:fs/promises';", 'node:fs/promises'],
   ['services/client/src/a.ts', "import { x } from '../../broker/src/broker.ts';", '../../broker/src/broker.ts'],
   ['services/client/src/a.ts', "import lodash from 'lodash';", 'lodash: it is not a dependency of @naru/client'],
+  ['tests/chaos/a.ts', "import { x } from '../../bench/report.ts';", '../../bench/report.ts'],
+  ['bench/a.ts', "import { x } from '../tests/chaos/cells.ts';", '../tests/chaos/cells.ts'],
+  ['tests/harness/a.ts', "import { x } from '../chaos/cells.ts';", '../chaos/cells.ts'],
 ])('%s may not have: %s', (path, text, imported) => {
   expect(found(path, text)).toContain(`${path}: may not import ${imported}`);
 });

@@ -5,9 +5,10 @@ import type { Source } from './repository.ts';
 
 const root = join(import.meta.dirname, '../..');
 
-/** Imports and ambient calls that the layer of a file does not allow. Only production code has layers. */
+/** Imports and ambient calls that the layer of a file does not allow. */
 export function layering(source: Source): string[] {
   const { path } = source;
+  if (/^(tests|bench)\//.test(path)) return testLayering(source);
   if (!/^(packages|services)\//.test(path) || /\.test\.ts$|\/(contracts|testing)\//.test(path)) return [];
   const layer = layerOf(path);
   if (layer === undefined) return [`${path}: no layer in scripts/tidy/layers.ts contains it: add its folder there`];
@@ -16,6 +17,18 @@ export function layering(source: Source): string[] {
     return reason === undefined ? [] : [`${path}: may not import ${imported}: ${reason}`];
   });
   return [...imports, ...ambientUses(source)];
+}
+
+/** Tests and benchmarks share code only through the harness, and the harness depends on neither. */
+function testLayering(source: Source): string[] {
+  const { path } = source;
+  const forbidden = /^(bench|tests\/harness)\//.test(path) ? ['tests/', 'bench/'] : ['bench/'];
+  const allowed = path.startsWith('bench/') ? ['tests/harness/', 'bench/'] : ['tests/harness/'];
+  return importsOf(source).flatMap((imported) => {
+    const isIn = (folder: string): boolean => join(dirname(path), imported).startsWith(folder);
+    if (!imported.startsWith('.') || !forbidden.some(isIn) || allowed.some(isIn)) return [];
+    return [`${path}: may not import ${imported}: move the shared code to tests/harness`];
+  });
 }
 
 function ambientUses({ path, lines }: Source): string[] {
