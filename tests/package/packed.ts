@@ -1,20 +1,12 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { repositoryFiles } from '../../scripts/repository-files.ts';
+import { type Output, run as runProgram } from '../harness/processes.ts';
 
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-const exec = promisify(execFile);
-
-export interface Finished {
-  readonly status: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 interface Place {
   readonly cwd: string;
@@ -24,15 +16,10 @@ interface Place {
 }
 
 /** Runs a program until it exits. Does not throw if its exit status is not 0. */
-export async function run(program: string, argv: readonly string[], place: string | Place): Promise<Finished> {
+export function run(program: string, argv: readonly string[], place: string | Place): Promise<Output> {
   const { cwd, path, timeoutMs = 120_000 } = typeof place === 'string' ? { cwd: place } : place;
-  const env = path === undefined ? process.env : { ...process.env, PATH: `${path}${delimiter}${process.env.PATH}` };
-  try {
-    return { status: 0, ...(await exec(program, argv, { cwd, env, timeout: timeoutMs, maxBuffer: 16 * 1024 * 1024 })) };
-  } catch (error) {
-    const { code, stdout = '', stderr = '', message } = error as Error & Partial<Finished> & { code?: unknown };
-    return { status: typeof code === 'number' ? code : -1, stdout, stderr: stderr === '' ? message : stderr };
-  }
+  const env = path === undefined ? undefined : { PATH: `${path}${delimiter}${process.env.PATH}` };
+  return runProgram(program, argv, { cwd, env, timeoutMs });
 }
 
 export async function runOrThrow(program: string, argv: readonly string[], place: string | Place): Promise<string> {
