@@ -90,7 +90,7 @@ export const stagedMutants: readonly Mutant[] = [
   // Decisions.
   {
     name: 'serve-an-older-connection',
-    file: `${transactions}coordinator/newest-connections.ts`,
+    file: `${transactions}coordinator/connection-fence.ts`,
     line: 'if (isKnown && sender.connectedMs < newest.connectedMs) throw new OutdatedConnectionError(transactionalId);',
     wrong: '',
     guard: 'row 44: T2, T20',
@@ -98,7 +98,7 @@ export const stagedMutants: readonly Mutant[] = [
   },
   {
     name: 'serve-a-connection-from-before-the-return',
-    file: `${transactions}coordinator/newest-connections.ts`,
+    file: `${transactions}coordinator/connection-fence.ts`,
     line: 'if (sender.connectedMs < this.#returnedMs) throw new OutdatedConnectionError(transactionalId);',
     wrong: '',
     guard: 'row 44: T2, T20',
