@@ -61,7 +61,12 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
     ...common,
     { name: 'seeds', command: 'npm run sim -- --seeds 20 --from code', minutesMax: 5 },
     { name: 'damage', command: 'npm run sim:damage -- --sample 150 --seed code', minutesMax: 5 },
-    { name: 'conformance', command: 'npm run test:conformance -- --short', minutesMax: 12, programs: ['kcat'] },
+    {
+      name: 'conformance',
+      command: 'npm run test:conformance -- --short',
+      minutesMax: 12,
+      programs: ['kcat', ...java],
+    },
     { name: 'deploy', command: 'npm run test:deploy -- --short', minutesMax: 10, programs: deployChecks },
     { name: 'chaos', command: `${chaos} --short`, minutesMax: 6, programs: faults },
   ],
@@ -95,7 +100,7 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       minutesMax: 180,
       programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter'],
     },
-    { name: 'chaos', command: `${chaos} --profile nightly --once`, minutesMax: 330, programs: [...faults, ...java] },
+    { name: 'chaos', command: chaos, minutesMax: 330, programs: [...faults, ...java] },
   ],
 };
 

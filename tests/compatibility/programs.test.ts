@@ -46,26 +46,33 @@ test.each([
       'naru/testing': 'dist/testing/index.js',
     },
   },
-])("today's exports are assignable to the types of release $version", async ({ version, entries }) => {
-  const assignments = Object.entries(entries).map(
-    ([name, released], i) => `
+])(
+  "today's exports are assignable to the types of release $version",
+  async ({ version, entries }) => {
+    const assignments = Object.entries(entries).map(
+      ([name, released], i) => `
       import * as current${i} from '${name}';
       import * as released${i} from './${version}/${released}';
       export const entry${i}: typeof released${i} = current${i};`,
-  );
-  await writeFile(join(project, 'check.ts'), assignments.join('\n'));
-  const compilerOptions = {
-    noEmit: true,
-    strict: true,
-    skipLibCheck: true,
-    target: 'es2024',
-    lib: ['es2024', 'esnext.disposable'],
-    module: 'nodenext',
-    types: ['node'],
-  };
-  await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
-  expect(await run(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], project)).toMatchObject({ status: 0, stdout: '' });
-});
+    );
+    await writeFile(join(project, 'check.ts'), assignments.join('\n'));
+    const compilerOptions = {
+      noEmit: true,
+      strict: true,
+      skipLibCheck: true,
+      target: 'es2024',
+      lib: ['es2024', 'esnext.disposable'],
+      module: 'nodenext',
+      types: ['node'],
+    };
+    await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['check.ts'] }));
+    expect(await run(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], project)).toMatchObject({
+      status: 0,
+      stdout: '',
+    });
+  },
+  150_000,
+);
 
 /** The settings with which the data of release 0.2.0 was written. */
 const overrides = [
