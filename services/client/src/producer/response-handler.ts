@@ -146,7 +146,7 @@ export class ResponseHandler {
     batch.fail(error);
   }
 
-  /** Fails a batch that is in no request and will not be sent again. `later`: retried batches that are not queued yet. */
+  /** Fails a batch that is not in flight and will not be retried. `later` are retried batches not yet queued. */
   discard(queue: PartitionQueue, batch: ProducerBatch, error: KafkaError, later: readonly ProducerBatch[]): void {
     this.fail(batch, error);
     this.#abandon(queue, batch, later);
