@@ -46,15 +46,15 @@ import type { TransactionCoordinator } from './transactions/coordinator/transact
 /** A running broker. */
 export interface Broker {
   readonly id: number;
-  /** The bound address of each listener; a port 0 is replaced by the one that was chosen. */
+  /** The bound address of each listener. Port 0 is replaced by the port that the operating system chose. */
   readonly addresses: ReadonlyMap<string, Address>;
   /** The advertised listeners. */
   readonly endpoints: readonly Endpoint[];
-  /** Its connections reach the listener that brokers use among themselves. */
+  /** The runtime for connections to the inter-broker listener of other brokers. */
   readonly internalRuntime: Runtime;
-  /** Its connections reach the coordinators. */
+  /** The runtime for connections to the coordinators. */
   readonly coordinatorRuntime: Runtime;
-  /** The port for health, metrics and whatever else is added to its routes; undefined without `metrics.port`. */
+  /** The HTTP server for health checks, metrics and additional routes. Undefined without `metrics.port`. */
   readonly http: HttpServer | undefined;
   /** The current incarnation; undefined after the session has expired, until the broker has registered again. */
   readonly self: Member | undefined;
@@ -67,27 +67,27 @@ export interface Broker {
   readonly maintenance: MaintenanceMode;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
   readonly conditions: readonly Condition[];
-  /** Called once after a fatal error (a failed disk, a broker id in use by another broker): the process must end. */
+  /** Called once after a fatal error, such as a failed disk or a duplicate broker id. The process must then exit. */
   onFailure(callback: (error: Error) => void): void;
   /** `controlled`: first moves leadership to other brokers, within `controlled.shutdown.timeout.ms`. */
   close(options?: { readonly controlled?: boolean }): Promise<void>;
 }
 
-/** Where a broker reports its state. */
+/** The outputs through which a broker reports its state. */
 export interface BrokerEdges {
   readonly logger?: Logger;
   /** The level of the logger, if it can be changed at run time. */
   readonly logThreshold?: LogThreshold;
   readonly metrics?: Metrics;
-  /** How busy the process is. */
+  /** The utilization of the process. */
   readonly load?: ProcessLoad;
-  /** Called at once for what a person should know, even during the start. */
+  /** Called immediately with each notice for the operator, even during startup. */
   readonly onNotice?: (notice: Notice) => void;
 }
 
 /**
- * Starts a broker. Works the same way in the real world and in the simulation. Fails with a one-line error when the
- * data directory is in use or belongs to another broker, a port is in use, or the broker id is in use.
+ * Starts a broker, in production or in the simulation. Fails with a one-line error if the data directory is locked or
+ * belongs to another broker, or if a port or the broker id is in use.
  */
 export async function createBroker(
   runtime: Runtime,
@@ -124,7 +124,7 @@ export async function createBroker(
   }
 }
 
-/** Creates the parts in the order in which a record uses them. `RunningParts` has the order in which they stop. */
+/** Creates the parts in the order in which a record passes through them. `RunningParts` defines the shutdown order. */
 async function start(
   context: BrokerContext,
   disk: WatchedDisk,
@@ -133,7 +133,7 @@ async function start(
   const { config, logger, metrics, health, failure } = context;
   const tls = openListenerTls(context);
   const links = linkBrokers(context, tls);
-  // The metrics come first, because they show what a slow start waits for.
+  // The HTTP port opens first, because the metrics show why a startup is slow.
   const http = await openHttpPort(context, links, logThreshold);
   const sessions = coordinatorSessions(context);
   const clusterId = await clusterIdOf(context, sessions);
@@ -219,7 +219,7 @@ async function openHttpPort(
   return http;
 }
 
-/** Registers this broker. From here on it can be elected as leader of partitions, and as controller. */
+/** Registers this broker, which makes it eligible to become a partition leader and the controller. */
 async function joinCluster({ parts }: BrokerContext, cluster: Cluster, { controller }: Control): Promise<void> {
   await cluster.membership.start();
   controller.start();

@@ -16,15 +16,15 @@ export interface Election {
 
 export type ElectionResult =
   | { readonly kind: 'elected'; readonly election: Election }
-  /** There is a controller, or another broker raised the epoch at the same time. */
+  /** A controller already exists, or another broker raised the epoch concurrently. */
   | { readonly kind: 'lost' }
   /** The session or the registration of this incarnation has expired. */
   | { readonly kind: 'not-registered' };
 
 /**
- * Tries once to become controller. One multi creates the ephemeral `/controller` and raises `/controller_epoch` from
- * the version that was read, so there is never a controller with an old epoch. The same multi checks the registration
- * of the candidate, because other brokers find the controller's address there.
+ * Makes one attempt to become the controller. A single multi creates the ephemeral `/controller` and increments
+ * `/controller_epoch` from the version that was read, so a controller never has a stale epoch. The same multi checks
+ * the candidate's registration, because other brokers look up the controller's address there.
  */
 export async function elect(session: CoordinatorSession, self: Member, nowMs: number): Promise<ElectionResult> {
   try {
@@ -58,8 +58,9 @@ async function failureOf(session: CoordinatorSession, error: unknown): Promise<E
 }
 
 /**
- * The election that an earlier attempt won, when its answer was lost. No other broker can raise the epoch while this
- * broker's `/controller` exists. So an epoch that is read between two reads of the same `/controller` belongs to it.
+ * Recovers an election that an earlier attempt won but whose response was lost. No other broker can raise the epoch
+ * while this broker's `/controller` exists, so an epoch that is read between two reads of the same `/controller`
+ * belongs to that election.
  */
 async function earlierElection(session: CoordinatorSession): Promise<ElectionResult | undefined> {
   try {
@@ -82,7 +83,7 @@ async function earlierElection(session: CoordinatorSession): Promise<ElectionRes
   }
 }
 
-/** Deletes `/controller` if it is still this broker's, so that another broker is elected at once. */
+/** Deletes `/controller` if this broker still owns it, so that another broker is elected immediately. */
 export async function resign(session: CoordinatorSession, election: Election): Promise<void> {
   try {
     await session.write([

@@ -48,18 +48,18 @@ export interface TermOptions {
   readonly onElection?: ((write: PartitionWrite) => void) | undefined;
 }
 
-/** Limit of queued commands; more are refused. */
+/** The maximum number of queued commands. Further commands are rejected. */
 const commandsMax = 10_000;
-/** Commands that write nothing complete without waiting, so the event loop gets a turn after this many. */
+/** Commands that write nothing complete without waiting, so the loop yields to the event loop after this number. */
 const commandsPerTurn = 50;
-/** Attempts to write a change before it fails. An attempt is lost when the cluster changes at the same time. */
+/** The maximum number of attempts to write a change. An attempt fails if the cluster changes concurrently. */
 const attemptsMax = 10;
 
 export interface Done {
   readonly ok: true;
 }
 
-/** A planned change of the coordinators' tree. The multis are written one after the other. */
+/** A planned change to the coordinators' tree. The multis are written sequentially. */
 export interface TreeChange extends Done {
   readonly multis: readonly (readonly WriteOperation[])[];
 }
@@ -70,9 +70,9 @@ export interface TopicDone extends Done {
 }
 
 /**
- * The work of one controller epoch, one step at a time: leader elections first, then unfinished reassignments and
- * deletions, then commands of users. Every step is decided on an image that shows all earlier writes of this term.
- * Unfinished work is visible in the image, so the next controller continues where this one stops.
+ * Runs the work of one controller epoch sequentially: leader elections first, then unfinished reassignments and
+ * deletions, then user commands. Every step is decided on an image that includes all earlier writes of this term.
+ * Unfinished work is visible in the image, so the next controller can resume it.
  */
 export class ControllerTerm {
   readonly #options: TermOptions;
@@ -84,7 +84,7 @@ export class ControllerTerm {
   #preferredDue = false;
   #removalsDue = true;
   #absencesDue = true;
-  /** `__consumer_offsets` may have fewer replicas than configured, and a broker that could take one. */
+  /** Set if `__consumer_offsets` may have fewer replicas than configured while a broker could host another replica. */
   #growthDue = true;
   /** Topics with reassignments that may be complete. */
   readonly #movesDue = new Set<string>();
@@ -101,7 +101,7 @@ export class ControllerTerm {
     return this.#options.election;
   }
 
-  /** The metadata must show the election already. */
+  /** The metadata must already include the election. */
   start(): void {
     const { zxid } = this.#options.publisher.image;
     assert(zxid >= this.election.czxid, 'the metadata is older than the election of this controller');
@@ -109,8 +109,8 @@ export class ControllerTerm {
   }
 
   /**
-   * Starts no more writes, and rejects queued commands. Writes in flight are refused by the check of the controller
-   * epoch once there is another controller.
+   * Stops issuing writes and rejects queued commands. Once another controller exists, the controller epoch check
+   * rejects the writes that are still in flight.
    */
   end(reason: Error): void {
     if (this.#ended !== undefined) return;
@@ -134,15 +134,15 @@ export class ControllerTerm {
     this.#wake();
   }
 
-  /** Moves leadership back to the preferred replicas, once there is nothing more urgent to do. */
+  /** Moves leadership back to the preferred replicas when no more urgent work remains. */
   electPreferredLeaders(): void {
     this.#preferredDue = true;
     this.#wake();
   }
 
   /**
-   * Plans and writes one change of the cluster. `decide` runs when all earlier commands are done, on the metadata of
-   * that moment. With `validateOnly`, nothing is written.
+   * Plans and writes one change to the cluster. `decide` runs on the current metadata after all earlier commands have
+   * completed. With `validateOnly`, nothing is written.
    */
   change<Change extends TreeChange>(
     decide: (view: ClusterView, guard: ControllerGuard, isRepeat: boolean) => Change | Refusal,
@@ -161,8 +161,8 @@ export class ControllerTerm {
   }
 
   /**
-   * Resolves when the znodes of the topic are deleted. `requestId` identifies the request: when it has deleted a topic
-   * of this name before, the retry succeeds and deletes nothing, even if there is a new topic of that name.
+   * Resolves when the znodes of the topic are deleted. If the request with this `requestId` has already deleted a topic
+   * of this name, the retry succeeds and deletes nothing, even if the topic has been recreated.
    */
   deleteTopic(name: string, requestId?: string): Promise<TopicDone | Refusal> {
     return this.#enqueue(async () => {
@@ -187,7 +187,7 @@ export class ControllerTerm {
 
   addPartitions(name: string, spec: PartitionsSpec, validateOnly: boolean): Promise<TopicDone | Refusal> {
     const decide = (view: ClusterView, _: ControllerGuard, isRepeat: boolean): (TreeChange & TopicDone) | Refusal => {
-      // The number of partitions of `__consumer_offsets` decides which one a group is stored in.
+      // The partition count of `__consumer_offsets` determines which partition stores a group.
       const topic = internalTopicRefusal(name) ?? this.#liveTopic(name);
       if (!('id' in topic)) return topic;
       if (isRepeat && topic.partitions.length === spec.count) {
@@ -230,8 +230,8 @@ export class ControllerTerm {
    */
   controlledShutdown(member: Member): Promise<readonly PartitionKey[] | undefined> {
     return this.#enqueue(async () => {
-      // The mark is in its registration. There leaders see it and do not add the broker to the ISR again, and the next
-      // controller continues the shutdown.
+      // The mark is stored in the broker's registration, so that leaders do not add the broker to the ISR again and the
+      // next controller continues the shutdown.
       const isMarked = await this.#change(() => {
         const broker = this.#image.brokers.get(member.brokerId);
         if (broker?.epoch !== member.brokerEpoch) {
@@ -406,7 +406,10 @@ export class ControllerTerm {
     }
   }
 
-  /** Ends complete reassignments. Each write changes the topic's metadata, which triggers the next check. */
+  /**
+   * Completes reassignments that have caught up. Each write changes the topic's metadata, which triggers the next
+   * check.
+   */
   async #finishMoves(): Promise<void> {
     const names = [...this.#movesDue];
     this.#movesDue.clear();
@@ -450,7 +453,7 @@ export class ControllerTerm {
     });
   }
 
-  /** Decides and writes. When the cluster has changed in the meantime, it decides again on the new metadata. */
+  /** Decides and writes a change. If the cluster has changed in the meantime, decides again on the new metadata. */
   async #change<Change extends TreeChange>(decide: (isRepeat: boolean) => Change | Refusal): Promise<Change | Refusal> {
     let isRepeat = false;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -479,7 +482,7 @@ export class ControllerTerm {
     return undefined;
   }
 
-  /** Waits until the metadata shows the current state of the znode that refused a write. */
+  /** Waits until the metadata includes the current state of the znode on which a write failed. */
   async #catchUp(path: string): Promise<void> {
     try {
       const stat = await this.#options.session.exists(path);

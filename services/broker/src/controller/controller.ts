@@ -30,9 +30,9 @@ export interface ControllerOptions {
 }
 
 /**
- * Every broker has one. It tries to become controller whenever there is none. While this broker is the controller, a
- * `ControllerTerm` does the work. Subscribe it to the metadata after log and replication. This class may believe that
- * it is the controller when it no longer is: that is harmless, because every write checks the controller epoch.
+ * Runs on every broker and starts an election whenever the cluster has no controller. While this broker is the
+ * controller, a `ControllerTerm` does the work. Subscribe this class to the metadata after the log and replication. Its
+ * view of being the controller may be stale, which is harmless because every write checks the controller epoch.
  */
 export class Controller {
   readonly #options: ControllerOptions;
@@ -56,14 +56,14 @@ export class Controller {
     this.#maybeElect();
   }
 
-  /** Undefined while this broker is not the controller, as far as it knows. */
+  /** Undefined unless this broker is the controller according to its own metadata. */
   get term(): ControllerTerm | undefined {
     return this.#term;
   }
 
   /**
-   * Starts no more work, and resigns. Does not wait for the answer: `/controller` is deleted with the session at the
-   * latest, and the session is closed next.
+   * Stops starting new work and resigns. Does not wait for the response, because the session is closed next, which also
+   * deletes `/controller`.
    */
   stop(): void {
     this.#abort.abort(new Error('the broker stops'));
@@ -80,7 +80,7 @@ export class Controller {
     if (delta.controllerChanged) this.#maybeElect();
   }
 
-  /** There is no controller, or it is this broker and the answer to its election got lost. */
+  /** True if no controller exists, or if this broker won the election but the response was lost. */
   #isElectionDue(): boolean {
     const { publisher, membership } = this.#options;
     const { controllerId } = publisher.image;
@@ -112,7 +112,8 @@ export class Controller {
         await this.#becomeController(session, result.election);
         return;
       }
-      // By then the metadata normally shows the winner. If not, there is still no controller, and the loop retries.
+      // After the delay, the metadata normally names the winner. Otherwise no controller exists yet and the loop
+      // retries.
       await sleep(timers, electionRetryMs, this.#abort.signal);
     }
   }
@@ -151,7 +152,7 @@ export class Controller {
       'no longer the controller',
     );
     if (this.#abort.signal.aborted || session.state === 'expired' || session.state === 'closed') return;
-    // Without this, a term that failed would leave the cluster without a working controller until the session ends.
+    // Otherwise a failed term would leave the cluster without a working controller until the session expires.
     resign(session, term.election)
       .catch((error: unknown) => this.#options.logger.warn({ err: error }, 'could not resign'))
       .finally(() => this.#options.timers.after(electionRetryMs, () => this.#maybeElect()));

@@ -6,7 +6,7 @@ import { type AdminDependencies, forwardingError } from '../requests/admin/admin
 import { alterClientQuotas } from '../requests/admin/client-quotas.ts';
 import { type ControllerCall, ControllerForwarder, type ForwarderOptions } from './forwarder.ts';
 
-/** Broker 1 is the controller, with a release that answers every method like an unknown one. */
+/** Broker 1 is the controller, and runs a release that rejects every method as unknown. */
 function beforeUpgrade() {
   const sim = createSimulation({ seed: 1 });
   const { clock, timers, random } = sim.addNode('b2').runtime;

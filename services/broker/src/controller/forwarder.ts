@@ -11,41 +11,38 @@ const retryMaxMs = 200;
 
 export interface ForwarderOptions {
   readonly rpc: Rpc;
-  /** The name of the listener that brokers use between each other. */
+  /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
   readonly publisher: MetadataPublisher;
-  /** The controller of this broker. While it is elected, requests are answered without the network. */
+  /** The controller of this broker. While it is active, requests are handled locally. */
   readonly controller: Controller;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/**
- * One kind of request to the controller: its method on the wire, and the function that answers it when this broker is
- * the controller.
- */
+/** One type of controller request: its RPC method, and the handler that runs when this broker is the controller. */
 export interface ControllerCall<Request, Response> {
   readonly method: UnaryMethod<Request, Response>;
   readonly answer: (controller: Controller, request: Request) => Promise<Response>;
   readonly isNotController: (response: Response) => boolean;
-  /** Earlier releases do not know it. */
+  /** Set if earlier releases do not support the method. */
   readonly isNewer?: true;
 }
 
 export type Forwarded<Response> =
   /**
-   * `mayRepeat`: an earlier attempt may have been carried out. If this answer says that the change was already made,
-   * that attempt may have made it.
+   * `mayRepeat` is true if an earlier attempt may have been executed. If the response reports that the change already
+   * exists, that attempt may have made it.
    */
   | { readonly ok: true; readonly response: Response; readonly mayRepeat: boolean }
   | { readonly ok: false; readonly reason: 'timeout' }
-  /** The controller has an earlier release, as during an upgrade. It has changed nothing. */
+  /** The controller runs an earlier release, for example during an upgrade, and has changed nothing. */
   | { readonly ok: false; readonly reason: 'older-controller'; readonly controllerId: number };
 
 /**
- * Sends a request to the controller, and again after a change of controller, until it is answered or its time is over.
- * Keeps one connection, to the controller that it used last.
+ * Sends a request to the controller, and retries after a controller change until a response arrives or the request
+ * times out. Keeps one connection, to the most recently used controller.
  */
 export class ControllerForwarder {
   readonly #options: ForwarderOptions;
@@ -71,7 +68,7 @@ export class ControllerForwarder {
       if (attempt.kind === 'answer' && !call.isNotController(attempt.response)) {
         return { ok: true, response: attempt.response, mayRepeat };
       }
-      // A controller that was replaced during the request may have carried out a part of it.
+      // A controller that was replaced during the request may have executed part of it.
       mayRepeat ||= attempt.kind !== 'not-sent';
       await sleep(timers, Math.min(delayMs, Math.max(0, deadlineMs - clock.monotonicMs())));
     }
@@ -79,8 +76,8 @@ export class ControllerForwarder {
   }
 
   /**
-   * Answers a request that another broker has sent to this one as the controller. If it is not the controller, the
-   * answer says so.
+   * Handles a request that another broker has forwarded. If this broker is not the controller, the response reports
+   * that.
    */
   answer<Request, Response>(call: ControllerCall<Request, Response>, request: Request): Promise<Response> {
     return call.answer(this.#options.controller, request);
@@ -112,7 +109,7 @@ export class ControllerForwarder {
       logger.info({ err: error, controller: broker.id }, 'could not connect to the controller');
       return { kind: 'not-sent' };
     }
-    // A controller that hangs keeps its connection open. So the wait also ends when another controller is elected.
+    // A hung controller keeps its connection open, so the wait also ends when another controller is elected.
     const successor = new AbortController();
     const unsubscribe = publisher.subscribe((image) => {
       const isController = image.controllerId === broker.id && image.brokers.get(broker.id)?.epoch === broker.epoch;
@@ -133,7 +130,8 @@ export class ControllerForwarder {
   }
 
   /**
-   * For requests while this broker is the controller. It may wait for the coordinators longer than the client has time.
+   * Handles a request while this broker is the controller. The timeout is needed because the controller may wait for
+   * the coordinators beyond the client's deadline.
    */
   async #answerHere<Response>(answer: Promise<Response>, timeoutMs: number): Promise<Attempt<Response>> {
     const patience = new AbortController();

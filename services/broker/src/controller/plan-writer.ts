@@ -11,26 +11,26 @@ import {
 } from './core/planner.ts';
 
 /**
- * Partitions to read again after one refused group. The states of the others arrive by the watch, with the same change
- * or before it.
+ * The maximum number of partitions to reread after a rejected group. The watch delivers the states of the other
+ * partitions with the same change or earlier.
  */
 const rereadsMax = 8;
 
-/** Another controller was elected, or the session has expired: this broker must not write as controller any more. */
+/** Another controller was elected or the session has expired, so this broker must stop writing as the controller. */
 export class FencedControllerError extends Error {
   override readonly name = 'FencedControllerError';
   readonly code = 'fenced-controller';
 }
 
 export interface PlanResult {
-  /** Of the last write. An image with this zxid shows all of them. */
+  /** The zxid of the last write. An image with this zxid includes all writes. */
   readonly zxid: Zxid;
   /**
-   * Their state is no longer the one that the decision is based on (row 24). The image does not show the new state yet,
-   * or showed it only after the decision.
+   * Partitions whose state has changed since the decision (row 24). The image does not include the new state yet, or
+   * did not when the decision was made.
    */
   readonly conflicts: readonly PartitionKey[];
-  /** Not written, although they had no conflict. They must be decided again. */
+  /** Partitions that had no conflict but were not written. They must be decided again. */
   readonly unwritten: readonly PartitionKey[];
 }
 
@@ -59,10 +59,9 @@ export class PlanWriter {
   }
 
   /**
-   * Writes one multi, whose first operation is the check of the controller epoch. After a lost connection, the same
-   * multi is written again. The first attempt was either applied, and then the retry is refused, because a znode exists
-   * already or a version has changed; or it never will be. `isRepeat` tells the caller that its own first attempt may
-   * be the reason for a refusal.
+   * Writes one multi whose first operation checks the controller epoch, and retries it after a lost connection. If the
+   * first attempt was applied, the retry is rejected because a znode already exists or a version has changed. Otherwise
+   * the first attempt will never be applied. `isRepeat` indicates that the first attempt may have caused a rejection.
    */
   async writeMulti(operations: readonly WriteOperation[]): Promise<MultiResult> {
     for (let isRepeat = false; ; isRepeat = true) {
@@ -81,8 +80,8 @@ export class PlanWriter {
   }
 
   /**
-   * When a write of a group is refused, the partition that caused it is removed and the rest is written: a conflict of
-   * one partition must not delay the others.
+   * If a group is rejected, removes the partition that caused the rejection and writes the rest, so that one conflict
+   * does not delay the other partitions.
    */
   async #writeGroup(group: WriteGroup): Promise<PlanResult> {
     const conflicts: PartitionKey[] = [];
@@ -95,15 +94,15 @@ export class PlanWriter {
       conflicts.push(...keysOf(failed));
       zxid = Math.max(zxid, ...(await this.#reread([...failed].slice(0, rereadsMax))));
       const rest: readonly PartitionWrite[] = current.writes.filter((write) => !failed.has(write));
-      // A retry is mostly refused because of its own first attempt. Deciding again is faster than having each partition
-      // refused in turn.
+      // A retry is usually rejected because its first attempt succeeded. Deciding again is faster than having each
+      // partition rejected in turn.
       if (result.isRepeat) return { zxid, conflicts, unwritten: keysOf(rest) };
       current = groupWrites(rest, this.#guard, Math.max(1, rest.length))[0];
     }
     return { zxid, conflicts, unwritten: [] };
   }
 
-  /** The zxids of the states that caused the conflicts. An image with the highest of them shows all of them. */
+  /** The zxids of the conflicting states. An image with the highest zxid includes all of these states. */
   async #reread(writes: readonly PartitionWrite[]): Promise<readonly Zxid[]> {
     return Promise.all(
       writes.map(async ({ topic, partition, expectedVersion }) => {
@@ -134,8 +133,8 @@ export type MultiResult =
   | { readonly ok: false; readonly error: CoordinatorError; readonly isRepeat: boolean };
 
 /**
- * The writes that caused the refusal: the one that the failed operation belongs to, or all that elect a leader whose
- * registration has ended.
+ * The writes that caused the rejection: the write that owns the failed operation, or all writes that elect a leader
+ * whose registration has expired.
  */
 function failedWrites(group: WriteGroup, error: CoordinatorError): readonly PartitionWrite[] {
   const owner = group.owners[error.failedIndex];

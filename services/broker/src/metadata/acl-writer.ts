@@ -7,24 +7,24 @@ import { type MetadataPublisher, MetadataTimeoutError } from './metadata-publish
 import type { SharedMap } from './shared-map.ts';
 import { paths } from './znode-paths.ts';
 
-/** Patterns in one write: together they stay below the limits of the coordinators. */
+/** The maximum number of patterns in one write, which keeps the write within the limits of the coordinators. */
 const patternsPerWriteMax = 1_000;
 const bytesPerWriteMax = 4_000_000;
 const entryOverheadBytes = 100;
 const conflictWaitMs = 200;
 
-/** New ACLs for one pattern; none deletes its znode. */
+/** The new ACLs of one pattern. An empty list deletes the pattern's znode. */
 export interface AclChange {
   readonly pattern: ResourcePattern;
   readonly before: ResourceAcls | undefined;
   readonly entries: readonly AclEntry[];
 }
 
-/** Returns what is still to be changed. */
+/** Returns the changes that remain to be written. */
 export type AclPlan = (acls: SharedMap<ResourceAcls>) => readonly AclChange[];
 
 export interface WrittenAcls {
-  /** The last change that matters for the request: also when it found nothing to do. */
+  /** The zxid of the last change that the request depends on, even if the request changed nothing. */
   readonly zxid: Zxid;
   readonly changes: readonly AclChange[];
 }
@@ -37,7 +37,7 @@ export interface AclWriterOptions {
   readonly clock: Clock;
 }
 
-/** Changes ACLs in the coordinator's tree. Each write checks that nothing else has changed the same ACLs meanwhile. */
+/** Changes ACLs in the coordinator's tree. Each write checks that the same ACLs were not changed concurrently. */
 export class AclWriter {
   readonly #options: AclWriterOptions;
 
@@ -69,7 +69,7 @@ export class AclWriter {
       } catch (error) {
         if (!isCoordinatorError(error, 'bad-version', 'no-node', 'node-exists', 'connection-loss', 'session-expired'))
           throw error;
-        // After a lost connection the change may have been made. The next plan shows it.
+        // After a lost connection, the change may have been applied. The next plan reflects the outcome.
         if (isCoordinatorError(error, 'connection-loss')) changes.push(...batch);
       }
       await this.#awaitOther(acls, deadlineMs);
@@ -88,7 +88,7 @@ export class AclWriter {
     }
   }
 
-  /** Without a connection to the coordinators, a write waits longer than the client does. */
+  /** Without a connection to the coordinators, a write would wait beyond the client's deadline. */
   async #within<Result>(deadlineMs: number, start: () => Promise<Result>): Promise<Result> {
     const { timers, clock } = this.#options;
     const patience = new AbortController();
@@ -112,8 +112,8 @@ function lateError(): MetadataTimeoutError {
 }
 
 /**
- * For a plan without changes: this broker may have lost the coordinators, and not know the ACLs that are to be deleted.
- * A change of the parent arrives after all earlier ones.
+ * Used for a plan without changes. This broker may be disconnected from the coordinators and unaware of the ACLs to
+ * delete. A change to the parent znode is delivered after all earlier changes.
  */
 const touch: WriteOperation = { kind: 'set-data', path: paths.acls, version: -1, data: new Uint8Array() };
 

@@ -24,7 +24,7 @@ export type Operation = (typeof operations)[number];
 export type PatternType = 'literal' | 'prefixed';
 export type Permission = 'allow' | 'deny';
 
-/** The resources that an ACL is about: one name (`*`: all names), or all names that begin with a prefix. */
+/** The resources to which an ACL applies: one name (`*` for all names), or all names that begin with a prefix. */
 export interface ResourcePattern {
   readonly type: ResourceType;
   readonly patternType: PatternType;
@@ -38,19 +38,19 @@ export interface AclEntry {
   /** An IP address, or `*` for all. */
   readonly host: string;
   /**
-   * An `Operation` or `all`. An operation of a later version is kept, so that this version does not remove it when it
-   * writes the znode again.
+   * An `Operation` or `all`. An operation from a later release is preserved, so that this release does not remove it
+   * when it rewrites the znode.
    */
   readonly operation: string;
   readonly permission: Permission;
 }
 
-/** All ACLs of one pattern: one znode. */
+/** All ACLs of one pattern, stored in one znode. */
 export interface ResourceAcls {
   readonly pattern: ResourcePattern;
-  /** Undefined when the znode was never readable. Then nothing is allowed, because it may contain a Deny. */
+  /** Undefined if the znode was never readable. All access is then denied, because the znode may contain a Deny. */
   readonly entries: readonly AclEntry[] | undefined;
-  /** Of the znode, checked by changes: its creation and the version of its content. */
+  /** The creation zxid and the content version of the znode. Every change checks both. */
   readonly czxid: number;
   readonly version: number;
 }
@@ -60,7 +60,7 @@ export function patternKey({ type, patternType, name }: ResourcePattern): string
   return `${type}:${patternType}:${name}`;
 }
 
-/** Undefined for a key of a later version, with a type that this one does not have. */
+/** Returns undefined for a key from a later release, with a type that this release does not support. */
 export function parsePatternKey(key: string): ResourcePattern | undefined {
   const [, type, patternType, name] = /^([^:]+):(literal|prefixed):(.+)$/s.exec(key) ?? [];
   const known = resourceTypes.find((one) => one === type);

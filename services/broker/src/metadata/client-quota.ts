@@ -5,8 +5,8 @@ export const quotaEntityTypes = ['user', 'client-id', 'ip'] as const;
 export type QuotaEntityType = (typeof quotaEntityTypes)[number];
 
 /**
- * What a quota applies to: a user, a client id, a client id of a user, or an address. Null stands for all that have no
- * quota of their own; each of them gets the full quota.
+ * The entity to which a quota applies: a user, a client id, a user's client id, or an IP address. Null is the default
+ * for entities without their own quota, and each such entity receives the full quota.
  */
 export type QuotaEntity = { readonly [Type in QuotaEntityType]?: string | null };
 

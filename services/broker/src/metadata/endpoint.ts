@@ -3,14 +3,14 @@ import { type Address, formatAddress } from '@naru/runtime';
 export const securityProtocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 export type SecurityProtocol = (typeof securityProtocols)[number];
 
-/** With SASL_SSL, the login follows inside the TLS connection. */
+/** With SASL_SSL, authentication takes place inside the TLS connection. */
 export function usesTls(protocol: SecurityProtocol): boolean {
   return protocol === 'SSL' || protocol === 'SASL_SSL';
 }
 
 /** One listener of a broker, with the address to bind or to advertise. */
 export interface Endpoint {
-  /** Name of the listener, in capitals. */
+  /** The listener name, in upper case. */
   readonly listener: string;
   readonly protocol: SecurityProtocol;
   /** An empty host means all addresses of the machine. */
@@ -18,8 +18,8 @@ export interface Endpoint {
 }
 
 /**
- * The address of a broker's listener; undefined when the broker has no listener of that name. Clients that use this
- * listener cannot reach it then.
+ * The address of a broker's listener. Returns undefined if the broker has no listener of that name, in which case
+ * clients of that listener cannot reach the broker.
  */
 export function addressOf(
   { endpoints }: { readonly endpoints: readonly Endpoint[] },

@@ -21,10 +21,10 @@ export const supportedFeatures = {
 
 export type Feature = keyof typeof supportedFeatures;
 
-/** By feature name. A later release may list features that this one does not know. */
+/** Levels by feature name. A later release may list features that this release does not support. */
 export type FeatureLevels = Readonly<Record<string, number>>;
 
-/** Release 0f6ea45 writes and reads these features as boolean fields beside the table. */
+/** Release 0.2.0 writes and reads these features as boolean fields outside the table. */
 const flaggedFeatures: readonly Feature[] = ['transactions', 'streams_groups'];
 
 export function supports(features: FeatureLevels | undefined, feature: Feature, level = 1): boolean {

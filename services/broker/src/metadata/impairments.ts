@@ -2,20 +2,20 @@ import type { ZnodeFields } from './znode-fields.ts';
 
 /**
  * The stages of a fault, in the order in which a broker reports them.
- * - `suspected`: the fault has begun. It causes no change, but the controller does not rely on this disk or link. So a
- *   fault of all brokers moves nothing, although they do not report it at the same moment.
- * - `failed`: the fault has lasted, and the controller acts on it.
- * - `recovering`: the fault seems to have ended. The broker stays excluded until that has lasted, too.
+ * - `suspected`: the fault has begun. The controller changes nothing but does not rely on this disk or link. A fault on
+ *   all brokers therefore moves no leadership, even if they report it at different times.
+ * - `failed`: the fault has persisted, and the controller acts on it.
+ * - `recovering`: the fault appears to have ended. The broker stays excluded until the recovery has also persisted.
  */
 const faultStages = ['suspected', 'failed', 'recovering'] as const;
 
 export type FaultStage = (typeof faultStages)[number];
 
-/** What keeps a registered broker from replicating (row 73). Part of its registration. */
+/** The faults that prevent a registered broker from replicating (row 73). They are part of its registration. */
 export interface Impairments {
   /** The disk is full, or a sync does not complete. */
   readonly disk: FaultStage | undefined;
-  /** The brokers from which this broker gets no response, by broker id. */
+  /** The brokers from which this broker receives no response, by broker id. */
   readonly links: ReadonlyMap<number, FaultStage>;
 }
 
@@ -26,7 +26,7 @@ export const isReported: StageTest = (stage) => stage !== undefined;
 export const isFailed: StageTest = (stage) => stage === 'failed';
 export const isFailedOrRecovering: StageTest = (stage) => stage === 'failed' || stage === 'recovering';
 
-/** Whether a broker with these impairments can neither write nor fetch what `leaderId` appends. */
+/** Whether these impairments prevent a broker from writing or fetching the records that `leaderId` appends. */
 export function cannotFollow(impairments: Impairments | undefined, leaderId: number, counts: StageTest): boolean {
   return impairments !== undefined && (counts(impairments.disk) || counts(impairments.links.get(leaderId)));
 }

@@ -1,6 +1,6 @@
 import type { ZnodeFields } from './znode-fields.ts';
 
-/** Where a log ends. A record is identified by its leader epoch and its offset (L5). */
+/** The end of a log. A record is identified by its leader epoch and its offset (L5). */
 export interface LogEnd {
   /** Leader epoch of the last batch; -1 without batches. */
   readonly leaderEpoch: number;

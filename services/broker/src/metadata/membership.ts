@@ -21,14 +21,14 @@ const retryMinMs = 50;
 const retryMaxMs = 2_000;
 
 /**
- * Added to two session timeouts: when the leader of the coordinators changes, the old session gets its full timeout
- * once more (row 27).
+ * Added to two session timeouts, because a leader change among the coordinators restarts the timeout of the old session
+ * (row 27).
  */
 const idTakenMarginMs = 5_000;
 
 /**
- * The broker's logs belong to another cluster than the coordinators, or the coordinators have lost some or all of their
- * data.
+ * The broker's logs belong to a different cluster than the coordinators, or the coordinators have lost some or all of
+ * their data.
  */
 export class ForeignClusterError extends Error {
   override readonly name = 'ForeignClusterError';
@@ -50,14 +50,14 @@ export interface MembershipOptions {
   /** Connects to the coordinators. May take as long as necessary. */
   readonly openSession: (signal: AbortSignal) => Promise<CoordinatorSession>;
   readonly identity: BrokerIdentity;
-  /** Where the logs of this broker end; read for each registration. */
+  /** The end offsets of this broker's logs. Read for each registration. */
   readonly logEnds?: () => LogEnds;
   /** From the data directory; undefined when the directory is new. */
   readonly clusterId: string | undefined;
   /**
-   * Session timeout, milliseconds. It limits how long a broker id may be registered with another data directory before
-   * that is an error: a broker that was killed and restarts with an empty disk finds its own old registration until the
-   * old session expires.
+   * The session timeout in milliseconds. It bounds how long the broker id may stay registered with a different data
+   * directory before that is an error. A broker that was killed and restarts with an empty disk finds its own old
+   * registration until the old session expires.
    */
   readonly sessionTimeoutMs: number;
   readonly publisher: MetadataPublisher;
@@ -81,7 +81,7 @@ export class ClusterMembership {
   #self: Member | undefined;
   #registrationError: Error | undefined;
   #firstEpoch: number | undefined;
-  /** The write of the registration that was requested last, and the one that has not started yet. */
+  /** The most recently requested write of the registration, and the write that has not started yet. */
   #lastWrite: Promise<void> = Promise.resolve();
   #nextWrite: Promise<void> | undefined;
 
@@ -122,8 +122,8 @@ export class ClusterMembership {
   }
 
   /**
-   * Registers for the first time. Fails with `RegistrationError` `broker-id-taken` or `ForeignClusterError`; everything
-   * else is retried.
+   * Registers for the first time. Fails with `RegistrationError` `broker-id-taken` or `ForeignClusterError`. All other
+   * errors are retried.
    */
   async start(): Promise<Member> {
     return this.#join();
@@ -147,7 +147,7 @@ export class ClusterMembership {
     await this.#changeIdentity({ refusals });
   }
 
-  /** In maintenance mode, the controller moves leadership to other brokers. It ends with the process. */
+  /** In maintenance mode, the controller moves leadership to other brokers. The mode ends when the process exits. */
   async setMaintenance(inMaintenance: boolean): Promise<void> {
     await this.#changeIdentity({ inMaintenance: inMaintenance || undefined });
   }
@@ -157,8 +157,8 @@ export class ClusterMembership {
   }
 
   /**
-   * Without a registration, the next one will contain the change. Changes that arrive during a write share the next
-   * write: thousands of replicas can be repaired within seconds.
+   * If the broker is not registered, its next registration includes the change. Changes that arrive during a write
+   * share the next write, because thousands of replicas can be repaired within seconds.
    */
   #changeIdentity(change: Partial<BrokerIdentity>): Promise<void> {
     this.#identity = { ...this.#identity, ...change };
@@ -173,7 +173,7 @@ export class ClusterMembership {
     return write;
   }
 
-  /** Every attempt writes the newest state: of two concurrent changes, the older one must not win. */
+  /** Every attempt writes the newest state, so that an older concurrent change cannot overwrite a newer change. */
   async #publishIdentity(session: CoordinatorSession, self: Member): Promise<void> {
     await updateRegistration(session, self, (registration) => {
       const { damaged, refusals, inMaintenance, impairments } = this.#identity;
@@ -187,8 +187,9 @@ export class ClusterMembership {
   }
 
   /**
-   * Resolves with true when the metadata has every change from before the call: the watch gets them before the answer
-   * to a read. With false if the session has ended. Waits as long as no coordinator answers.
+   * Resolves with true when the metadata includes every change from before the call, which works because the watch
+   * delivers those changes before the response to a read. Resolves with false if the session has expired. Waits
+   * indefinitely while no coordinator responds.
    */
   async catchUp(): Promise<boolean> {
     if (this.#session === undefined) return false;
@@ -201,7 +202,7 @@ export class ClusterMembership {
     }
   }
 
-  /** Closes the session, which removes the registration at once. */
+  /** Closes the session, which removes the registration immediately. */
   async stop(): Promise<void> {
     this.#abort.abort(new Error('the broker is shutting down'));
     this.#self = undefined;
@@ -243,7 +244,8 @@ export class ClusterMembership {
     this.#firstEpoch ??= self.brokerEpoch;
     this.#checkProgress(self.brokerEpoch);
     this.#abort.signal.throwIfAborted();
-    // Damage, for example, that was reported during the registration. The controller could elect a damaged replica.
+    // The identity may have changed during the registration, for example by a damage report. Without an update, the
+    // controller could elect a damaged replica.
     for (let published = registered; published !== this.#identity; ) {
       published = this.#identity;
       await this.#publishIdentity(session, self);
@@ -285,8 +287,8 @@ export class ClusterMembership {
 
   /**
    * A new registration has a higher zxid than all metadata seen before, unless the coordinators were restored from an
-   * older copy of their data. Epochs repeat then: the leaders and replicas that this process knows would count as newer
-   * than all later decisions, and no partition would be served.
+   * older copy of their data. In that case epochs repeat. The leaders and replicas that this process knows would appear
+   * newer than all later decisions, and no partition would be served.
    */
   #checkProgress(brokerEpoch: number): void {
     const { zxid } = this.#options.publisher.image;

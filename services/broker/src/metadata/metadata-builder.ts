@@ -56,9 +56,9 @@ export function applySnapshot(
 }
 
 /**
- * Collects changes in drafts and copies every changed map only once, at the end. So a change of a thousand partitions
- * in one zxid creates one new topic object per topic. Row 58: a znode that cannot be decoded keeps its value from
- * `previous`; only a deletion removes it.
+ * Collects changes in drafts and copies each changed map once, at the end, so that a change to a thousand partitions in
+ * one zxid creates one new object per topic. A znode that cannot be decoded keeps its value from `previous`, and only a
+ * deletion removes the value (row 58).
  */
 class ImageBuilder {
   readonly #base: MetadataImage;
@@ -189,7 +189,7 @@ class ImageBuilder {
         this.#fields.controllerId = emptyImage.controllerId;
         return;
       case 'controller-epoch':
-        // The epoch itself is kept: it must never appear to decrease.
+        // The epoch itself is kept, because it must never appear to decrease.
         this.#fields.controllerEpochVersion = -1;
         return;
       case 'broker':
@@ -293,7 +293,7 @@ class ImageBuilder {
         this.#fields.userSecret = previous.userSecret;
         return;
       case 'deleted-topic':
-        // Its existence proves the deletion. The content is only a name.
+        // The existence of the znode proves the deletion. Its content is only a name.
         this.#map('deletedTopicIds').set(
           subject.topicId,
           previous.deletedTopicIds.get(subject.topicId) ?? { name: '', requestId: undefined, zxid: 0 },
@@ -363,7 +363,7 @@ class ImageBuilder {
     return draft;
   }
 
-  /** The map of the new image: a copy that is made at the first change. */
+  /** The map of the new image, which is copied on the first change. */
   #map<Name extends MapField>(name: Name): Map<KeyOf<Name>, ValueOf<Name>> {
     const existing = this.#fields[name];
     if (existing !== undefined) return existing as unknown as Map<KeyOf<Name>, ValueOf<Name>>;

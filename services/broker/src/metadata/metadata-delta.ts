@@ -2,26 +2,27 @@ import type { BrokerImage, ConfigOverrides, MetadataImage, PartitionImage, Topic
 import { SharedMap } from './shared-map.ts';
 
 /**
- * The differences between two images. They always come from a comparison, whether the watch delivered changes or, after
- * a reconnect without history, a new snapshot. Brokers are compared by (id, epoch), so a broker that restarted in the
- * gap is in `brokersBounced` (rows 10, 25).
+ * The differences between two images. They are always computed by comparison, whether the watch delivered changes or a
+ * new snapshot after a reconnect without history. Brokers are compared by (id, epoch), so a broker that restarted in
+ * the gap appears in `brokersBounced` (rows 10, 25).
  */
 export interface MetadataDelta {
   readonly brokersAppeared: readonly BrokerImage[];
-  /** With their last known state. */
+  /** Each broker with its last known state. */
   readonly brokersGone: readonly BrokerImage[];
-  /** The same id with a new epoch: the old incarnation has ended, a new one has registered. */
+  /** Brokers with the same id and a new epoch, because a new incarnation has replaced the old incarnation. */
   readonly brokersBounced: readonly { readonly before: BrokerImage; readonly after: BrokerImage }[];
   /** The same incarnation changed its registration (a damaged replica). */
   readonly brokersChanged: readonly BrokerImage[];
-  /** New topic ids, also under the name of an earlier topic. */
+  /** New topic ids, including topics that reuse the name of an earlier topic. */
   readonly topicsCreated: readonly TopicImage[];
-  /** Topic ids whose deletion is committed: their logs are deleted. */
+  /** Topic ids whose deletion is committed. Their logs are deleted. */
   readonly topicsDeleted: readonly TopicIdentity[];
-  /** Topics that are missing without a committed deletion: their logs must be kept (row 58). */
+  /** Topics that are missing without a committed deletion. Their logs must be kept (row 58). */
   readonly topicsVanished: readonly TopicIdentity[];
   /**
-   * All partitions, also of new topics, whose replicas or state changed. Partitions of removed topics are not listed.
+   * All partitions whose replicas or state changed, including the partitions of new topics. Partitions of removed
+   * topics are not listed.
    */
   readonly partitionsChanged: readonly PartitionChange[];
   /** Existing topics whose config overrides changed. */
@@ -117,7 +118,7 @@ function* diffPartitions(before: TopicImage | undefined, after: TopicImage): Ite
   }
 }
 
-/** The zxid of the last change identifies the content of a state, however the znode got its version. */
+/** The zxid of the last change identifies the content of a state, regardless of the znode's version. */
 export function samePartition(a: PartitionImage, b: PartitionImage): boolean {
   if (a === b) return true;
   return (

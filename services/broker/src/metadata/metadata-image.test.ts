@@ -17,7 +17,7 @@ const state = (leader: number, isr: readonly (readonly [number, number])[], lead
   controllerEpoch: 1,
 });
 
-/** Comparable: the map of topics has no order. */
+/** Makes images comparable, because the map of topics is unordered. */
 const plain = (image: MetadataImage) => ({ ...image, topics: new Map(image.topics) });
 
 const never = (error: Error): never => {

@@ -14,30 +14,30 @@ import type {
 } from './znode-codecs.ts';
 
 /**
- * The broker's knowledge of the cluster at one zxid. Images are immutable and share everything that did not change, so
- * `diffImages` first compares by identity. Two brokers have equal images at the same zxid, because they build them from
- * the same znodes.
+ * The broker's view of the cluster at one zxid. Images are immutable and share all unchanged parts, so `diffImages`
+ * first compares by identity. Two brokers have equal images at the same zxid, because they build them from the same
+ * znodes.
  */
 export interface MetadataImage {
-  /** Of the last change in this image; 0 before the first snapshot. */
+  /** The zxid of the last change in this image, or 0 before the first snapshot. */
   readonly zxid: Zxid;
   /** Undefined until the first broker of the cluster has written it. */
   readonly clusterId: string | undefined;
-  /** Registered brokers: alive, as far as the coordinator knows. */
+  /** The registered brokers, which the coordinator considers alive. */
   readonly brokers: ReadonlyMap<number, BrokerImage>;
-  /** The data directory that each broker id used last, also of brokers that are not registered. */
+  /** The data directory that each broker id used last, including brokers that are not registered. */
   readonly directories: ReadonlyMap<number, DirectoryImage>;
   /**
-   * Brokers that were registered and are not now, with the time since then. The controller writes it when it has no
-   * more urgent work.
+   * Brokers that are no longer registered, with the start of their absence. The controller writes these records when it
+   * has no more urgent work.
    */
   readonly absences: ReadonlyMap<number, BrokerAbsence>;
   readonly topics: SharedMap<TopicImage>;
   /** Topic names by topic id; see `topicById`. */
   readonly topicNames: ReadonlyMap<string, string>;
   /**
-   * Topic ids whose deletion is committed: the only reason to delete a log (row 58). Bounded; the oldest are removed
-   * first.
+   * Topic ids whose deletion is committed, which is the only reason to delete a log (row 58). The map is bounded, and
+   * the oldest entries are removed first.
    */
   readonly deletedTopicIds: ReadonlyMap<string, DeletedTopicImage>;
   /** -1 when there is no controller. */
@@ -52,11 +52,11 @@ export interface MetadataImage {
   readonly resourceConfigs: ReadonlyMap<string, ConfigOverrides>;
   /** By `patternKey`. */
   readonly acls: SharedMap<ResourceAcls>;
-  /** Limits for clients, by `quotaKey`. */
+  /** Client quotas, by `quotaKey`. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuota>;
   /** Users with settings of their own in the cluster, by name. */
   readonly users: ReadonlyMap<string, UserImage>;
-  /** Known to all brokers and to no client; undefined before the first user. */
+  /** A secret that all brokers share and no client can read. Undefined until the first user is created. */
   readonly userSecret: string | undefined;
   /**
    * Config, deletion marks and states of topics whose own znode is missing or was never readable. Only for
@@ -88,11 +88,11 @@ export interface DeletedTopicImage extends DeletedTopic {
 export interface TopicImage extends Pick<TopicAssignment, 'grownBy' | 'placedByOperator'> {
   readonly name: string;
   readonly id: string;
-  /** Of the topic's znode; checked by changes of the assignment. */
+  /** The version of the topic's znode. Every change to the assignment checks it. */
   readonly version: number;
   /**
-   * The zxid of the topic's creation; 0 before it is written. A topic that was deleted and created again can repeat old
-   * versions, but not this.
+   * The zxid of the topic's creation, or 0 before it is written. A recreated topic can repeat old versions, but never
+   * this zxid.
    */
   readonly czxid: Zxid;
   readonly config: ConfigOverrides;
@@ -100,14 +100,14 @@ export interface TopicImage extends Pick<TopicAssignment, 'grownBy' | 'placedByO
   readonly configVersion: number;
   /** Content of the znode `/admin/delete_topics/T`, if it exists. */
   readonly deletionMark: DeletionMark | undefined;
-  /** The mark contains the id of this topic: it is being deleted. */
+  /** True if the deletion mark contains the id of this topic. */
   readonly markedForDeletion: boolean;
-  /** Index = partition number. */
+  /** Indexed by partition number. */
   readonly partitions: readonly PartitionImage[];
 }
 
 export interface PartitionImage {
-  /** The first one is the preferred leader. */
+  /** The first replica is the preferred leader. */
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
   readonly removing: readonly number[];

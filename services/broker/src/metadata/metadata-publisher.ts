@@ -6,15 +6,15 @@ import { diffImages, isEmptyDelta, type MetadataDelta } from './metadata-delta.t
 import { emptyImage, type MetadataImage } from './metadata-image.ts';
 
 /**
- * Called synchronously, once per zxid, in order. It must not throw: a listener that missed a change would keep a wrong
- * view of the cluster forever.
+ * Called synchronously, once per zxid, in order. A listener must not throw, because a listener that misses a change
+ * keeps an incorrect view of the cluster permanently.
  */
 export type MetadataListener = (image: MetadataImage, delta: MetadataDelta) => void;
 
-/** Most concurrent waiters. Each belongs to a request or a write in progress. */
+/** The maximum number of concurrent waiters. Each belongs to a request or a write in progress. */
 const waitersMax = 100_000;
 
-/** The condition of a wait was not fulfilled in time. */
+/** The awaited condition was not met in time. */
 export class MetadataTimeoutError extends Error {
   override readonly name = 'MetadataTimeoutError';
   readonly code = 'metadata-timeout';
@@ -26,13 +26,13 @@ interface Waiter {
 }
 
 /**
- * The broker's view of the cluster. It watches the whole tree of the coordinator and publishes every state as an image,
- * together with the differences from the last one. All parts of the broker that depend on the cluster react to these
- * calls, in the order of their subscription. Log and replication come before the controller, so that the controller
- * decides on an image that this broker has already applied.
+ * The broker's view of the cluster. Watches the coordinator's whole tree and publishes every state as an image,
+ * together with the differences from the previous image. All parts of the broker that depend on the cluster are called
+ * in the order of their subscription. The log and replication precede the controller, so that the controller decides on
+ * an image that this broker has already applied.
  *
  * `attach(newSession)` replaces an expired session. The new watch starts with a snapshot, which is compared with the
- * last image like any change (row 25).
+ * last image like any other change (row 25).
  */
 export class MetadataPublisher {
   readonly #timers: Timers;
@@ -59,7 +59,7 @@ export class MetadataPublisher {
     return this.#ready;
   }
 
-  /** Replaces the current watch by one through this session. */
+  /** Replaces the current watch with a new watch on this session. */
   attach(session: CoordinatorSession): void {
     this.#watch?.cancel();
     this.#canApplyChanges = false;
@@ -102,7 +102,7 @@ export class MetadataPublisher {
   }
 
   /**
-   * Resolves with the first image that fulfils the condition, immediately if the current one does. Rejects with
+   * Resolves with the first image that satisfies the condition, which may be the current image. Rejects with
    * `MetadataTimeoutError`.
    */
   waitUntil(isDone: (image: MetadataImage) => boolean, timeoutMs?: number): Promise<MetadataImage> {
@@ -140,7 +140,7 @@ export class MetadataPublisher {
     const next = applySnapshot(this.#image, nodes, zxid, this.#reportUndecodable);
     if (clusterId !== undefined && next.clusterId !== clusterId) {
       // The coordinators have lost their data, or they belong to another cluster at the same address. Their metadata
-      // does not describe our logs (row 58).
+      // does not describe this broker's logs (row 58).
       this.#canApplyChanges = false;
       this.#logger.error({ clusterId, found: next.clusterId, zxid }, 'ignored the metadata of another cluster');
       return;

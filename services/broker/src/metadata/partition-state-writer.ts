@@ -38,10 +38,10 @@ export interface IsrWriter {
 }
 
 /**
- * Writes ISR changes as a compare-and-set on the version of the state. After a lost connection the outcome is unknown.
- * A read cannot determine it, because the write may still be on its way to the same coordinator. The same
- * compare-and-set is therefore retried. Either it succeeds, and then the first attempt cannot; or the version has
- * changed, and the current state shows which write did it.
+ * Writes ISR changes as a compare-and-set on the version of the state. After a lost connection, the outcome is unknown,
+ * and a read cannot determine it because the write may still be in flight to the same coordinator. The same
+ * compare-and-set is therefore retried. If the retry succeeds, the first attempt can no longer succeed. If the version
+ * has changed, the current state shows which write changed it.
  */
 export class PartitionStateWriter implements IsrWriter {
   readonly #session: () => CoordinatorSession | undefined;
@@ -101,8 +101,8 @@ export class PartitionStateWriter implements IsrWriter {
   }
 
   /**
-   * Determines the result of an attempt whose response was lost, after a later attempt was refused. None of our writes
-   * is in progress any more.
+   * Determines the result of an attempt whose response was lost, after a later attempt was rejected. At this point, no
+   * write from this broker is in flight.
    */
   async #earlierAttempt(session: CoordinatorSession, change: IsrChange): Promise<IsrChangeResult | undefined> {
     try {
@@ -112,7 +112,7 @@ export class PartitionStateWriter implements IsrWriter {
       if (node.stat.version === change.expectedVersion + 1 && ours) {
         return { ok: true, version: node.stat.version, zxid: node.stat.mzxid };
       }
-      // Later writes may be based on ours. The watch delivers all of them, and the leader decides again.
+      // Later writes may be based on this write. The watch delivers all of them, and the leader decides again.
       return { ok: false, reason: 'conflict' };
     } catch (error) {
       if (isCoordinatorError(error, 'session-expired')) return { ok: false, reason: 'unknown-outcome' };

@@ -2,16 +2,17 @@
  * The state of a partition, stored by the coordinator in `/brokers/topics/T/partitions/P/state`. Both the leader (ISR
  * changes) and the controller (elections) write it, with a compare-and-set on the version of the znode.
  *
- * A member of the ISR is an *incarnation* of a broker: its id with its broker epoch, the czxid of its registration. A
- * broker that restarted is a new incarnation and therefore in no ISR, even if no other broker has noticed the restart
- * yet (row 10, KIP-380, KIP-903):
- *   1. Broker 2 is killed, loses its unsynced tail and restarts before another broker has noticed.
- *   2. It registers, with a new czxid and therefore a new epoch.
- *   3. Every ISR that contains broker 2 has the old epoch. So it is not a member, does not lead and is not counted,
- *      until the leader adds the new incarnation with a compare-and-set that also checks the czxid of the registration.
+ * A member of the ISR is an *incarnation* of a broker: its id and its broker epoch, which is the czxid of its
+ * registration. A restarted broker is a new incarnation and is therefore in no ISR, even if no other broker has noticed
+ * the restart yet (row 10, KIP-380, KIP-903):
+ * 1. Broker 2 is killed, loses its unsynced tail and restarts before another broker has noticed.
+ * 2. It registers with a new czxid, and therefore with a new epoch.
+ * 3. Every ISR that contains broker 2 has the old epoch. Broker 2 is therefore not a member, does not lead and is not
+ *    counted until the leader adds the new incarnation with a compare-and-set that also checks the czxid of the
+ *    registration.
  */
 export interface PartitionState {
-  /** -1: no replica can be elected. */
+  /** -1 if no replica can be elected. */
   readonly leader: number;
   /** Increases with every change of leadership. */
   readonly leaderEpoch: number;
@@ -54,20 +55,20 @@ export function includesMember(members: readonly Member[], member: Member): bool
 }
 
 /**
- * Members that the ISR needs for the high watermark to move. A topic with fewer replicas than `min.insync.replicas`
- * needs all of them.
+ * The ISR size that the high watermark needs in order to advance. A topic with fewer replicas than
+ * `min.insync.replicas` needs all of its replicas.
  */
 export function effectiveMinIsr(minInsyncReplicas: number, replicationFactor: number): number {
   return Math.max(1, Math.min(minInsyncReplicas, replicationFactor));
 }
 
 /**
- * Returns the ELR that belongs to a change of the ISR (KIP-966). Used by both writers of the partition state.
+ * Returns the ELR that results from an ISR change (KIP-966). Both writers of the partition state use it.
  *
- * With enough members in the ISR, the ELR is empty: replicas outside the ISR will miss acknowledged records. With
- * fewer, the high watermark does not move, so replicas that leave the ISR or are in the ELR keep all acknowledged
- * records. Therefore a leader must not move its high watermark while the committed ELR is not empty, whatever value it
- * knows for `min.insync.replicas` (R3).
+ * If the ISR has enough members, the ELR is empty, because replicas outside the ISR will miss acknowledged records.
+ * With fewer members, the high watermark does not advance, so replicas that leave the ISR or are in the ELR keep all
+ * acknowledged records. A leader must therefore not advance its high watermark while the committed ELR is not empty,
+ * regardless of the value of `min.insync.replicas` that it knows (R3).
  */
 export function nextElr(before: PartitionState, isr: readonly Member[], minIsr: number): readonly Member[] {
   if (isr.length >= minIsr) return [];

@@ -7,10 +7,11 @@ import { paths } from './znode-paths.ts';
 /** Ids per block, as in Kafka (ProducerIdsBlock). */
 export const producerIdBlockSize = 1_000;
 /**
- * Attempts to read and compare-and-set. An attempt fails when another broker took a block or the connection was lost.
+ * The maximum number of read and compare-and-set attempts. An attempt fails if another broker reserved a block or the
+ * connection was lost.
  */
 const attemptsMax = 20;
-/** The largest id that is derived from the clock (in the year 2112). Ids above it are counted one by one. */
+/** The largest id that is derived from the clock (in the year 2112). Larger ids are allocated sequentially. */
 const idByClockMax = Math.floor(Number.MAX_SAFE_INTEGER / 2);
 
 /** No block could be allocated. The call can be retried. */
@@ -19,13 +20,13 @@ export class ProducerIdsUnavailableError extends Error {
 }
 
 /**
- * Allocates producer ids, each only once in the lifetime of the cluster. A broker reserves a block of ids with a
- * compare-and-set on one znode and hands them out from memory. The rest of a block is lost when the broker stops, and
- * so is a block whose write got no response.
+ * Allocates producer ids that are unique for the lifetime of the cluster. A broker reserves a block of ids with a
+ * compare-and-set on one znode and issues them from memory. The rest of a block is lost when the broker stops, as is a
+ * block whose write received no response.
  *
- * The first id of a block is at least the clock's time in milliseconds times the block size. Coordinators that were
- * restored to an older state do not know the last blocks. If a new producer got a used id, its records would be taken
- * for duplicates: acknowledged and dropped.
+ * The first id of a block is at least the current time in milliseconds multiplied by the block size, because
+ * coordinators that were restored to an older state do not know the latest blocks. If a new producer received a used
+ * id, its records would be treated as duplicates, which are acknowledged but dropped.
  */
 export class ProducerIds {
   readonly #brokerId: number;
@@ -63,7 +64,8 @@ export class ProducerIds {
         this.#end = block.last + 1;
         return;
       } catch (error) {
-        // After a lost connection the write may still succeed. Then the version changes, and no broker uses this block.
+        // After a lost connection, the write may still succeed. The version then changes, and no broker uses this
+        // block.
         if (isCoordinatorError(error, 'bad-version', 'node-exists', 'connection-loss')) continue;
         if (isCoordinatorError(error, 'session-expired')) break;
         throw error;

@@ -37,7 +37,7 @@ describe('registration', () => {
     const second = await cluster.bounce(1);
     expect(second).toBeGreaterThan(first);
     expect(cluster.image.directories.get(1)?.since).toBe(first);
-    // Row 26: the end of the old session must not remove the new registration.
+    // Row 26: the expiry of the old session must not remove the new registration.
     if (former !== undefined) cluster.coordinator.expire(former);
     expect(cluster.epoch(1)).toBe(second);
   });

@@ -16,8 +16,8 @@ import {
 import { paths, rootPaths } from './znode-paths.ts';
 
 /**
- * Attempts to read and compare-and-set before a registration fails. An attempt fails when the data was changed in the
- * meantime or the connection was lost.
+ * The maximum number of read and compare-and-set attempts for a registration. An attempt fails if the data changed
+ * concurrently or the connection was lost.
  */
 const attemptsMax = 10;
 
@@ -58,8 +58,8 @@ export async function ensureClusterId(session: CoordinatorSession, random: Rando
   const existing = await session.getData(paths.clusterId);
   if (existing !== undefined) return decodeClusterId(existing.path, existing.data);
   await createIfMissing(session, paths.clusterId, encodeClusterId(randomUuid(random)));
-  // Read it even after a successful write: when several brokers start a cluster together, only one of their ids is
-  // stored.
+  // Reads the id even after a successful write, because only one id is stored when several brokers start a cluster
+  // concurrently.
   const created = await session.getData(paths.clusterId);
   if (created === undefined)
     throw new RegistrationError('contended', `${paths.clusterId} was removed while it was read`);
@@ -79,18 +79,18 @@ export async function createIfMissing(session: CoordinatorSession, path: string,
 }
 
 /**
- * Registers this incarnation and returns its broker epoch, the czxid of the registration. Fails with
+ * Registers this incarnation and returns its broker epoch, which is the czxid of the registration. Fails with
  * `RegistrationError` or `CoordinatorError`.
  *
- * If the broker id is already registered, the owner decides (row 26):
+ * If the broker id is already registered, the outcome depends on the owner of the registration (row 26):
  * - This session: an earlier attempt succeeded, but its response was lost. The registration is valid.
- * - The same data directory: an earlier incarnation of this broker, which has certainly ended, because this process
- *   holds the lock of the directory. Its registration is replaced at once, checked by czxid. If it was the controller,
- *   that znode is deleted, too, so that no broker has to wait for the old session to expire.
- * - Another data directory: two brokers have the same id, and this one must not start.
+ * - The same data directory: an earlier incarnation of this broker, which has certainly exited because this process
+ *   holds the directory lock. Its registration is replaced immediately, with a check of the czxid. If that incarnation
+ *   was the controller, `/controller` is also deleted, so that no broker waits for the old session to expire.
+ * - Another data directory: two brokers have the same id, and this broker must not start.
  *
- * The same multi writes `/brokers/directories/N` if the directory is a new one. So its mzxid is the first epoch of this
- * directory: earlier ISR memberships relied on a disk that no longer exists (R7).
+ * The same multi writes `/brokers/directories/N` if the directory is new. The mzxid of that znode is therefore the
+ * first epoch of this directory, and earlier ISR memberships relied on a disk that no longer exists (R7).
  */
 export async function registerBroker(session: CoordinatorSession, identity: BrokerIdentity): Promise<Zxid> {
   const { brokerId } = identity;
@@ -109,7 +109,8 @@ export async function registerBroker(session: CoordinatorSession, identity: Brok
     try {
       return (await session.write(operations)).zxid;
     } catch (error) {
-      // A failed check means that the data has changed, a lost connection that it may have. Read it again.
+      // After a failed check the data has changed, and after a lost connection it may have changed, so it is read
+      // again.
       if (!isCoordinatorError(error, 'bad-version', 'node-exists', 'no-node', 'connection-loss')) throw error;
     }
   }
@@ -158,7 +159,7 @@ async function directoryWrites(
   return [{ kind: 'set-data', path, data, version: existing.stat.version }];
 }
 
-/** An unreadable directory id counts as a different one: earlier ISR memberships are then not trusted. */
+/** An unreadable directory id is treated as a different directory, so earlier ISR memberships are not trusted. */
 function readDirectory(node: Znode): string | undefined {
   try {
     return decodeDirectory(node.path, node.data).directoryId;
@@ -168,9 +169,9 @@ function readDirectory(node: Znode): string | undefined {
 }
 
 /**
- * Changes the content of this incarnation's registration (a replica was found damaged). The controller can write it as
- * well (the broker is shutting down), so `change` is applied to the current content. Returns false when this
- * incarnation has ended.
+ * Changes this incarnation's registration, for example to report a damaged replica. The controller also writes the
+ * registration during a controlled shutdown, so `change` is applied to the current content. Returns false if this
+ * incarnation is no longer registered.
  */
 export async function updateRegistration(
   session: CoordinatorSession,

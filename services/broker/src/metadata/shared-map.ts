@@ -1,9 +1,8 @@
 const shardCount = 256;
 
 /**
- * An immutable map. A changed version shares all unchanged parts with the old one: with ten thousand topics, changing
- * one copies forty entries, and two versions are compared without visiting the shared parts. Iteration has no
- * particular order.
+ * An immutable map with structural sharing. With ten thousand topics, changing one topic copies forty entries, and two
+ * versions are compared without visiting the shared parts. The iteration order is unspecified.
  */
 export class SharedMap<Value> implements ReadonlyMap<string, Value> {
   readonly size: number;

@@ -16,12 +16,12 @@ export type StoredAssignment = TopicAssignment & Pick<TopicImage, 'version' | 'c
 export interface TopicDraft {
   readonly base: TopicImage | undefined;
   readonly unplaced: UnplacedTopic | undefined;
-  /** `kept`: the assignment of `base`. Undefined: there is no readable topic znode. */
+  /** `kept` means the assignment of `base`. Undefined if there is no readable topic znode. */
   assignment: 'kept' | StoredAssignment | undefined;
   config: ConfigOverrides;
   configVersion: number;
   deletionMark: DeletionMark | undefined;
-  /** Changed states; undefined for a removed one. */
+  /** Changed states. A removed state is undefined. */
   readonly states: Map<number, PartitionStateEntry | undefined>;
 }
 

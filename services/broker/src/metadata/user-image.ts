@@ -2,9 +2,9 @@ import { isScramMechanism, type ScramCredential, type ScramMechanism } from '@na
 import { decodeConfig } from './znode-codecs.ts';
 import { encodeJson, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
 
-/** `/config/users/NAME`, with the content that ZooKeeper-era Kafka gave it. */
+/** `/config/users/NAME`, in the format of ZooKeeper-era Kafka. */
 export interface UserImage {
-  /** All settings, also those that this version does not know. */
+  /** All settings, including those that this release does not support. */
   readonly config: ReadonlyMap<string, string>;
   readonly credentials: ReadonlyMap<ScramMechanism, ScramCredential>;
 }
@@ -36,7 +36,7 @@ function parseCredential(path: string, text: string): ScramCredential {
     serverKey: bytes('server_key'),
     iterations,
   };
-  // The text is not part of the message: it is worth as much as a password.
+  // The message omits the text, which is as sensitive as a password.
   if (!Number.isSafeInteger(iterations) || credential.storedKey.length === 0 || credential.serverKey.length === 0)
     throw new ZnodeDecodeError(path, 'a SCRAM credential is malformed');
   return credential;

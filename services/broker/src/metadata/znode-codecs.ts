@@ -9,7 +9,7 @@ export interface BrokerRegistration {
   /** Its advertised addresses, by listener. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | undefined;
-  /** Identifies the data directory, not the machine: an emptied disk gets a new id. */
+  /** Identifies the data directory rather than the machine. An emptied disk receives a new id. */
   readonly directoryId: string;
   /** Damaged replicas on this broker, by `replicaKey`, with their intact parts (row 57). */
   readonly damaged: DamagedReplicas;
@@ -25,11 +25,11 @@ export interface BrokerRegistration {
   readonly inMaintenance?: boolean | undefined;
   /** Faults of the broker's disk and links; undefined without any. Controllers of earlier versions ignore them. */
   readonly impairments?: Impairments | undefined;
-  /** What the broker's release supports. */
+  /** The features that the broker's release supports. */
   readonly features: FeatureLevels;
   /**
-   * Where the logs ended when this incarnation registered, for elections among restarted replicas (row 66). Undefined
-   * for earlier releases, and when they do not fit into the znode.
+   * The log end offsets at the time when this incarnation registered, for elections among restarted replicas (row 66).
+   * Undefined for earlier releases, and if the offsets do not fit into the znode.
    */
   readonly logEnds?: LogEnds | undefined;
   /** The broker epoch with which this process first registered, if its session has expired since. */
@@ -48,9 +48,9 @@ export type DamagedReplicas = ReadonlyMap<string, DamagedReplica>;
 /** The intact part of a damaged log. */
 export interface DamagedReplica {
   readonly endOffset: number;
-  /** Leader epoch of the last batch in it; -1 without batches. */
+  /** The leader epoch of the last intact batch, or -1 if there is none. */
   readonly leaderEpoch: number;
-  /** The damage may consist only of unsynced writes. Then all acknowledged records are below it. */
+  /** The damage may consist only of unsynced writes, in which case all acknowledged records precede it. */
   readonly beyondRecoveryPoint: boolean;
 }
 
@@ -58,8 +58,9 @@ const brokerVersion = 6;
 /** The coordinators' limit for the data of a znode. */
 const znodeBytesMax = 1_048_576;
 /**
- * Damaged replicas, and refusals, that a registration lists. The others follow as these are resolved. Until then, their
- * log ends lose against intact logs, and their broker does not let them lead.
+ * The maximum number of damaged replicas, and of truncation refusals, that a registration lists. The remaining replicas
+ * are listed as these are resolved. Until then, their log end offsets rank below intact logs, and their broker does not
+ * let them lead.
  */
 const listedReplicasMax = 2_000;
 
@@ -86,7 +87,7 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     first_epoch: broker.firstEpoch,
     refusals: broker.refusals?.size ? Object.fromEntries([...broker.refusals].slice(0, listedReplicasMax)) : undefined,
   });
-  // A broker that cannot register would serve nothing at all.
+  // Drops the log end offsets if they do not fit, because a broker that cannot register serves nothing.
   return data.length > znodeBytesMax && broker.logEnds ? encodeBroker({ ...broker, logEnds: undefined }) : data;
 }
 
@@ -144,7 +145,7 @@ function decodeDamaged(fields: ZnodeFields): DamagedReplicas {
 /** `/brokers/directories/N`: written once for each data directory. */
 export interface DirectoryRecord {
   readonly directoryId: string;
-  /** What the release that first used the directory supports. */
+  /** The features of the release that first used the directory. */
   readonly features: FeatureLevels;
 }
 
@@ -159,7 +160,7 @@ export function decodeDirectory(path: string, data: Uint8Array): DirectoryRecord
 
 /** `/brokers/away/N`: a broker that was registered before and is not registered now. */
 export interface BrokerAbsence {
-  /** Wall clock time of the controller that noticed it, milliseconds. */
+  /** The wall-clock time in milliseconds at which the controller noticed the absence. */
   readonly sinceMs: number;
   /** An operator declared that the broker will not return. */
   readonly unregistered: boolean;
@@ -182,9 +183,9 @@ export interface TopicAssignment {
   /** Replicas that a reassignment adds, by partition. */
   readonly adding: ReadonlyMap<number, readonly number[]>;
   readonly removing: ReadonlyMap<number, readonly number[]>;
-  /** Id of the request that last added partitions. A retry of it finds that it was done already. */
+  /** The id of the request that last added partitions, so that a retry is recognized. */
   readonly grownBy?: string | undefined;
-  /** An operator chose the replicas, so the controller adds none on its own. */
+  /** An operator chose the replicas, so the controller does not add replicas automatically. */
   readonly placedByOperator?: boolean | undefined;
 }
 
@@ -252,9 +253,9 @@ function replicasByPartition(
 }
 
 /**
- * `/config/topics/T` and `/config/brokers/N`: overrides by name, with values spelled as in Kafka. Brokers of earlier
- * versions support numbers only up to 2^53 − 1. For a larger one they would use their default, which may be a shorter
- * retention. So `config` has the largest number that they support, and `as_written` the original value.
+ * `/config/topics/T` and `/config/brokers/N`: overrides by name, with values in Kafka's format. Earlier releases
+ * support numbers only up to 2^53 − 1, and would replace a larger number with their default, which may be a shorter
+ * retention. `config` therefore holds the largest number that they support, and `as_written` holds the original value.
  */
 export function encodeConfig(config: ReadonlyMap<string, string>): Uint8Array {
   const texts = [...config].filter(([, value]) => value.length <= textLengthMax);
@@ -268,10 +269,12 @@ export function encodeConfig(config: ReadonlyMap<string, string>): Uint8Array {
   });
 }
 
-/** Largest config value: the throttled replicas of a large topic during a reassignment. */
+/**
+ * The maximum length of a config value. It allows for the throttled replicas of a large topic during a reassignment.
+ */
 export const configValueLengthMax = 64 * textLengthMax;
 
-/** Texts in a znode have a limited length, so a longer value is split. Earlier versions ignore split values. */
+/** Strings in a znode have a maximum length, so a longer value is split. Earlier releases ignore split values. */
 function piecesOf(value: string): readonly string[] {
   const count = Math.ceil(value.length / textLengthMax);
   return Array.from({ length: count }, (_, i) => value.slice(i * textLengthMax, (i + 1) * textLengthMax));
@@ -344,7 +347,7 @@ export function decodeDeleteTopic(path: string, data: Uint8Array): DeletionMark 
 
 export interface DeletionMark {
   readonly topicId: string;
-  /** Id of the request. A retry of it finds that it was done already. */
+  /** The id of the request, so that a retry is recognized. */
   readonly requestId: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The content of a znode is invalid for its path. The reader must keep the last known value: unreadable metadata is
- * never a deletion (row 58).
+ * The content of a znode is invalid for its path. The reader must keep the last known value and never treat unreadable
+ * metadata as a deletion (row 58).
  */
 export class ZnodeDecodeError extends Error {
   override readonly name = 'ZnodeDecodeError';
@@ -14,7 +14,10 @@ export class ZnodeDecodeError extends Error {
 }
 
 const int32Max = 0x7fff_ffff;
-/** Longest text in a znode, in UTF-16 units. Writers must respect it, because readers refuse longer texts. */
+/**
+ * The maximum length of a string in a znode, in UTF-16 units. Writers must respect it, because readers reject longer
+ * strings.
+ */
 export const textLengthMax = 4_096;
 const listLengthMax = 1_000_000;
 

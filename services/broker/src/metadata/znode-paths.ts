@@ -42,8 +42,8 @@ export const paths = {
 } as const;
 
 /**
- * Persistent parent znodes, parents first; the first broker creates them. Add a new one at the end: if the last one is
- * missing, the tree is from an older version.
+ * Persistent parent znodes, parents first, which the first broker creates. Add new paths at the end, because a missing
+ * last path identifies a tree from an older release.
  */
 export const rootPaths: readonly string[] = [
   '/cluster',
@@ -127,7 +127,7 @@ function brokerSubject(kind: 'broker' | 'broker-directory' | 'broker-away', name
   return brokerId === undefined ? other : { kind, brokerId };
 }
 
-/** A name may contain anything; a component of a path may not be `.` or `..`. */
+/** A name may contain any characters, but a path component must not be `.` or `..`. */
 function encodeName(name: string): string {
   return /^\.{1,2}$/.test(name) ? name.replaceAll('.', '%2E') : encodeURIComponent(name);
 }
@@ -158,7 +158,7 @@ function decodedName(name: string): string | undefined {
   }
 }
 
-/** Accepts only the spelling that Naru writes: `007` is not broker 7. */
+/** Accepts only the canonical form, so `007` is not broker 7. */
 function decimalOf(text: string): number | undefined {
   if (!/^(0|[1-9][0-9]{0,9})$/.test(text)) return undefined;
   const value = Number(text);

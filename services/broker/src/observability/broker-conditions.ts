@@ -13,8 +13,8 @@ import type { TruncationGuard } from '../replication/truncation-guard.ts';
 import type { WatchedDisk } from './watched-disk.ts';
 
 /**
- * Everything that can block a broker without an error, and every problem that it continues with. A fatal error is
- * reported in the last line of the log instead.
+ * Every state that can block a broker without an error, and every non-fatal problem. A fatal error is reported in the
+ * last line of the log instead.
  */
 const brokerConditions = {
   'coordinators-unreachable': { severity: 'error', over: 'connected to a coordinator' },
@@ -37,15 +37,15 @@ const brokerConditions = {
 
 type BrokerConditionName = keyof typeof brokerConditions;
 
-/** Partitions that a message names; the others are counted. */
+/** The maximum number of partitions that a message names. The rest are only counted. */
 const shownMax = 3;
-/** A start or stop that takes longer than this is reported, milliseconds. */
+/** A startup or shutdown step that takes longer than this is reported. */
 const stepMsMax = 5_000;
 
-/** Kafka's BrokerState. `leaving`: other brokers are taking over the partitions that this one leads. */
+/** Kafka's BrokerState. In `leaving`, other brokers are taking over the partitions that this broker leads. */
 export type BrokerPhase = 'starting' | 'recovery' | 'running' | 'leaving' | 'stopping';
 
-/** What a broker is doing while it starts or stops. */
+/** The current activity of a broker during startup or shutdown. */
 interface Step {
   readonly name: 'start-slow' | 'stop-slow';
   readonly text: string;
@@ -53,8 +53,8 @@ interface Step {
 }
 
 /**
- * Reports the conditions of a broker. Each part is watched as soon as it exists, because a broker mostly waits before
- * the last one is created.
+ * Reports the conditions of a broker. Each part is watched as soon as it exists, because most startup delays occur
+ * before the last part is created.
  */
 export class BrokerHealth {
   readonly conditions: Conditions<BrokerConditionName>;
@@ -70,7 +70,7 @@ export class BrokerHealth {
     }
   }
 
-  /** `text` says what the broker is doing. Undefined: the step is complete. */
+  /** `text` describes the broker's activity, or is undefined when the step is complete. */
   begin(name: Step['name'], text: string | undefined): void {
     this.#step = text === undefined ? undefined : { name, text, sinceMs: this.#clock.monotonicMs() };
   }
@@ -207,7 +207,7 @@ function shown(names: readonly string[]): string {
   return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
-/** Images are immutable, so the answer for the same one is the same. */
+/** Caches the result for the last image, which is valid because images are immutable. */
 function lastOf(look: (image: MetadataImage) => string | undefined): (image: MetadataImage) => string | undefined {
   let seen: MetadataImage | undefined;
   let answer: string | undefined;

@@ -12,14 +12,16 @@ import { Timeline } from './timeline/timeline.ts';
 
 const coordinatorTimeoutMs = 1_000;
 
-/** The settings of brokers and topics have no name in common that means two things. */
+/** No setting name has different meanings for brokers and topics, so one map holds both. */
 const defaults: ReadonlyMap<string, string> = new Map(
   Object.entries({ ...brokerConfigDefinition.settings, ...logConfigDefinition.settings }).flatMap(([name, setting]) => {
     return 'default' in setting ? [[name, String(setting.default)]] : [];
   }),
 );
 
-/** Adds timeline and console to the HTTP port of a running broker. Returns undefined when there is no console. */
+/**
+ * Adds the timeline and the console to the HTTP port of a running broker. Returns undefined if the console is disabled.
+ */
 export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broker): Console | undefined {
   if (broker.http === undefined) return undefined;
   const timeline = new Timeline(broker.id, broker.publisher.image, () => runtime.clock.wallMs());
@@ -32,8 +34,8 @@ export function addConsole(runtime: Runtime, config: BrokerConfig, broker: Broke
 }
 
 /**
- * A port that was opened for metrics must not show records after an upgrade, unless the setting asks for it. Nor may it
- * show them past the protection of the listeners: the console asks for no login.
+ * A port that was opened for metrics must not expose records after an upgrade unless the setting enables the console.
+ * The console has no authentication, so by default it must not bypass the security of the listeners either.
  */
 export function isConsoleEnabled(
   config: Pick<BrokerConfig, 'console.enable' | 'metrics.host'> & SecurityConfig,
@@ -56,7 +58,7 @@ function timelineRoute(timeline: Timeline, { clock }: Runtime): Route {
 
 function viewOf(config: BrokerConfig, broker: Broker): BrokerView {
   const id = String(broker.id);
-  // Brokers can always reach this listener. One for clients may be advertised to another network.
+  // Brokers can always reach this listener, whereas a client listener may be advertised to another network.
   const address = addressOf(broker, config.listening.interBroker) ?? (broker.endpoints[0] as Endpoint).address;
   return {
     brokerId: broker.id,

@@ -4,11 +4,11 @@ import { type Clock, type Disk, type DiskFile, isDiskError } from '@naru/runtime
 /** With fewer free bytes than this, a disk counts as full: the next large batch would not fit. */
 const fullBytes = 1_048_576;
 /**
- * How long a failed write for lack of space keeps the disk marked as full, milliseconds. A quota can be exhausted while
+ * How long the disk stays marked as full after a write failed for lack of space. A disk quota can be exhausted while
  * the file system has free space.
  */
 const refusedMs = 5_000;
-/** A sync that takes longer than this is reported as a hanging disk, milliseconds. */
+/** A sync that takes longer than this is reported as a hung disk. */
 const syncMsMax = 3_000;
 
 interface RunningSync {
@@ -27,7 +27,7 @@ export class WatchedDisk {
   readonly #directory: string;
   /** Syncs in progress, the oldest first. */
   readonly #syncs = new Set<RunningSync>();
-  /** Likewise the operations that consist of several syncs. */
+  /** Multi-sync operations in progress, the oldest first. */
   readonly #updates = new Set<RunningSync>();
   #lastSync = { durationMs: 0, bytes: 0 };
   #isMeasuringSpace = false;
@@ -55,7 +55,7 @@ export class WatchedDisk {
     };
   }
 
-  /** Uses the free space that the previous call has requested. */
+  /** Uses the free space that was measured after the previous call. */
   get isFull(): boolean {
     if (!this.#isMeasuringSpace) void this.#measureSpace();
     return this.#freeBytes < fullBytes || this.#clock.monotonicMs() - this.#refusedAtMs < refusedMs;
@@ -96,16 +96,19 @@ export class WatchedDisk {
     return this.#updates.values().next().value;
   }
 
-  /** Only the duration of this sync matters. It protects no data, and a disk that fails also fails the next write. */
+  /** Only the duration of this sync matters. It protects no data, and a failed disk also fails the next write. */
   probe(): void {
     if (this.#syncs.size === 0) this.disk.syncDirectory(this.#directory).catch(() => {});
   }
 
-  /** One request at a time, because they would accumulate while the disk hangs. A failure keeps the last value. */
+  /**
+   * Runs one measurement at a time, because measurements would accumulate while the disk hangs. A failure keeps the
+   * last value.
+   */
   async #measureSpace(): Promise<void> {
     this.#isMeasuringSpace = true;
     const freeBytes = await this.#disk.freeBytes(this.#directory).catch(() => this.#freeBytes);
-    // Space was freed, which ends the cause of the writes that have failed so far.
+    // Space was freed, which removes the cause of the earlier write failures.
     if (this.#freeBytes < fullBytes && freeBytes >= fullBytes) this.#refusedAtMs = Number.NEGATIVE_INFINITY;
     this.#freeBytes = freeBytes;
     this.#isMeasuringSpace = false;

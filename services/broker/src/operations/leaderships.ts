@@ -5,7 +5,7 @@ import { brokersText, type PartitionNote, waitsFor } from './partition-notes.ts'
 export interface Leadership extends PartitionNote {
   /**
    * - `moving`: another broker can take over soon.
-   * - `waiting`: another replica exists, but its broker does not run or is in maintenance mode as well.
+   * - `waiting`: another replica exists, but its broker is offline or also in maintenance mode.
    * - `alone`: there is no other replica.
    */
   readonly kind: 'moving' | 'waiting' | 'alone';
@@ -38,6 +38,6 @@ function outlook(
     return state?.isr.some((member) => member.brokerId === id && member.brokerEpoch === epoch) ?? false;
   };
   if (!willing.some(isInSync)) return { kind: 'moving', text: waitsFor(image, willing) };
-  // Controllers of release 994ec99 do not know maintenance mode.
+  // Controllers of release 0.1.0 do not support maintenance mode.
   return { kind: 'moving', text: `waiting for the controller, broker ${image.controllerId}` };
 }

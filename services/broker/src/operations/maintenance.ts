@@ -7,7 +7,7 @@ import type { AdminDependencies } from '../requests/admin/admin-dependencies.ts'
 import { electLeaders } from '../requests/admin/elect-leaders.ts';
 import { type Leadership, leadershipsOf } from './leaderships.ts';
 
-/** Shorter than the 30 seconds that many tools wait for an answer. */
+/** Shorter than the 30 seconds for which many tools wait for a response. */
 const waitMsMax = 25_000;
 const retryMs = 100;
 
@@ -22,8 +22,8 @@ export interface MaintenanceOptions {
 }
 
 /**
- * Maintenance mode of this broker: it leads no partition for which there is another in-sync replica, but keeps its
- * replicas in sync. The mark is in its registration, so it ends when the process ends.
+ * The maintenance mode of this broker. The broker leads no partition that has another in-sync replica, but keeps its
+ * replicas in sync. The mark is stored in its registration, so the mode ends when the process exits.
  */
 export class MaintenanceMode {
   readonly #options: MaintenanceOptions;
@@ -52,7 +52,7 @@ export class MaintenanceMode {
     }, waitMsMax);
   }
 
-  /** Resolves when this broker leads the partitions again that prefer it, or after 25 seconds. */
+  /** Resolves when this broker again leads the partitions for which it is the preferred leader, or after 25 seconds. */
   async end(): Promise<void> {
     const { brokerId, publisher, admin, clock, timers, logger } = this.#options;
     logger.info({}, 'maintenance mode ends');
@@ -64,7 +64,7 @@ export class MaintenanceMode {
       const timeoutMs = Math.floor(deadlineMs - clock.monotonicMs());
       if (partitions.length === 0 || timeoutMs <= 0) return;
       await electLeaders(admin, { partitions, allPartitions: false, unclean: false, timeoutMs });
-      // The controller may not have seen yet that the maintenance mode is over.
+      // The controller may not have seen yet that maintenance mode has ended.
       await sleep(timers, retryMs);
     }
   }
@@ -86,7 +86,7 @@ export class MaintenanceMode {
   }
 }
 
-/** The partitions that prefer this broker, have it in sync and are led by another one. */
+/** The partitions that have another leader although this broker is their preferred replica and is in sync. */
 function electable(image: MetadataImage, brokerId: number): { topic: string; partition: number }[] {
   const epoch = image.brokers.get(brokerId)?.epoch;
   return [...image.topics.values()].flatMap((topic) =>

@@ -1,17 +1,17 @@
 import { groupBy } from '@naru/runtime';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 
-/** What an operator should know about one partition. */
+/** A note about one partition for the operator. */
 export interface PartitionNote {
   /** For example `orders-0`. */
   readonly name: string;
   readonly text: string;
 }
 
-/** Partitions that one line names; the others are counted. */
+/** The maximum number of partitions that one line names. The rest are only counted. */
 const namedMax = 5;
 
-/** One line for each text, with the partitions that it is about. */
+/** One line for each distinct text, with the affected partitions. */
 export function linesOf(notes: readonly PartitionNote[]): readonly string[] {
   return [...groupBy(notes, ({ text }) => text)].map(([text, same]) => {
     const more = same.length - namedMax;
@@ -20,7 +20,7 @@ export function linesOf(notes: readonly PartitionNote[]): readonly string[] {
   });
 }
 
-/** What has to happen until the replicas on these brokers are in sync. */
+/** Describes the events that must occur before the replicas on these brokers are in sync. */
 export function waitsFor({ brokers }: MetadataImage, missing: readonly number[]): string {
   const runs = (id: number): boolean => brokers.get(id)?.stopping === false;
   const away = missing.filter((id) => !runs(id));

@@ -2,7 +2,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/meta
 import type { Member } from '../metadata/partition-state.ts';
 import { linesOf, type PartitionNote, waitsFor } from './partition-notes.ts';
 
-/** What the check depends on besides the metadata. */
+/** The inputs to the check other than the metadata. */
 export interface RestartView {
   readonly image: MetadataImage;
   readonly brokerId: number;
@@ -12,21 +12,21 @@ export interface RestartView {
 
 export interface RestartVerdict {
   readonly canRestart: boolean;
-  /** Why not, and what to wait for. */
+  /** The reasons why the broker cannot restart yet, and the events to wait for. */
   readonly reasons: readonly string[];
-  /** What stops for the time of the restart, however long one waits. */
+  /** Disruptions that the restart causes regardless of how long the operator waits. */
   readonly warnings: readonly string[];
 }
 
-/** What a restart would do to one partition. */
+/** The effect of a restart on one partition. */
 interface Finding extends PartitionNote {
   readonly kind: 'blocks' | 'stops';
 }
 
 /**
- * Whether this broker can restart now without making a partition unavailable or stopping its writes. This is the rule
- * of Kubernetes operators for Kafka: enough other replicas must be in sync. A partition that has no more replicas than
- * `min.insync.replicas` cannot be protected by waiting: it is a warning.
+ * Whether this broker can restart now without making a partition unavailable or blocking its writes. As with Kubernetes
+ * operators for Kafka, enough other replicas must be in sync. Waiting cannot protect a partition that has no more
+ * replicas than `min.insync.replicas`, so such a partition produces only a warning.
  */
 export function checkRestart(view: RestartView): RestartVerdict {
   const findings = [...partitionsOn(view)].flatMap(([name, topic, partition]) => {
@@ -47,8 +47,8 @@ function* partitionsOn({ image, brokerId }: RestartView): Iterable<readonly [str
 }
 
 /**
- * Enough other replicas must be in sync. Where there are not that many, all of them must be: then waiting longer would
- * not help.
+ * Enough other replicas must be in sync. If the partition has too few replicas, all of them must be in sync, after
+ * which further waiting would not help.
  */
 function check({ image, brokerId }: RestartView, name: string, minIsr: number, partition: PartitionImage): Finding[] {
   const { replicas, state } = partition;

@@ -7,13 +7,13 @@ import type { MaintenanceMode } from './maintenance.ts';
 import { linesOf } from './partition-notes.ts';
 import { checkRestart, type RestartVerdict, type RestartView } from './restart-check.ts';
 
-/** What `/v1/can-restart` asks. The parts exist before this broker has joined the cluster, or not yet. */
+/** The inputs to `/v1/can-restart`. Some parts may not exist yet while the broker starts. */
 export interface RestartedBroker {
   readonly brokerId: number;
   readonly cluster: () => { readonly publisher?: MetadataPublisher; readonly membership?: ClusterMembership };
   readonly minIsrOf: RestartView['minIsrOf'];
   readonly conditions: () => readonly Condition[];
-  /** The registered brokers that do not accept connections from this one. */
+  /** The registered brokers that do not accept connections from this broker. */
   readonly silentBrokers: () => Promise<ReadonlySet<number>>;
 }
 
@@ -33,7 +33,7 @@ export function restartRoute(broker: RestartedBroker): Route {
 async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
   const { brokerId, cluster, minIsrOf, conditions, silentBrokers } = broker;
   const { publisher, membership } = cluster();
-  // Without a registration the metadata may be old, and a start may be in the middle of a recovery.
+  // Without a registration, the metadata may be stale and the broker may still be recovering.
   if (publisher === undefined || membership?.self === undefined)
     return no('this broker has not joined the cluster yet');
   const { image } = publisher;
@@ -58,10 +58,10 @@ export function maintenanceRoutes(mode: MaintenanceMode): Route[] {
     return jsonResponse({ maintenance: isOn, leaders: leaderships.length, remaining }, status);
   };
   const begin: Route['handle'] = async ({ audit }) => {
-    // The mode is on from here, however long the leaders take to move.
+    // Maintenance mode is active from this point, regardless of how long the leaders take to move.
     audit();
     await mode.begin();
-    // A partition without another replica cannot move, however long one waits.
+    // A partition without another replica can never move.
     return answer(mode.leaderships.every(({ kind }) => kind === 'alone') ? 200 : 503);
   };
   const end: Route['handle'] = async ({ audit }) => {

@@ -6,24 +6,24 @@ import { isAllowed } from './acl-permissions.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
-/** What this broker knows of the cluster: see `MetadataPublisher`. */
+/** This broker's view of the cluster. See `MetadataPublisher`. */
 export interface AclSource {
   readonly image: MetadataImage;
-  /** False until the first snapshot: the ACLs are not known yet. */
+  /** False until the first snapshot has delivered the ACLs. */
   readonly ready: boolean;
 }
 
 export interface AclAuthorizerOptions {
   readonly source: AclSource;
-  /** `super.users`: principals that may do everything, whatever the ACLs say. */
+  /** `super.users`: principals that are allowed every operation, regardless of the ACLs. */
   readonly superUsers: ReadonlySet<string>;
-  /** `allow.everyone.if.no.acl.found`: the answer for a resource without any ACL. */
+  /** `allow.everyone.if.no.acl.found`: the result for a resource without any ACL. */
   readonly allowsWithoutAcls: boolean;
 }
 
 /**
- * Decides by the ACLs of the current metadata image, in Kafka's order: super users, then any matching Deny, then any
- * matching Allow. Everything else is refused, also while the ACLs are not known yet.
+ * Authorizes with the ACLs of the current metadata image, in Kafka's order: super users, then any matching Deny, then
+ * any matching Allow. Everything else is denied, including requests that arrive before the ACLs are known.
  */
 export class AclAuthorizer implements Authorizer {
   readonly #source: AclSource;

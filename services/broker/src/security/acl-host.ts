@@ -1,6 +1,6 @@
 /**
- * The spelling of an IP address that connections have: `0:0:0:0:0:0:0:1`, as Java prints it, becomes `::1`. Undefined
- * if the text is not an address.
+ * Normalizes an IP address to the form that connections report. For example, Java's `0:0:0:0:0:0:0:1` becomes `::1`.
+ * Returns undefined if the text is not an address.
  */
 export function canonicalHost(text: string): string | undefined {
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return isIpv4(text) ? text : undefined;

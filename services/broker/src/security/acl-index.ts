@@ -2,7 +2,7 @@ import type { Operation, ResourceAcls } from '../metadata/acl.ts';
 import { isAllowed, isDenied, noPermissions, PatternPermissions, type Permissions } from './acl-permissions.ts';
 import { PrefixTable } from './acl-prefixes.ts';
 
-/** The client of a request, as ACLs see it. */
+/** The attributes of a client that ACLs match. */
 export interface Subject {
   readonly principal: string;
   readonly host: string;
@@ -16,12 +16,12 @@ interface Pattern {
 const allNames = '*';
 const everybody = 'User:*';
 
-/** Names whose patterns are remembered. Clients ask for the same ones again and again. */
+/** The maximum number of names whose matching patterns are cached. Clients use the same names repeatedly. */
 const rememberedNamesMax = 10_000;
-/** Longest name of a topic. Ids of groups can be much longer. */
+/** The maximum length of a topic name. Group ids can be much longer. */
 const rememberedLengthMax = 249;
 
-/** The ACLs of one resource type, prepared for look-ups. Their cost does not grow with the number of ACLs. */
+/** The ACLs of one resource type, indexed so that the cost of a lookup does not grow with the number of ACLs. */
 export class AclIndex {
   readonly #literal = new Map<string, PatternPermissions>();
   readonly #prefixed = new PrefixTable();
@@ -42,12 +42,14 @@ export class AclIndex {
     this.#matching.clear();
   }
 
-  /** What all ACLs for a resource say to this client. */
+  /** The combined permissions that the ACLs of a resource grant or deny to this client. */
   permissionsFor(subject: Subject, name: string): Permissions {
     return combined(this.#matching.get(name) ?? this.#find(name), subject);
   }
 
-  /** Whether there can be a resource with which the client may do it. `otherwise`: see `isAllowed`. */
+  /**
+   * Whether the client is allowed the operation on at least one possible resource. For `otherwise`, see `isAllowed`.
+   */
   allowsAny(subject: Subject, operation: Operation, otherwise: boolean): boolean {
     const forAll = combined(this.#forAllNames(), subject);
     if (isDenied(forAll, operation)) return false;

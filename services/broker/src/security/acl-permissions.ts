@@ -2,8 +2,8 @@ import { type AclEntry, type Operation, operations } from '../metadata/acl.ts';
 import { canonicalHost } from './acl-host.ts';
 
 /**
- * What the ACLs of a resource say to one client, as bits: an allowed and a denied bit for each operation, and one that
- * says that there are ACLs at all. The permissions of several patterns are combined with `|`.
+ * The permissions of one client on a resource, as a bit set. Each operation has an allowed bit and a denied bit, and
+ * one further bit records that the resource has ACLs. The permissions of several patterns are combined with `|`.
  */
 export type Permissions = number;
 
@@ -11,7 +11,7 @@ const deniedShift = operations.length;
 const allBits = (1 << operations.length) - 1;
 
 export const noPermissions: Permissions = 0;
-/** There are ACLs, perhaps for other clients. */
+/** The resource has ACLs, possibly only for other clients. */
 const hasAcls: Permissions = 1 << (2 * operations.length);
 const everythingDenied: Permissions = hasAcls | (allBits << deniedShift);
 
@@ -19,7 +19,7 @@ const bitOf = Object.fromEntries(operations.map((operation, index) => [operation
   Record<Operation, number>
 >;
 
-/** Operations that an Allow includes. A Deny concerns only its own operation. */
+/** The operations that an Allow implies. A Deny applies only to its own operation. */
 const included: Readonly<Record<string, readonly Operation[]>> = {
   all: operations,
   read: ['read', 'describe'],
@@ -33,7 +33,7 @@ export function isDenied(permissions: Permissions, operation: Operation): boolea
   return (permissions & (bitOf[operation] << deniedShift)) !== 0;
 }
 
-/** Whether the operation is allowed; `otherwise` is the answer when the resource has no ACLs. */
+/** Whether the operation is allowed. `otherwise` is the result for a resource without ACLs. */
 export function isAllowed(permissions: Permissions, operation: Operation, otherwise: boolean): boolean {
   if (permissions === noPermissions) return otherwise;
   return !isDenied(permissions, operation) && (permissions & bitOf[operation]) !== 0;
@@ -48,19 +48,19 @@ function permissionsOf({ operation, permission }: AclEntry): Permissions {
 const everybody = 'User:*';
 const allHosts = '*';
 
-/** The permissions of one principal. Most ACLs are for all hosts, and these need no look-up. */
+/** The permissions of one principal. Most ACLs apply to all hosts and need no host lookup. */
 interface HostPermissions {
   allHosts: Permissions;
   at: Map<string, Permissions> | undefined;
 }
 
-/** The ACLs of one pattern, prepared for look-ups. */
+/** The ACLs of one pattern, indexed for lookups. */
 export class PatternPermissions {
   readonly #isReadable: boolean;
   readonly #byPrincipal = new Map<string, HostPermissions>();
   readonly #forAllPrincipals: HostPermissions | undefined;
 
-  /** Without entries, because they could not be read, everything is denied. */
+  /** If `entries` is undefined because the ACLs were unreadable, everything is denied. */
   constructor(entries: readonly AclEntry[] | undefined) {
     this.#isReadable = entries !== undefined;
     for (const entry of entries ?? []) this.#add(entry);

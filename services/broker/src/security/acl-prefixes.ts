@@ -1,6 +1,6 @@
 import type { PatternPermissions } from './acl-permissions.ts';
 
-/** A prefix with the longest other prefix that it begins with. */
+/** A prefix, linked to the longest other prefix that it begins with. */
 interface Prefix {
   readonly text: string;
   permissions: PatternPermissions;
@@ -8,8 +8,9 @@ interface Prefix {
 }
 
 /**
- * The prefixed patterns of one resource type, in order of their text. All prefixes of a name form a chain: every text
- * between a prefix of the name and the name itself begins with that prefix. So one binary search finds the chain.
+ * The prefixed patterns of one resource type, sorted by text. Every string that sorts between a prefix of a name and
+ * the name itself begins with that prefix. The prefixes of a name therefore form a chain, which one binary search
+ * finds.
  */
 export class PrefixTable {
   readonly #sorted: Prefix[] = [];
@@ -54,7 +55,7 @@ export class PrefixTable {
     for (let at = from; this.#sorted[at]?.text.startsWith(text); at++) yield this.#sorted[at] as Prefix;
   }
 
-  /** How many prefixes are not after `text` in the order. */
+  /** The number of prefixes that sort before or equal to `text`. */
   #countUpTo(text: string): number {
     let [low, high] = [0, this.#sorted.length];
     while (low < high) {

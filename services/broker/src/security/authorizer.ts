@@ -3,14 +3,14 @@ import type { Caller } from './caller.ts';
 
 export { clusterName, type Operation, type ResourceType } from '../metadata/acl.ts';
 
-/** Decides who may do what. */
+/** Decides whether a client may perform an operation on a resource. */
 export interface Authorizer {
   allows(caller: Caller, operation: Operation, type: ResourceType, name: string): boolean;
-  /** Whether there can be a resource of this type with which `caller` may do it. */
+  /** Whether `caller` is allowed the operation on at least one possible resource of this type. */
   allowsAny(caller: Caller, operation: Operation, type: ResourceType): boolean;
-  /** Another value after every change of the answers, for those who keep one. */
+  /** Changes whenever a result may have changed, so that callers can invalidate cached results. */
   readonly version: unknown;
-  /** Told of every request, or item of one, that is refused; `needs` is the missing right. */
+  /** Called for every denied request or request item. `needs` is the missing permission. */
   readonly onDenied?: ((caller: Caller, needs: string) => void) | undefined;
 }
 

@@ -4,15 +4,15 @@ import type { Caller } from './caller.ts';
 
 export interface BrokerGateOptions {
   readonly listeners: readonly Pick<Endpoint, 'listener' | 'protocol'>[];
-  /** The listeners that this broker and others use among themselves. */
+  /** The inter-broker listeners. */
   readonly interBroker: ReadonlySet<string>;
-  /** Whose certificates belong to brokers. */
+  /** The certificate principals that belong to brokers. */
   readonly principals: NodePrincipals | undefined;
 }
 
 /**
- * Which clients are taken for brokers: on a listener with TLS those that `broker.principals` names, and on one without
- * encryption all of them, if brokers use it among themselves. Elsewhere none.
+ * Decides which clients are treated as brokers. On a TLS listener, these are the clients that `broker.principals`
+ * names. On an unencrypted inter-broker listener, all clients are treated as brokers. On any other listener, none are.
  */
 export class BrokerGate {
   readonly #proving = new Set<string>();
@@ -32,12 +32,15 @@ export class BrokerGate {
     return this.#proving.has(listener) || this.#open.has(listener);
   }
 
-  /** Whether the client has proved to be a broker. */
+  /** Whether the client has authenticated as a broker. */
   hasProof({ listener, principal }: Caller): boolean {
     return this.#proving.has(listener) && this.#principals?.includes(principal) === true;
   }
 
-  /** Why the client may not act as this broker, or as any if there is no id; undefined if it may. */
+  /**
+   * The reason why the client may not act as the given broker, or as any broker if `brokerId` is omitted. Undefined if
+   * the client is permitted.
+   */
   refusalOf({ listener, principal }: Caller, brokerId?: number): string | undefined {
     if (this.#open.has(listener)) return undefined;
     if (this.#proving.has(listener) && this.#principals?.includes(principal, brokerId)) return undefined;

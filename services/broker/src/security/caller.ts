@@ -4,14 +4,17 @@ import type { Authenticator } from './sasl/authenticator.ts';
 /** The client that sent a request. */
 export interface Caller {
   readonly host: string;
-  /** Name of the listener that received the request: responses contain its addresses, which the client can reach. */
+  /**
+   * The name of the listener that received the request. Responses contain this listener's addresses, which the client
+   * can reach.
+   */
   readonly listener: string;
   readonly principal: Principal;
-  /** The login of the connection; undefined on a listener without logins. */
+  /** The SASL authenticator of the connection. Undefined on a listener without SASL. */
   readonly login?: Authenticator | undefined;
-  /** The name that the client gives itself. */
+  /** The client id, which the client chooses. */
   readonly clientId?: string;
-  /** When its connection was accepted, by the monotonic clock. */
+  /** The monotonic time at which the connection was accepted. */
   readonly connectedMs?: number;
 }
 
@@ -21,7 +24,7 @@ export class ClientSession implements Caller {
   readonly listener: string;
   readonly connectedMs: number;
   login: Authenticator | undefined;
-  /** In our own protocol, a connection belongs to one client id; in Kafka's, each request names it. */
+  /** In Naru's gRPC protocol, a connection has one client id. In Kafka's protocol, each request carries it. */
   clientId = '';
   #principal: Principal;
 
@@ -36,7 +39,7 @@ export class ClientSession implements Caller {
     return this.#principal;
   }
 
-  /** The client has proved who it is. */
+  /** Records the principal of a successful authentication. */
   authenticated(principal: Principal): void {
     this.#principal = principal;
   }

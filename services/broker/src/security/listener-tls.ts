@@ -23,22 +23,22 @@ export interface ListenerTlsSettings extends SslValues {
 export interface ListenerTlsOptions {
   readonly listener: string;
   readonly settings: ListenerTlsSettings;
-  /** Under which clients reach the listener. */
+  /** The host name under which clients reach the listener. */
   readonly host: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** The certificate of a listener that uses TLS, and who the clients are that show theirs. */
+/** The certificate of a TLS listener, and the mapping of client certificates to principals. */
 export class ListenerTls {
   readonly listener: string;
   readonly #options: ListenerTlsOptions;
   readonly #tls: RenewableTls;
   readonly #mapping: PrincipalMapping;
-  /** The settings that differ from those of the properties file, as last tried. */
+  /** The most recently attempted settings that differ from the properties file. */
   #changed = '{}';
 
-  /** Throws an `SslError` that says what to change if clients could not use the listener. */
+  /** Throws an `SslError` that describes the fix if clients would be unable to use the listener. */
   constructor(options: ListenerTlsOptions) {
     const { listener, settings } = options;
     this.listener = listener;
@@ -58,24 +58,24 @@ export class ListenerTls {
     return this.#tls.source;
   }
 
-  /** Days until the certificate ends. */
+  /** Days until the certificate expires. */
   get daysLeft(): number {
     return ((this.#tls.certificate?.untilMs ?? 0) - this.#options.clock.wallMs()) / dayMs;
   }
 
-  /** Who this listener's own certificate is for other brokers; undefined if no rule matches it. */
+  /** The principal that other brokers derive from this listener's certificate. Undefined if no rule matches. */
   get ownPrincipal(): Principal | undefined {
     return this.#mapping(this.#tls.certificate?.subject ?? '');
   }
 
-  /** Undefined if no rule matches the client's certificate: then it is refused. */
+  /** Undefined if no rule matches the client's certificate, in which case the client is rejected. */
   principalOf(peer: PeerCertificate | undefined): Principal | undefined {
     return peer === undefined ? anonymous : this.#mapping(peer.subject);
   }
 
   /**
-   * Uses renewed files, and settings that were changed for this listener, for new connections. What cannot be used is
-   * logged and changes nothing.
+   * Applies renewed files and changed listener settings to new connections. Invalid files and settings are logged and
+   * ignored.
    */
   refresh(changed: SslValues = {}): void {
     const { logger, listener, settings } = this.#options;
@@ -154,7 +154,10 @@ function checkDates({ fromMs, untilMs }: OwnCertificate, listener: string, nowMs
   );
 }
 
-/** As in Kafka: clients may know the listener by these names, and operators by its subject. */
+/**
+ * As in Kafka, the names and the subject must not change, because clients and operators may identify the listener by
+ * them.
+ */
 function checkSameIdentity(next: OwnCertificate, current: OwnCertificate, settings: ListenerTlsSettings): void {
   if (next.subject !== current.subject && !settings['ssl.allow.dn.changes']) {
     const change = `the subject changes from '${current.subject}' to '${next.subject}'`;

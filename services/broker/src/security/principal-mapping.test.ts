@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parsePrincipalMapping } from './principal-mapping.ts';
 
-/** What Kafka 4.4's `SslPrincipalMapper` answers for the same rules and subjects. */
+/** The results of Kafka 4.4's `SslPrincipalMapper` for the same rules and subjects. */
 const answersOfKafka: readonly (readonly [rules: string, subject: string, name: string | undefined])[] = [
   ['RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/', 'CN=Svc,OU=ServiceUsers,O=x', 'Svc'],
   [

@@ -9,8 +9,8 @@ type Rule = (subject: string) => string | undefined;
 const ruleForm = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,|$)/y;
 
 /**
- * Reads `ssl.principal.mapping.rules` (KIP-371). The patterns run in linear time, because the subjects come from
- * outside. Throws an `Error` that names the rule with a fault.
+ * Parses `ssl.principal.mapping.rules` (KIP-371). The patterns run in linear time, because subjects are untrusted
+ * input. Throws an `Error` that names the invalid rule.
  */
 export function parsePrincipalMapping(text: string): PrincipalMapping {
   const rules: Rule[] = [];
@@ -51,7 +51,10 @@ function ruleOf(pattern: string, replacement: string, letters: string): Rule {
   };
 }
 
-/** As Java's `replaceAll`: a pattern that also matches the empty end is replaced there once more. */
+/**
+ * Behaves like Java's `replaceAll`, in which a pattern that also matches the empty string at the end is replaced there
+ * again.
+ */
 function replaceMatches(pattern: RE2JS, subject: string, replacement: string): string {
   const matcher = pattern.matcher(subject);
   let name = '';

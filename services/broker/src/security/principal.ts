@@ -1,7 +1,7 @@
-/** Who sends a request, as ACLs name it: `User:alice`. */
+/** The identity of a client as ACLs name it, for example `User:alice`. */
 export type Principal = `User:${string}`;
 
-/** A client of a listener that does not ask who it is. */
+/** The principal of a client on a listener without authentication. */
 export const anonymous: Principal = 'User:ANONYMOUS';
 
 export function userPrincipal(name: string): Principal {

@@ -28,8 +28,8 @@ export interface NewUser {
 }
 
 /**
- * Writes the password of a user into the coordinators' tree, without a broker: the first user has to exist before a
- * client can log in. Throws a `RangeError` for an invalid user.
+ * Writes a user's credentials to the coordinators' tree without a broker, because the first user must exist before any
+ * client can authenticate. Throws a `RangeError` for an invalid user.
  */
 export async function addUser(runtime: Runtime, config: BrokerConfig, user: NewUser): Promise<void> {
   const value = credentialOf(runtime, user);

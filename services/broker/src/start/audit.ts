@@ -4,7 +4,7 @@ import { isSecured } from '../config/authorization-config.ts';
 import { AuditLog } from '../security/audit-log.ts';
 import type { BrokerContext } from './broker-context.ts';
 
-/** Without a path, there is an audit log as soon as the settings ask for TLS, logins or access control. */
+/** If no path is configured, the audit log is enabled whenever TLS, authentication or authorization is enabled. */
 export function openAuditLog(
   context: Pick<BrokerContext, 'runtime' | 'config' | 'logger' | 'parts'>,
 ): AuditLog | undefined {

@@ -11,11 +11,11 @@ import type { TokenValidator } from '../security/sasl/token-validator.ts';
 import type { BrokerContext } from './broker-context.ts';
 import { openTokenValidators } from './token-validators.ts';
 
-/** How clients log in, by the names of the listeners that ask for it. */
+/** The SASL settings of each listener that requires authentication, by listener name. */
 export async function authenticationRules(context: BrokerContext): Promise<ReadonlyMap<string, AuthenticationRules>> {
   const { runtime, config, late } = context;
   const validators = await openTokenValidators(context);
-  // Listeners serve only when the metadata is there.
+  // Listeners serve requests only after the metadata has been loaded.
   const users = new ScramUsers(() => late.publisher?.image ?? emptyImage);
   const checkScram = checkScramPasswords(users);
   const mechanismOf = (name: SaslMechanism, listener: string, checkPlain: PasswordCheck): Mechanism => {

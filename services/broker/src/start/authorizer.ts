@@ -21,20 +21,20 @@ export function authorizerOf(
   return withBrokers(new AclAuthorizer({ ...access, source }), gate, onDenied);
 }
 
-/** Brokers may do everything, like super users: they also write to the coordinators. */
+/** Brokers are allowed every operation, like super users, because they can also write to the coordinators directly. */
 function withBrokers(authorizer: Authorizer, gate: BrokerGate, onDenied: Authorizer['onDenied']): Authorizer {
   return {
     onDenied,
     get version() {
       return authorizer.version;
     },
-    // The ACLs are asked first, because clients ask far more often.
+    // The ACLs are checked first, because client requests are far more frequent.
     allows: (caller, ...what) => authorizer.allows(caller, ...what) || gate.hasProof(caller),
     allowsAny: (caller, ...what) => authorizer.allowsAny(caller, ...what) || gate.hasProof(caller),
   };
 }
 
-/** What requests about ACLs need. Undefined without an authorizer. */
+/** The dependencies of the ACL requests. Undefined without an authorizer. */
 export function aclsOf(
   { runtime, config }: BrokerContext,
   { publisher, membership }: Cluster,

@@ -11,10 +11,10 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
 import type { RunningParts } from './running-parts.ts';
 
-/** What all steps of a broker's start use. */
+/** The state that all startup steps share. */
 export interface BrokerContext {
   readonly runtime: Runtime;
-  /** Connects to the coordinators, with TLS if the settings say so. */
+  /** Connects to the coordinators, with TLS if it is configured. */
   readonly coordinatorRuntime: Runtime;
   readonly config: BrokerConfig;
   readonly dynamic: DynamicConfig;
@@ -31,7 +31,7 @@ export interface BrokerContext {
   readonly late: { replicas?: ReplicaManager; membership?: ClusterMembership; publisher?: MetadataPublisher };
 }
 
-/** An error that ends the broker. Every listener is called once, even if it is added after the error. */
+/** A fatal error of the broker. Every listener is called once, even if it is added after the error. */
 export class Failure {
   #error: Error | undefined;
   readonly #callbacks: ((error: Error) => void)[] = [];
@@ -49,8 +49,8 @@ export class Failure {
 }
 
 /**
- * A broker that cannot trust its disk must not lead any partition. It leaves the cluster at once, so that other brokers
- * are elected (row 56).
+ * A broker with an unreliable disk must not lead any partition. It leaves the cluster immediately, so that other
+ * brokers are elected (row 56).
  */
 export function failStorage({ logger, late, failure }: BrokerContext, error: Error): void {
   logger.error({ err: error }, 'the disk failed; stopping this broker');

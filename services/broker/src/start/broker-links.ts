@@ -4,14 +4,14 @@ import { BrokerGate } from '../security/broker-gate.ts';
 import type { ListenerTls } from '../security/listener-tls.ts';
 import type { BrokerContext } from './broker-context.ts';
 
-/** How this broker reaches the others, and which of its clients are brokers. */
+/** The connections to other brokers, and the rules that identify brokers among this broker's clients. */
 export interface BrokerLinks {
-  /** Connects to the listener that brokers use among themselves, with TLS if it has it. */
+  /** Connects to the inter-broker listener, with TLS if that listener uses it. */
   readonly runtime: Runtime;
   readonly gate: BrokerGate;
 }
 
-/** Throws a `ConfigError` if the other brokers would not take this one for a broker. */
+/** Throws a `ConfigError` if the other brokers would not accept this broker's identity. */
 export function linkBrokers(context: BrokerContext, tls: ReadonlyMap<string, ListenerTls>): BrokerLinks {
   const { runtime, config, logger } = context;
   const { brokerPrincipals: principals, listening } = config;

@@ -9,7 +9,7 @@ import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
 import type { BrokerContext } from './broker-context.ts';
 
-/** How this broker connects to the coordinators. */
+/** Returns the means of opening sessions with the coordinators. */
 export function coordinatorSessions({ config, health }: BrokerContext): SessionOptions {
   const reach = new CoordinatorReach();
   health.watchCoordinators(reach);

@@ -12,7 +12,9 @@ export interface Control {
   readonly forwarder: ControllerForwarder;
 }
 
-/** Creates this broker's controller, and the way to the elected one. The first election is in `joinCluster`. */
+/**
+ * Creates this broker's controller and the forwarder to the active controller. `joinCluster` starts the first election.
+ */
 export function prepareController(context: BrokerContext, { publisher, membership }: Cluster, rpc: Rpc): Control {
   const { runtime, config, logger, metrics, health, parts } = context;
   const { timers, clock, random } = runtime;

@@ -41,7 +41,10 @@ export function reportImpairments(
   parts.started('impairment monitor', () => monitor.close());
 }
 
-/** Uses a new connection, as a fetcher would: an established one may work while new ones are refused. */
+/**
+ * Uses a new connection, as a fetcher would, because an established connection may work while new connections are
+ * refused.
+ */
 async function responds(rpc: Rpc, address: Address): Promise<boolean> {
   let channel: RpcChannel | undefined;
   try {
@@ -49,7 +52,7 @@ async function responds(rpc: Rpc, address: Address): Promise<boolean> {
     await channel.call(peerMethods.awaitMetadata, { zxid: 0, timeoutMs: 0 }, { timeoutMs: probeTimeoutMs });
     return true;
   } catch (error) {
-    // A broker of the first release does not know the method, but it has responded.
+    // A broker of release 0.1.0 does not implement the method, but it has responded.
     return error instanceof RpcError && error.code === 'unimplemented';
   } finally {
     void channel?.close();

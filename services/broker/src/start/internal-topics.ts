@@ -6,13 +6,13 @@ import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import type { Control } from './controller.ts';
 
-/** Finds the coordinators that have their state in `topic`. The first search creates the topic. */
+/** Finds the coordinators that store their state in `topic`. The first lookup creates the topic. */
 export function lookUpCoordinators(
   { runtime, logger }: BrokerContext,
   { publisher }: Cluster,
   { forwarder }: Control,
   topic: InternalTopic,
-  /** Why the cluster cannot have the topic yet. `away`: brokers that are expected to return. */
+  /** The reason why the topic cannot be created yet. `away` lists the absent brokers that are expected to return. */
   obstacle: (away: readonly number[]) => string | undefined = () => undefined,
 ): CoordinatorLookup {
   const { clock, random } = runtime;

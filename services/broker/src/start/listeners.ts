@@ -35,7 +35,7 @@ export async function bindPorts(
   return { listeners, addresses, endpoints: advertisedEndpoints(config, addresses, network) };
 }
 
-/** As in Kafka, port 0 becomes the port that was bound, and an empty host the name of the machine. */
+/** As in Kafka, port 0 is replaced by the bound port, and an empty host by the machine's host name. */
 function advertisedEndpoints(
   { listening }: BrokerConfig,
   addresses: ReadonlyMap<string, Address>,

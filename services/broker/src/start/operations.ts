@@ -11,7 +11,7 @@ import { controllerSettings } from './controller.ts';
 
 const connectTimeoutMs = 1_000;
 
-/** Answers from the beginning of the start: a rolling restart must not go on while this broker recovers. */
+/** Responds from the beginning of startup, because a rolling restart must not continue while this broker recovers. */
 export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, http: HttpServer): void {
   const { config, health, late } = context;
   const settings = controllerSettings(config);

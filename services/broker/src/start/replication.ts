@@ -80,7 +80,7 @@ function guardTruncations(
   store: LogStore,
   turnEnd: TurnEnd,
 ): TruncationGuard {
-  // Thousands of partitions can refuse in one turn.
+  // Thousands of partitions can refuse a truncation in one turn.
   const report = (): void => {
     membership.reportRefusals(guard.refusals).catch((error: unknown) => {
       logger.warn({ err: error }, 'could not report the refused truncations');
@@ -118,7 +118,7 @@ export function reportDamaged({ logger }: BrokerContext, { membership }: Cluster
   });
 }
 
-/** Changes roles and settings of the replicas with the metadata and this broker's registration. */
+/** Updates the roles and settings of the replicas when the metadata or this broker's registration changes. */
 function followCluster({ dynamic, failure }: BrokerContext, cluster: Cluster, replicas: ReplicaManager): void {
   cluster.publisher.subscribe((image, delta) => {
     if (delta.brokerConfigsChanged.length > 0) {

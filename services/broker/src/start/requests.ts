@@ -116,7 +116,10 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
 
 export type ClientResources = SharedResources & { readonly quotas: QuotaEnforcer };
 
-/** Serves clients and other brokers on all listeners, over gRPC and Kafka's protocol. Returns what they share. */
+/**
+ * Serves clients and other brokers on all listeners, over gRPC and Kafka's protocol. Returns the resources that all
+ * clients share.
+ */
 export function serve(
   context: BrokerContext,
   serving: ServingParts,

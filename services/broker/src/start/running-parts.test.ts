@@ -8,7 +8,7 @@ describe('the parts of a broker', () => {
   beforeEach(() => {
     parts = new RunningParts();
     stopped = [];
-    // Created in another order than they stop: the ports are bound before the replicas exist.
+    // The creation order differs from the stop order, because the ports are bound before the replicas exist.
     parts.started('logs', (shutdown) => void stopped.push('logs', shutdown));
     parts.started('listeners', async () => void stopped.push('listeners'));
     parts.started('replicas', () => void stopped.push('replicas'));

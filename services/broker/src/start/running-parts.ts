@@ -6,13 +6,13 @@ const startOrder = [
   'certificates',
   'token keys',
   'logs',
-  // Open requests still use them, so they stop after the listeners.
+  // Open requests still use the replicas, so the replicas stop after the listeners.
   'replicas',
-  // Other brokers can reach this one until it has left the cluster.
+  // Other brokers can reach this broker until it has left the cluster.
   'listeners',
   'metadata',
   'membership',
-  // Closing them waits for open requests, so the parts below, which hold requests, stop first.
+  // Closing the connections waits for open requests, so the parts below, which delay requests, stop first.
   'client connections',
   'forwarder',
   'connections to brokers',
@@ -25,13 +25,13 @@ const startOrder = [
 
 type PartName = (typeof startOrder)[number];
 
-/** An orderly stop. */
+/** A clean shutdown. */
 export interface Shutdown {
   /** The epoch of the incarnation that stops; -1 when it was not registered. */
   readonly brokerEpoch: number;
 }
 
-/** Without a `shutdown`, the start has failed. */
+/** `shutdown` is undefined if startup has failed. */
 type Stop = (shutdown?: Shutdown) => Promise<void> | void;
 
 /** The parts of a broker that were started, and how to stop each of them. */
@@ -46,7 +46,7 @@ export class RunningParts {
     for (const stop of this.#inReverse()) await stop(shutdown);
   }
 
-  /** Stops what a failed start has started. Further errors would only hide the first one. */
+  /** Stops the parts of a failed startup. Further errors are ignored, because they would hide the first error. */
   async abandon(): Promise<void> {
     for (const stop of this.#inReverse()) {
       try {

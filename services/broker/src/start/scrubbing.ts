@@ -39,7 +39,7 @@ export function startScrubber(context: BrokerContext, logs: LogManager): Scrubbe
 
 /**
  * Whether the partition keeps a leader and `min.insync.replicas` without this broker's replica. A partition that needs
- * all its replicas for that could never be repaired, so there it is enough that all others are in sync.
+ * all of its replicas could then never be repaired, so in that case all other replicas being in sync is sufficient.
  */
 function canSpare(image: MetadataImage, log: PartitionLog, brokerId: number): boolean {
   const known = topicById(image, log.topicId)?.partitions[log.partition];

@@ -76,9 +76,9 @@ export function storeOf(logs: LogManager, runtime: Pick<Runtime, 'disk' | 'rando
 }
 
 /**
- * Deletes the logs of topics that were deleted, and of partitions that were moved to other brokers, while this broker
- * was away. The only valid reasons are committed facts about this very topic id: its deletion, or an assignment without
- * this broker (row 58).
+ * Deletes the logs of topics that were deleted, and of partitions that were reassigned, while this broker was offline.
+ * A log is deleted only on a committed fact about its exact topic id: a deletion, or an assignment without this broker
+ * (row 58).
  */
 export function deleteRemovedLogs(
   { config, logger }: BrokerContext,
@@ -92,7 +92,8 @@ export function deleteRemovedLogs(
   };
   for (const { topicId, partition, topic, damage } of [...logs.logs]) {
     if (!isRemoved(topicId, partition)) continue;
-    // The registration names a damaged log. If that stayed, a later replica here could never join the ISR.
+    // The registration lists the damaged log. If the entry remained, a later replica on this broker could never join
+    // the ISR.
     const onDeleted = damage === undefined ? undefined : onDamagedDeleted;
     logs.delete(topicId, partition).then(onDeleted, (error: unknown) => {
       logger.warn({ err: error, topic, partition }, 'could not delete the log of a removed replica');

@@ -6,8 +6,8 @@ import { ListenerTls } from '../security/listener-tls.ts';
 import type { BrokerContext } from './broker-context.ts';
 
 /**
- * Reads the certificates of all listeners that use TLS, and renews them when their files change. Throws one
- * `ConfigError` for all that cannot be used.
+ * Reads the certificates of all TLS listeners, and reloads them when their files change. Throws one `ConfigError` that
+ * lists all unusable certificates.
  */
 export function openListenerTls(context: BrokerContext): ReadonlyMap<string, ListenerTls> {
   const { runtime, config, logger, metrics, parts } = context;

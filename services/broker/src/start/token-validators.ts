@@ -12,8 +12,8 @@ const requestTimeoutMs = 5_000;
 const keySetBytesMax = 1_048_576;
 
 /**
- * How tokens are checked, by listener. Gets the issuers' keys first. An issuer that does not answer does not stop the
- * broker, because the logins of others go on; a file that cannot be used does, with a `ConfigError`.
+ * Creates the token validator of each listener, and first fetches the issuers' keys. An unresponsive issuer does not
+ * stop the broker, because other clients can still authenticate. An unusable file stops it with a `ConfigError`.
  */
 export async function openTokenValidators(context: BrokerContext): Promise<ReadonlyMap<string, TokenValidator>> {
   const { runtime, config, parts } = context;
@@ -47,7 +47,7 @@ function keysOf(listener: string, oauth: OauthConfig, { runtime, logger }: Broke
     ...runtime,
     logger,
     source: keysUrl.href,
-    // A file costs nothing to read.
+    // Reading a file is cheap.
     refreshMs: isFile ? Math.min(refreshMs, renewalIntervalMs) : refreshMs,
     fetch: isFile ? () => readKeys(runtime.disk, keysUrl) : requestOf(listener, oauth, logger),
   });

@@ -28,8 +28,8 @@ export interface TransactionParts {
 }
 
 /**
- * Creates the coordinator of the transactions whose partitions of `__transaction_state` this broker leads, and what the
- * leaders of other partitions need for their transactions.
+ * Creates the coordinator of the transactions whose partitions of `__transaction_state` this broker leads, and the
+ * parts that partition leaders need for transactions.
  */
 export function coordinateTransactions(
   context: BrokerContext,

@@ -19,7 +19,7 @@ export interface CoordinatorLookupOptions {
 export interface NoCoordinator {
   readonly ok: false;
   readonly error: 'COORDINATOR_NOT_AVAILABLE';
-  /** Why there is none, if it is known. */
+  /** The reason why no coordinator is available, if known. */
   readonly message?: string | undefined;
 }
 
@@ -37,7 +37,10 @@ export interface CoordinatorNode {
 export class CoordinatorLookup {
   readonly #options: CoordinatorLookupOptions;
   #creating: Promise<void> | undefined;
-  /** Why the topic could not be created. Clients retry ten times a second, and a reason is logged once. */
+  /**
+   * The reason why the topic could not be created. Each reason is logged once, because clients retry ten times a
+   * second.
+   */
   #reason: string | undefined;
 
   constructor(options: CoordinatorLookupOptions) {

@@ -4,13 +4,13 @@ import { logConfigDefinition } from '../log/log-config.ts';
 
 export interface InternalTopic {
   readonly name: string;
-  /** 0: one for each broker. */
+  /** 0 means one partition per broker. */
   readonly partitions: number;
   readonly replicationFactor: number;
   /** The replication factor was configured; false for the default. */
   readonly isFactorGiven: boolean;
   readonly segmentBytes: number;
-  /** Settings of the topic besides its cleanup and segments. */
+  /** Topic settings other than the cleanup and segment settings. */
   readonly configs?: Readonly<Record<string, string>>;
 }
 
@@ -19,9 +19,9 @@ const createTimeoutMs = 30_000;
 const partitionsMin = 3;
 
 /**
- * Builds the request that creates the internal topic. A configured replication factor is obeyed, as in Kafka: the
- * controller refuses until it knows that many brokers. With the default, fewer brokers are enough, and the controller
- * adds replicas as brokers register.
+ * Builds the request that creates the internal topic. As in Kafka, a configured replication factor is enforced, and the
+ * controller rejects the request until it knows enough brokers. With the default factor, fewer brokers suffice, and the
+ * controller adds replicas as brokers register.
  */
 export function internalTopicRequest(topic: InternalTopic, knownBrokers: number): broker.CreateTopicsRequest {
   const { replicationFactor, isFactorGiven } = topic;

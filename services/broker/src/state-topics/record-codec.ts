@@ -7,6 +7,6 @@ export interface RecordBytes {
 /** The format of an internal topic. */
 export interface RecordCodec<StateRecord> {
   encode(record: StateRecord): RecordBytes;
-  /** Returns undefined for unknown kinds of keys. Throws `ProtocolError` for other contents. */
+  /** Returns undefined for an unknown key type. Throws `ProtocolError` for malformed content. */
   decode(key: Uint8Array, value: Uint8Array | null): StateRecord | undefined;
 }

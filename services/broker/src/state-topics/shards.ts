@@ -5,7 +5,7 @@ import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { partitionOf } from './key-partition.ts';
 
-/** What a broker coordinates from one partition of an internal topic, during one leader epoch. */
+/** The coordinator state from one partition of an internal topic, during one leader epoch. */
 export interface Shard {
   readonly partition: Partition;
   readonly leaderEpoch: number;
@@ -39,7 +39,7 @@ const reloadMs = 1_000;
 export class Shards<OwnShard extends Shard> {
   readonly #options: ShardsOptions<OwnShard>;
   readonly #shards = new Map<number, OwnShard>();
-  /** The last leader epoch of each partition that this broker has ended: the metadata may still name it. */
+  /** The last leader epoch that this broker has closed for each partition. The metadata may still name that epoch. */
   readonly #closedEpochs = new Map<number, number>();
   readonly #reloads = new Set<Timer>();
   #isClosed = false;
@@ -54,7 +54,7 @@ export class Shards<OwnShard extends Shard> {
     return [...this.#shards.values()].filter((shard) => shard.isActive);
   }
 
-  /** Some partitions are still being loaded: `active` is incomplete. */
+  /** True while some partitions are being loaded, in which case `active` is incomplete. */
   get isLoading(): boolean {
     return [...this.#shards.values()].some((shard) => shard.isLoading);
   }
@@ -63,7 +63,7 @@ export class Shards<OwnShard extends Shard> {
     const { topic, open, logger } = this.#options;
     if (partition.topic !== topic || this.#isClosed) return;
     const current = this.#shards.get(partition.index);
-    // Loading and unloading can overtake each other: only a later epoch replaces a shard (row 51, KAFKA-7447).
+    // Loads and unloads can be reordered, so only a later epoch replaces a shard (row 51, KAFKA-7447).
     if (current !== undefined && !current.isClosed && current.leaderEpoch >= partition.leaderEpoch) return;
     current?.close();
     const shard = open(partition);
@@ -91,7 +91,7 @@ export class Shards<OwnShard extends Shard> {
     if (this.#shards.get(index) === shard) this.#shards.delete(index);
   }
 
-  /** Whether this process has had a shard of the partition that has ended. */
+  /** Whether this process has previously closed a shard of the partition. */
   hasLedBefore({ index }: Partition): boolean {
     return this.#closedEpochs.has(index);
   }
@@ -115,7 +115,7 @@ export class Shards<OwnShard extends Shard> {
     return { ok: false, error: shard.isLoading ? 'COORDINATOR_LOAD_IN_PROGRESS' : 'NOT_COORDINATOR' };
   }
 
-  /** As `find`, and waits while the shard is being loaded. */
+  /** Like `find`, but waits while the shard is being loaded. */
   async findLoaded(key: string, waitMsMax: number): Promise<FoundShard<OwnShard>> {
     const { clock, timers } = this.#options;
     const untilMs = clock.monotonicMs() + waitMsMax;

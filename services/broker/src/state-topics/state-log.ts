@@ -13,19 +13,19 @@ export interface StateLogOptions<StateRecord> {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
-  /** A write that is not replicated after this time is answered `not-available`. */
+  /** A write that is not replicated within this time fails with `not-available`. */
   readonly writeTimeoutMs: number;
   readonly logger: Logger;
-  /** What the log holds, for messages: "groups". */
+  /** The name of the log's contents in messages, for example "groups". */
   readonly contents: string;
   readonly codec: RecordCodec<StateRecord>;
   /** Called for each replicated record, in the order of the log. */
   readonly apply: (record: StateRecord, origin: Origin) => void;
-  /** Called for each replicated marker. Only logs of groups have any. */
+  /** Called for each replicated marker. Only the logs of groups contain markers. */
   readonly applyMarker?: (marker: Marker) => void;
-  /** The state is complete: the owner can serve requests. */
+  /** Called when the state is complete and the owner can serve requests. */
   readonly onActive: () => void;
-  /** The leader epoch has ended. Called before the waiting writes are answered `not-coordinator`. */
+  /** Called when the leader epoch has ended, before the waiting writes fail with `not-coordinator`. */
   readonly onClosing: () => void;
   readonly onClosed: () => void;
 }
@@ -134,7 +134,9 @@ export class StateLog<StateRecord> implements Watcher {
     for (const { offset, key, value } of decodeRecords(bytes)) this.#replayRecord(key, value, { offset, producerId });
   }
 
-  /** Any producer may write to this topic. Records in another format are skipped: no client can depend on them. */
+  /**
+   * Any producer may write to this topic. Records in another format are skipped, because no client can depend on them.
+   */
   #replayRecord(key: Uint8Array | null, value: Uint8Array | null, origin: Origin): void {
     try {
       const record = key === null ? undefined : this.#options.codec.decode(key, value);
@@ -147,8 +149,8 @@ export class StateLog<StateRecord> implements Watcher {
   }
 
   /**
-   * Calls `done` once, possibly before this returns, and before that `onAppended` with the records that were appended.
-   * `isAtomic`: all records or none.
+   * Calls `onAppended` with the appended records, and then calls `done` once, possibly before this method returns. With
+   * `isAtomic`, either all records are written or none.
    */
   write(
     records: readonly StateRecord[],
@@ -168,7 +170,7 @@ export class StateLog<StateRecord> implements Watcher {
     return this.isActive ? this.#writes.writeInTransaction(records, transaction) : 'not-coordinator';
   }
 
-  /** Called in the same turn as the append: the log and this queue have the same order. */
+  /** Called in the same turn as the append, so that the log and this queue have the same order. */
   markersAppended(markers: readonly Marker[], endOffset: number): void {
     this.#writes.markersAppended(markers, endOffset);
   }
@@ -178,7 +180,7 @@ export class StateLog<StateRecord> implements Watcher {
     return this.#writes.pending();
   }
 
-  /** Called by the partition in the middle of a change: the result is looked at when the turn ends. */
+  /** Called by the partition in the middle of a change, so the result is checked at the end of the turn. */
   wake(): void {
     this.#options.turnEnd.schedule(this.#advance);
   }
@@ -197,7 +199,7 @@ export class StateLog<StateRecord> implements Watcher {
     this.#writes.highWatermarkAdvanced(highWatermark);
   };
 
-  /** The leader epoch has ended. The coordinator stops serving before the waiting requests are answered. */
+  /** Ends the leader epoch. The coordinator stops serving before the waiting requests receive their responses. */
   close(): void {
     if (this.isClosed) return;
     const { logger, contents, onClosing, onClosed } = this.#options;

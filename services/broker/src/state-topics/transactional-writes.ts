@@ -4,13 +4,13 @@ import type { KafkaErrorName } from '@naru/kafka-protocol';
 export interface TransactionOfWrite {
   readonly producer: { readonly id: number; readonly epoch: number };
   /**
-   * Asks the coordinator of the transaction whether this partition belongs to it. Called before the first records of
-   * the transaction. Undefined: it does.
+   * Asks the transaction coordinator whether this partition belongs to the transaction, before the first records are
+   * written. Resolves with undefined if it does.
    */
   readonly join: (coordinatorEpochMin: number) => Promise<KafkaErrorName | undefined>;
 }
 
-/** Where a record of an internal topic comes from. */
+/** The origin of a record in an internal topic. */
 export interface Origin {
   readonly offset: number;
   /** The record belongs to the open transaction of this producer, and has no effect until its marker. */

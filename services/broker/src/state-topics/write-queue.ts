@@ -11,19 +11,19 @@ import type { Marker, Origin, TransactionOfWrite } from './transactional-writes.
 export type WriteOutcome =
   | 'committed'
   /**
-   * Not known to be replicated in time, or refused by the partition. In the first case the records may still be applied
-   * later.
+   * The write was not known to be replicated in time, or the partition rejected it. After a timeout, the records may
+   * still be applied later.
    */
   | 'not-available'
-  /** The leader epoch has ended: the next leader decides whether the records are kept (row 50). */
+  /** The leader epoch has ended. The next leader determines whether the records are kept (row 50). */
   | 'not-coordinator'
-  /** A record, or records that must be in one batch, exceed `max.message.bytes`: nothing was written. */
+  /** A record, or an atomic set of records, exceeds `max.message.bytes`. Nothing was written. */
   | 'too-large';
 
 export interface WriteQueueOptions<StateRecord> {
   readonly partition: Partition;
   readonly deadlines: Deadlines;
-  /** A write that is not replicated after this time is answered `not-available`. */
+  /** A write that is not replicated within this time fails with `not-available`. */
   readonly timeoutMs: number;
   readonly wallMs: () => number;
   readonly encode: (record: StateRecord) => RecordBytes;
@@ -33,8 +33,8 @@ export interface WriteQueueOptions<StateRecord> {
 }
 
 /**
- * Writes records to one partition of an internal topic, with acks=all. They are applied in the order of the log when
- * the high watermark has passed them, even if the caller has timed out: the state always equals the log (G8).
+ * Writes records to one partition of an internal topic, with acks=all. The records are applied in log order when the
+ * high watermark has passed them, even if the caller has timed out, so the state always equals the log (G8).
  */
 export class WriteQueue<StateRecord> {
   readonly #options: WriteQueueOptions<StateRecord>;
@@ -50,9 +50,9 @@ export class WriteQueue<StateRecord> {
   }
 
   /**
-   * Appends records. `done` is called once, possibly before this returns; before that, `onAppended` is called within
-   * this call with the records that were appended. Without records, `done` is called when all earlier writes are
-   * replicated. `isAtomic`: in one batch or not at all.
+   * Appends records. Calls `onAppended` synchronously with the appended records, and then calls `done` once, possibly
+   * before this method returns. Without records, `done` is called when all earlier writes are replicated. With
+   * `isAtomic`, the records are written in one batch or not at all.
    */
   write(
     records: readonly StateRecord[],
@@ -95,7 +95,8 @@ export class WriteQueue<StateRecord> {
       if (batch === undefined || more.length > 0) return 'too-large';
       const guard = partition.prepareVerification(batch.bytes);
       if (guard === undefined || guard === joined) return this.#appendInTransaction(batch, producer.id, guard);
-      // The coordinator waits for the end of the transaction before, whose marker makes the guard worthless.
+      // The coordinator waits for the previous transaction to complete, and that transaction's marker invalidates the
+      // guard.
       const refusal = await join(partition.log.producers.coordinatorEpochOf(producer.id));
       if (refusal !== undefined) return refusal;
       joined = guard;
@@ -116,7 +117,7 @@ export class WriteQueue<StateRecord> {
     });
   }
 
-  /** The markers are in the log: they decide over the transactional records before them. */
+  /** The markers are in the log, and determine the outcome of the transactional records that precede them. */
   markersAppended(markers: readonly Marker[], endOffset: number): void {
     this.#push(endOffset, { records: [], markers }, undefined);
   }
@@ -182,10 +183,10 @@ export class WriteQueue<StateRecord> {
   }
 }
 
-/** What is applied when the high watermark has passed it. */
+/** The content that is applied when the high watermark has passed it. */
 interface Content<StateRecord> {
   readonly records: readonly StateRecord[];
-  /** Of the transaction in which the records were written. */
+  /** The producer id of the transaction in which the records were written. */
   readonly producerId?: number;
   readonly markers?: readonly Marker[];
 }

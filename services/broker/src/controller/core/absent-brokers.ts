@@ -6,14 +6,14 @@ import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
 
 /**
- * A broker that has been away for longer than this is assigned no replicas of new partitions until it registers again:
- * it may never return, and an operator may have forgotten to unregister it. It keeps the replicas that it has.
+ * A broker that has been absent for longer than this is assigned no replicas of new partitions until it registers
+ * again, because an operator may have forgotten to unregister it. The broker keeps its existing replicas.
  */
 export const absenceMsMax = 7 * 24 * 3_600_000;
 
 /**
- * The brokers that have registered before, are not registered now and are expected to return, those that left last
- * first. A broker without a record of its absence counts as one that has just left.
+ * The previously registered brokers that are offline and expected to return, most recently departed first. A broker
+ * without an absence record is treated as having just left.
  */
 export function absentBrokers({ brokers, directories, absences }: MetadataImage, nowMs: number): readonly number[] {
   const away = [...directories.keys()].flatMap((brokerId) => {
@@ -24,7 +24,7 @@ export function absentBrokers({ brokers, directories, absences }: MetadataImage,
   return away.sort((a, b) => b.sinceMs - a.sinceMs || a.brokerId - b.brokerId).map(({ brokerId }) => brokerId);
 }
 
-/** The writes that bring the records of absent brokers (`/brokers/away/ID`) up to date; empty when they are. */
+/** The writes that update the records of absent brokers (`/brokers/away/ID`). Empty if the records are current. */
 export function planAbsences(
   { brokers, directories, absences }: MetadataImage,
   nowMs: number,

@@ -3,8 +3,8 @@ const ipv6 = /^[0-9a-f:.]+$/i;
 const ipv4Mapped = /^::ffff:(?=[\d.]+$)/i;
 
 /**
- * The spelling of an IP address in which the network reports its peers: `0:0::1` is `::1`. Undefined for anything else;
- * names of hosts are not looked up.
+ * Normalizes an IP address to the form in which the network reports peers, for example `0:0::1` to `::1`. Returns
+ * undefined for any other text. Host names are not resolved.
  */
 export function addressText(text: string): string | undefined {
   const plain = text.replace(ipv4Mapped, '');

@@ -13,7 +13,7 @@ export interface AssignmentRequest {
   readonly replicationFactor: number;
   /** The number of the first partition to assign; above 0 when partitions are added. */
   readonly firstPartition?: number;
-  /** Assigns as if partition 0 had this leader, so that added partitions continue the pattern. Random when left out. */
+  /** Assigns as if partition 0 had this leader, so that added partitions continue the pattern. Random if omitted. */
   readonly startBroker?: number | undefined;
 }
 
@@ -23,13 +23,13 @@ export type Assignment =
 
 /**
  * Spreads replicas as Kafka does (AdminUtils.assignReplicasToBrokers):
- * - leaders follow each other around the ring of brokers, from a random start;
- * - the other replicas of a partition follow at a distance that grows by one with each round, so that the followers of
- *   one broker's partitions are spread over all the others;
- * - with racks, neighbours in the ring are in different racks, and a partition uses a rack twice only when it has used
- *   all of them. Racks like `zone/host` are also spread over zones.
+ * - Leaders are assigned round-robin over the ring of brokers, from a random start.
+ * - The other replicas of a partition follow at a distance that grows by one with each round, so that the followers of
+ *   one broker's partitions are spread over all other brokers.
+ * - With racks, neighbours in the ring are in different racks, and a partition reuses a rack only after it has used
+ *   every rack. Racks of the form `zone/host` are also spread over zones.
  *
- * Racks count only when every broker has one. Fails when there are fewer brokers than replicas.
+ * Racks are considered only if every broker has one. Fails if there are fewer brokers than replicas.
  */
 export function assignReplicas(request: AssignmentRequest, random: Random): Assignment {
   const { brokers, partitions, replicationFactor, firstPartition = 0 } = request;
@@ -54,7 +54,7 @@ function startOf(ring: readonly AssignableBroker[], startBroker: number | undefi
   );
 }
 
-/** The brokers by id. With racks, one broker of each zone in turn while there are any, and so within a zone. */
+/** Orders the brokers by id. With racks, the order alternates between zones, and between the racks within a zone. */
 function ringOf(brokers: readonly AssignableBroker[]): readonly AssignableBroker[] {
   const sorted = [...brokers].sort((a, b) => a.id - b.id);
   if (sorted.some((broker) => broker.rack === undefined)) {
@@ -64,7 +64,7 @@ function ringOf(brokers: readonly AssignableBroker[]): readonly AssignableBroker
   return interleave(zones.map((members) => interleave(byName(members, (broker) => broker.rack as string))));
 }
 
-/** The groups in the order of their names. */
+/** Groups the items by name, and sorts the groups by name. */
 function byName<T>(items: readonly T[], nameOf: (item: T) => string): readonly (readonly T[])[] {
   return [...groupBy(items, nameOf).entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, members]) => members);
 }
@@ -75,8 +75,8 @@ function interleave<T>(groups: readonly (readonly T[])[]): readonly T[] {
 }
 
 /**
- * The leader at `first`, then brokers in ring order from a distance of `shift`. Those of the least used racks come
- * first.
+ * Selects the leader at `first`, then brokers in ring order from a distance of `shift`. Brokers in the least used racks
+ * are preferred.
  */
 function replicasOf(ring: readonly AssignableBroker[], first: number, shift: number, count: number): readonly number[] {
   const leader = ring[first] as AssignableBroker;

@@ -24,8 +24,8 @@ export function planAlterBrokerConfig(
     );
   }
   const current = image.brokerConfigs.get(name);
-  // Removing a setting that does not exist is no error, even for unknown keys: Kafka's tools remove throttles that were
-  // never set.
+  // Removing a setting that does not exist is not an error, even for unknown keys, because Kafka's tools remove
+  // throttles that were never set.
   const fixed = [...change.set.keys()].filter((key) => dynamicConfig.settingOf(key)?.isStatic);
   if (fixed.length > 0) {
     const names = changeableNames(dynamicConfig).join(', ');
@@ -43,7 +43,7 @@ export function planAlterBrokerConfig(
   return { ok: true, multis: [[controllerCheck(guard), write]] };
 }
 
-/** Settings that have an effect when they change. One that refuses its own default refuses every value. */
+/** The settings for which a change takes effect. A setting that rejects its own default rejects every value. */
 function changeableNames({ settings }: ConfigDefinition<Settings>): readonly string[] {
   return Object.entries(settings)
     .filter(([, setting]) => !setting.isStatic && !setting.withoutEffect)

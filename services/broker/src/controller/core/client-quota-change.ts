@@ -13,12 +13,12 @@ import { addressText } from './address-text.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
 
-/** Limit of entities with quotas. Every broker holds them in memory. */
+/** The maximum number of entities with quotas. Every broker holds them in memory. */
 export const clientQuotasMax = 10_000;
 /** The coordinators' limit for the length of a path. */
 const pathLengthMax = 1_024;
 
-/** A change of the limits of one entity, as it was asked for. */
+/** A requested change to the quotas of one entity. */
 export interface QuotaAlteration {
   readonly entity: readonly { readonly type: string; readonly name: string | null }[];
   readonly ops: readonly { readonly key: string; readonly value: number; readonly remove: boolean }[];
@@ -32,21 +32,21 @@ interface QuotaForm {
 const bytes: QuotaForm = { isWhole: true, max: Number.MAX_SAFE_INTEGER };
 const share: QuotaForm = { isWhole: false, max: Number.MAX_VALUE };
 
-/** The limits of users and client ids. */
+/** The quotas that apply to users and client ids. */
 const ofClients: Readonly<Record<string, QuotaForm>> = {
   producer_byte_rate: bytes,
   consumer_byte_rate: bytes,
   request_percentage: share,
   controller_mutation_rate: share,
 };
-/** The limits of addresses. */
+/** The quotas that apply to IP addresses. */
 const ofAddresses: Readonly<Record<string, QuotaForm>> = {
   connection_creation_rate: { isWhole: true, max: 0x7fff_ffff },
 };
 
 /**
- * Changes the limits of one entity. The znode of an entity without limits is deleted. Only the controller writes these
- * znodes, and the image shows its last write, so no version has to be checked.
+ * Changes the quotas of one entity, and deletes the znode of an entity without quotas. No version check is needed,
+ * because only the controller writes these znodes and the image includes its last write.
  */
 export function planAlterClientQuota(
   image: MetadataImage,

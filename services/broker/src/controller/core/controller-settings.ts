@@ -6,8 +6,8 @@ export interface ControllerSettings {
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
   /**
-   * `offsets.topic.replication.factor`: `__consumer_offsets` gets this many replicas as brokers join. Undefined: it
-   * keeps the replicas that it was created with.
+   * `offsets.topic.replication.factor`: `__consumer_offsets` grows to this replication factor as brokers join. If
+   * undefined, the topic keeps its initial replicas.
    */
   readonly offsetsReplicationFactor?: number | undefined;
   readonly minInsyncReplicas: number;
@@ -15,8 +15,8 @@ export interface ControllerSettings {
   readonly deleteTopicEnable: boolean;
   readonly autoLeaderRebalance: boolean;
   /**
-   * `leader.imbalance.per.broker.percentage`: leadership moves back to the preferred replicas of a broker when a larger
-   * share of them does not lead.
+   * `leader.imbalance.per.broker.percentage`: leadership moves back to a broker's preferred replicas when the share of
+   * them that are not leaders exceeds this percentage.
    */
   readonly leaderImbalancePercentage: number;
   /** Milliseconds between two checks of the preferred leaders. */

@@ -31,7 +31,7 @@ function reportLinks(brokerId: number, to: readonly number[], stage: FaultStage 
   return register(brokerId, { impairments: { disk: undefined, links: new Map(to.map((id) => [id, stage])) } });
 }
 
-/** Carries out the next decision, and returns its leader and ISR. */
+/** Executes the next decision, and returns its leader and ISR. */
 async function next(minIsr = 2): Promise<{ leader: number; isr: number[] } | undefined> {
   const write = decide(cluster, { minIsr });
   await carryOut(cluster, write);
@@ -156,7 +156,7 @@ test('any reports lead to a stable state, with a leader from the ISR and at leas
         const impairments = { disk: disk ?? undefined, links: new Map(reported) };
         await register(index + 1, { impairments, inMaintenance });
       }
-      // Removed replicas rejoin at once here, which is the worst case for a circle of elections.
+      // Removed replicas rejoin immediately here, which is the worst case for a cycle of elections.
       const leaders = [1];
       for (;;) {
         await set(cluster, { leader: leaders.at(-1) as number, isr: membersOf(1, 2, 3) });

@@ -22,11 +22,11 @@ export interface Roles {
 }
 
 /**
- * Chooses a new leader if the current one would be left alone or below `min.insync.replicas`, and another one would
- * not. `successors` have all committed records, and are in the order of preference.
+ * Chooses a new leader if the current leader would be left alone or below `min.insync.replicas` and another leader
+ * would not. `successors` have all committed records and are in order of preference.
  *
- * Leadership cannot move in a circle: every handover increases the number of replicas that work with the leader, and
- * that number depends on the reports only, not on the ISR.
+ * Leadership cannot cycle, because every handover increases the number of replicas that can work with the leader, and
+ * that number depends only on the reports, not on the ISR.
  */
 export function handOver(health: ReplicaHealth, current: Roles, successors: readonly Member[]): Roles | undefined {
   const working = workingWith(health, current.leader.brokerId, isFailed).length;
@@ -46,8 +46,8 @@ export function handOver(health: ReplicaHealth, current: Roles, successors: read
 }
 
 /**
- * The ISR without the followers that cannot work, so that acknowledgements do not wait for them. It stays unchanged
- * unless enough members remain whose disks and links are beyond suspicion.
+ * The ISR without the impaired followers, so that acknowledgements do not wait for them. The ISR is unchanged unless
+ * enough members remain that have no suspected disk or link fault.
  */
 export function withoutImpaired(health: ReplicaHealth, { leader, isr }: Roles): readonly Member[] {
   const remaining = among(isr, workingWith(health, leader.brokerId, isFailed));
@@ -73,8 +73,9 @@ function workingWith(health: ReplicaHealth, leaderId: number, counts: StageTest)
 }
 
 /**
- * Like `workingWith`, but without the replicas that the leader cannot reach. A broker knows only the links over which
- * it fetches, and most network faults affect both directions. If this one does not, the replica rejoins at once.
+ * Like `workingWith`, but without the replicas that the leader cannot reach. A broker observes only the links over
+ * which it fetches, and most network faults affect both directions. After a one-way fault, the replica rejoins
+ * immediately.
  */
 function connectedTo(health: ReplicaHealth, leaderId: number): readonly number[] {
   const links = health.impairmentsOf(leaderId)?.links;

@@ -18,13 +18,13 @@ import { type DamagedReplica, replicaKey } from '../../metadata/znode-codecs.ts'
 import { handOver, isImpairedLeader, type ReplicaHealth, withoutImpaired } from './handover.ts';
 import { compareLogs } from './log-comparison.ts';
 
-/** The input of every decision of the controller: one image, and what the controller knows beyond it. */
+/** The input to every controller decision: one metadata image and the controller's additional state. */
 export interface ClusterView {
   readonly image: MetadataImage;
   /** Written into every partition state that this controller decides. */
   readonly controllerEpoch: number;
   /**
-   * Brokers in a controlled shutdown. They are alive, but are neither elected nor assigned replicas where others
+   * Brokers in a controlled shutdown. They are alive, but are neither elected nor assigned replicas if other brokers
    * suffice.
    */
   readonly stopping: ReadonlySet<number>;
@@ -42,10 +42,10 @@ export interface PartitionSettings {
 
 /**
  * - `initial`: the first state of a new partition.
- * - `elected…`, `preferred`: a new leader; `electLeader` has the order of election.
- * - `handed-over`: a new leader, because the disk or the links of the former one have failed.
- * - `offline`: no replica may lead.
- * - `shrunk`: the leader stays; members that are dead, damaged or impaired left the ISR, or the ELR changed.
+ * - `elected…`, `preferred`: a new leader. `electLeader` defines the order of election.
+ * - `handed-over`: a new leader, because the disk or the links of the previous leader have failed.
+ * - `offline`: no replica is eligible to lead.
+ * - `shrunk`: the leader is unchanged. Dead, damaged or impaired members left the ISR, or the ELR changed.
  * - `recovered`: the leader has truncated its damaged log.
  */
 export type DecisionReason =
@@ -71,7 +71,7 @@ interface Candidate {
   readonly topic: TopicImage;
   readonly partition: number;
   readonly replicas: readonly number[];
-  /** Those of `replicas` that a reassignment has added. They may have no records yet. */
+  /** The subset of `replicas` that a reassignment has added. These replicas may have no records yet. */
   readonly adding: readonly number[];
   readonly minIsr: number;
   readonly unclean: boolean;
@@ -80,9 +80,9 @@ interface Candidate {
 }
 
 /**
- * Returns the state that a partition should have, or undefined when it has it already. The result depends only on the
- * view, not on earlier events: a new controller and one that saw every step decide alike, and deciding twice changes
- * nothing.
+ * Returns the target state of a partition, or undefined if the partition is already in that state. The result depends
+ * only on the view, not on earlier events, so a new controller decides the same as its predecessor and the decision is
+ * idempotent.
  */
 export function decidePartition(view: ClusterView, topic: TopicImage, partition: number): Decision | undefined {
   const image = topic.partitions[partition] as PartitionImage;
@@ -97,7 +97,9 @@ export function decidePartition(view: ClusterView, topic: TopicImage, partition:
   return moved ?? shrink(candidate, state, leader);
 }
 
-/** Moves leadership back to the preferred (first) replica if it is in sync. Undefined: there is nothing to do. */
+/**
+ * Moves leadership back to the preferred (first) replica if it is in sync. Returns undefined if no change is needed.
+ */
 export function decidePreferred(view: ClusterView, topic: TopicImage, partition: number): Decision | undefined {
   const image = topic.partitions[partition] as PartitionImage;
   const { state } = image;
@@ -112,8 +114,8 @@ export function decidePreferred(view: ClusterView, topic: TopicImage, partition:
 
 /**
  * The state of a partition whose replicas are reduced to `staying`, in a new leader epoch. Every remaining ISR member
- * has all acknowledged records (R2). Undefined when fewer members would remain than `min.insync.replicas` requires, or
- * than there were (row 13).
+ * has all acknowledged records (R2). Returns undefined if the ISR would shrink to fewer members than
+ * `min.insync.replicas` (row 13).
  */
 export function decideWithin(
   view: ClusterView,
@@ -161,12 +163,12 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
   return { ...candidate, health: { available, impairmentsOf, minIsr: candidate.minIsr } };
 }
 
-/** The member is alive as this very incarnation, and its log is not damaged. */
+/** True if this exact incarnation of the member is alive and its log is not damaged. */
 function isUsable(candidate: Candidate, member: Member): boolean {
   return isAlive(candidate.view.image, member) && !isDamaged(candidate, member.brokerId);
 }
 
-/** The member is usable, or it was elected in spite of this very damage and is about to truncate it. */
+/** True if the member is usable, or was elected despite its current damage and is about to truncate its log. */
 function mayLead(candidate: Candidate, { recoverTo }: PartitionState, leader: Member): boolean {
   if (isUsable(candidate, leader)) return true;
   const damage = damageOf(candidate, leader.brokerId);
@@ -181,10 +183,7 @@ function isDamaged(candidate: Candidate, brokerId: number): boolean {
   return damageOf(candidate, brokerId) !== undefined;
 }
 
-/**
- * All logs are still empty, so every live replica is in sync. Undefined while no replica is alive: the partition has to
- * wait.
- */
+/** All logs are still empty, so every live replica is in sync. Returns undefined while no replica is alive. */
 function initialState(candidate: Candidate): Decision | undefined {
   const { view, replicas } = candidate;
   const isr = replicas.flatMap((brokerId) => {
@@ -199,13 +198,14 @@ function initialState(candidate: Candidate): Decision | undefined {
 
 /**
  * Elects the first candidate in this order:
- * 1. ISR members that are alive as the incarnation in the ISR, in replica order. They have everything below the high
+ * 1. ISR members whose incarnation in the ISR is still alive, in replica order. They have every record below the high
  *    watermark.
- * 2. Other members of the ISR or the ELR whose process has been running since they were members. The high watermark
- *    could not advance any more when they left the ISR or lost their session, so they have everything, too (KIP-966).
- * 3. The most recent log among enough members that have restarted; see `compareLogs`.
- * 4. With `unclean.leader.election.enable`, the most recent log among fewer of them, or else any live replica.
- *    Acknowledged records may be lost.
+ * 2. Other members of the ISR or the ELR whose process has not restarted since they were members. The high watermark
+ *    could no longer advance when they left the ISR or lost their session, so they also have every such record
+ *    (KIP-966).
+ * 3. The most recent log among a sufficient number of restarted members. See `compareLogs`.
+ * 4. With `unclean.leader.election.enable`, the most recent log among fewer restarted members, or else any live
+ *    replica. Acknowledged records may be lost.
  */
 function electLeader(candidate: Candidate, state: PartitionState): Decision | undefined {
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
@@ -225,7 +225,7 @@ function electLeader(candidate: Candidate, state: PartitionState): Decision | un
   return offline(candidate, state);
 }
 
-/** The current incarnations of the members whose process has not ended. Their sessions may have expired. */
+/** The current incarnations of the members whose process has not exited. Their sessions may have expired. */
 function runningMembers(candidate: Candidate, members: readonly Member[]): readonly Member[] {
   return members.flatMap(({ brokerId, brokerEpoch }) => {
     const broker = candidate.view.image.brokers.get(brokerId);
@@ -245,13 +245,13 @@ function refusingFollower({ view, topic, partition, replicas }: Candidate, state
 }
 
 /**
- * The leader lacks records that a follower takes for committed, so it is no longer a member (row 67). If it was the
- * last one, the follower is the best replica that is known, but nothing proves that the follower is complete.
+ * Removes a leader that lacks records that a follower considers committed (row 67). If the leader was the last member,
+ * the follower is the best known replica, but its log is not proven to be complete.
  */
 function replaceLeader(candidate: Candidate, state: PartitionState, follower: Member): Decision | undefined {
   const isr = state.isr.filter(({ brokerId }) => brokerId !== state.leader);
   if (isr.length + state.elr.length === 0) return uncleanLeader(candidate, state, follower);
-  // The ISR is never empty (R9), and the members of the ELR are just as complete.
+  // The ISR is never empty (R9), and the logs of ELR members are equally complete.
   return electLeader(candidate, isr.length > 0 ? { ...state, isr } : { ...state, isr: state.elr, elr: [] });
 }
 
@@ -265,8 +265,8 @@ function liveReplicas(candidate: Candidate): readonly Member[] {
 }
 
 /**
- * A broker in maintenance mode is elected only when there is no other candidate. An impaired broker comes after it, and
- * one that is shutting down comes last.
+ * A broker in maintenance mode is elected only if no other candidate exists. An impaired broker ranks below it, and a
+ * broker that is shutting down ranks last.
  */
 function leastReluctant(candidate: Candidate, members: readonly Member[]): Member | undefined {
   return [...members].sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b))[0];
@@ -279,11 +279,11 @@ function reluctance({ view, health }: Candidate, { brokerId }: Member): number {
 }
 
 /**
- * The ISR without the members that are dead, damaged or shutting down. `leader` always stays.
+ * The ISR without the members that are dead, damaged or shutting down. `leader` always remains.
  *
- * A member that has restarted is left for the leader to remove, and until then only damaged members are removed. The
- * leader may have been killed as well, although its session has not expired yet. A smaller ISR would then exclude
- * complete logs from the comparison, which would wait for that leader (row 66).
+ * The leader is responsible for removing a restarted member, and until it does, only damaged members are removed here.
+ * The leader may also have been killed although its session has not expired yet. A smaller ISR would then exclude
+ * complete logs from the comparison, which would have to wait for that leader (row 66).
  */
 function remainingIsr(candidate: Candidate, state: PartitionState, leader: Member): readonly Member[] {
   const { image, stopping } = candidate.view;
@@ -314,28 +314,31 @@ function elected(
   return { state, reason };
 }
 
-/** A damaged replica is not eligible, however it left the ISR. */
+/** A damaged replica is not eligible, regardless of why it left the ISR. */
 function elrBeside(candidate: Candidate, before: PartitionState, isr: readonly Member[]): readonly Member[] {
   return nextElr(before, isr, candidate.minIsr).filter((member) => !isDamaged(candidate, member.brokerId));
 }
 
-/** A leader whose log has not been matched by any follower. If the log is damaged, the leader truncates it first. */
+/** Elects a leader whose log no follower has matched. If the log is damaged, the leader truncates it first. */
 function electedAlone(candidate: Candidate, before: PartitionState, leader: Member, reason: DecisionReason): Decision {
   const { state } = elected(candidate, before, leader, [leader], reason);
   const damage = damageOf(candidate, leader.brokerId);
   return { state: { ...state, isUnconfirmed: true, ...(damage && { recoverTo: damage.endOffset }) }, reason };
 }
 
-/** No other replica is known to be complete after this: the others quarantine the records that the new leader lacks. */
+/**
+ * After this election no other replica is known to be complete. Followers quarantine the records that the new leader
+ * lacks.
+ */
 function uncleanLeader(candidate: Candidate, before: PartitionState, leader: Member): Decision {
   const { state, reason } = electedAlone(candidate, before, leader, 'elected-unclean');
   return { state: { ...state, elr: [], uncleanEpoch: state.leaderEpoch }, reason };
 }
 
 /**
- * The ISR stays unchanged: nothing can be acknowledged without a leader, so all its members remain complete. Only a
- * member that has lost synced records is removed, permanently: its damage proves that it is not complete (row 57). The
- * last member stays in any case.
+ * The ISR is unchanged, because nothing can be acknowledged without a leader and all members therefore remain complete.
+ * Only a member that has lost synced records is removed, permanently, because its damage proves that it is incomplete
+ * (row 57). The last member is never removed.
  */
 function offline(candidate: Candidate, state: PartitionState): Decision | undefined {
   const { recoverTo: _recoverTo, isUnconfirmed: _isUnconfirmed, ...before } = state;
@@ -362,7 +365,7 @@ function moveLeadership(candidate: Candidate, state: PartitionState, leader: Mem
   return elected(candidate, state, next, remainingIsr(candidate, state, next), 'elected');
 }
 
-/** Members of the ELR are successors, too: the leader may have shrunk the ISR before its fault was reported. */
+/** ELR members are also successors, because the leader may have shrunk the ISR before its fault was reported. */
 function replaceImpairedLeader(candidate: Candidate, state: PartitionState, leader: Member): Decision | undefined {
   const { health, minIsr } = candidate;
   if (health === undefined) return undefined;
@@ -375,8 +378,8 @@ function replaceImpairedLeader(candidate: Candidate, state: PartitionState, lead
 }
 
 /**
- * The leader keeps its leader epoch. Until it learns of the smaller ISR, it waits for more replicas than it must: that
- * delays an acknowledgement, but cannot make a false one.
+ * The leader keeps its leader epoch. Until it learns of the smaller ISR, it waits for more replicas than necessary,
+ * which can delay an acknowledgement but cannot cause an incorrect one.
  */
 function shrink(candidate: Candidate, before: PartitionState, leader: Member): Decision | undefined {
   // A leader of an earlier release would add an impaired follower again as soon as it was removed.

@@ -7,9 +7,9 @@ import { replicaKey } from '../../metadata/znode-codecs.ts';
 interface ReturnedMember {
   /** The current incarnation. */
   readonly member: Member;
-  /** Undefined: the broker does not report its log ends. */
+  /** Undefined if the broker does not report its log end offsets. */
   readonly end: LogEnd | undefined;
-  /** The log has damage beyond its recovery point. Only the part before it is compared. */
+  /** The log is damaged after its recovery point. Only the part before the damage is compared. */
   readonly isDamaged: boolean;
 }
 
@@ -31,17 +31,17 @@ export interface ComparedPartition {
 }
 
 /**
- * Compares the logs of the members that have returned. A restarted replica cannot prove its own completeness: its files
- * may be shorter or older without a trace (row 66). So more logs are compared than may be faulty: `min.insync.replicas`
- * and at least two, or all if there are fewer.
+ * Compares the logs of the members that have restarted. A restarted replica cannot prove that its log is complete,
+ * because its files may have been truncated or rolled back undetectably (row 66). The comparison therefore requires
+ * more logs than may be faulty: `min.insync.replicas` and at least two, or all logs if there are fewer.
  *
- * Why the most recent of them has every acknowledged record (R2, R8, C1):
- * 1. An acknowledged record was synced on every member (R2), and one of the compared logs is not faulty. A power
- *    failure may have left a hole in it, but only after everything that was synced (row 57).
- * 2. If A has every acknowledged record and B is not before it in (leader epoch, end offset), then B has them, too.
- *    With the same last epoch, A is a prefix of B (L5). With a later one, B agrees with the log of the leader of that
- *    epoch, which had everything when it was elected (R1); and nothing was appended and acknowledged in that epoch, or
- *    else A would have batches of it.
+ * The most recent of these logs has every acknowledged record (R2, R8, C1):
+ * 1. An acknowledged record was synced on every member (R2), and at least one of the compared logs is not faulty. A
+ *    power failure may have left a hole in that log, but only after all synced data (row 57).
+ * 2. If log A has every acknowledged record and log B does not precede A in (leader epoch, end offset), then B also has
+ *    them. With the same last epoch, A is a prefix of B (L5). With a later epoch, B agrees with the log of that epoch's
+ *    leader, which had every acknowledged record when it was elected (R1). No record was appended and acknowledged in
+ *    that epoch, because A would then have batches from it.
  *
  * A member that is known to have lost synced records is neither compared nor awaited.
  */
@@ -77,8 +77,8 @@ function mostRecent(returned: readonly ReturnedMember[]): readonly Member[] {
 }
 
 /**
- * A broker that does not report its log ends wins. If its log is the faulty one, the followers that do report refuse to
- * truncate theirs (row 67), whereas it would truncate its own on the word of any leader.
+ * A broker that does not report its log end offsets wins the comparison. If its log is faulty, the reporting followers
+ * refuse to truncate their logs (row 67), whereas this broker would truncate its log for any leader.
  */
 function compare(a: ReturnedMember, b: ReturnedMember): number {
   if (a.end === undefined || b.end === undefined) return Number(a.end === undefined) - Number(b.end === undefined);

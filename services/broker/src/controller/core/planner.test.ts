@@ -145,7 +145,7 @@ describe('a member that has restarted (R7, row 10)', () => {
     cluster.kill(1);
     await cluster.start(1, { directoryId: 'a new disk' });
     expect(decide(cluster)).toBeUndefined();
-    // A disk that was away in the meantime counts as new, which is the safe choice.
+    // A disk that was absent in the meantime counts as new, which is the safe choice.
     cluster.kill(1);
     await cluster.start(1, { directoryId: 'directory-1' });
     expect(decide(cluster)).toBeUndefined();
@@ -381,8 +381,8 @@ async function restartWiped(cluster: ClusterModel, brokerId: number): Promise<vo
 }
 
 /**
- * A leader with enough in-sync replicas acknowledges new records all the time. From then on a broker outside the ISR
- * lacks them, and every ISR member has everything on the disk of its data directory.
+ * A leader with enough in-sync replicas acknowledges new records continuously. A broker outside the ISR then lacks
+ * those records, and every ISR member has all of them in its data directory.
  */
 function acknowledge(image: MetadataImage, complete: Map<string, boolean>, minIsr: number): void {
   const state = image.topics.get('t')?.partitions[0]?.state;

@@ -14,20 +14,20 @@ import {
 } from './leader-election.ts';
 
 /**
- * The partitions that a plan checks. Checking more than have changed costs time and is harmless: a partition in the
- * right state is left alone.
+ * The partitions that a plan checks. Checking unchanged partitions costs time but is harmless, because a partition in
+ * its target state is not written.
  */
 export type Scope =
   /**
-   * For a new controller, which does not know what the former one completed, and after a broker came or went, which may
-   * concern any partition.
+   * Used by a new controller, which does not know what its predecessor completed, and after a broker joined or left,
+   * which may affect any partition.
    */
   | { readonly kind: 'everything' }
   | { readonly kind: 'partitions'; readonly partitions: readonly PartitionKey[] }
   | { readonly kind: 'replicas-of'; readonly brokerId: number }
   /**
-   * Moves leadership back to preferred replicas that are in sync, for each broker where a larger share than
-   * `imbalancePercentage` of the partitions that prefer it has another leader.
+   * Moves leadership back to in-sync preferred replicas, for each broker on which more than `imbalancePercentage` of
+   * the preferred replicas are not leaders.
    */
   | { readonly kind: 'preferred-leaders'; readonly imbalancePercentage: number };
 
@@ -39,14 +39,14 @@ export interface PartitionKey {
 /** A decided change of one partition's state, with the version of the state that the decision is based on. */
 export interface PartitionWrite extends PartitionKey {
   readonly topicId: string;
-  /** Undefined: the state is created. */
+  /** Undefined if the write creates the state. */
   readonly before: PartitionState | undefined;
   readonly expectedVersion: number;
   readonly after: PartitionState;
   readonly reason: DecisionReason;
 }
 
-/** Writes of a controller are refused once another controller was elected (row 23). */
+/** Causes a controller's writes to be rejected once another controller has been elected (row 23). */
 export interface ControllerGuard {
   readonly controllerEpochVersion: number;
 }
@@ -55,19 +55,19 @@ export interface ControllerGuard {
 export interface WriteGroup {
   readonly operations: readonly WriteOperation[];
   readonly writes: readonly PartitionWrite[];
-  /** The write that each operation belongs to, by index; undefined for a check that all of them share. */
+  /** The write that each operation belongs to, by index. Undefined for a check that all writes share. */
   readonly owners: readonly (PartitionWrite | undefined)[];
 }
 
 /**
- * Partitions per multi: enough that a broker with thousands needs only a few commits, and so few that a conflict costs
- * little.
+ * Partitions per multi. Large enough that thousands of partitions need only a few commits, and small enough that a
+ * conflict is cheap.
  */
 export const partitionsPerWriteMax = 500;
 
 /**
- * The writes that bring all partitions of the scope into the right state; partitions without a leader come first. Pure:
- * the same view and scope give the same plan.
+ * The writes that bring all partitions in the scope to their target state, leaderless partitions first. The function is
+ * pure: the same view and scope produce the same plan.
  */
 export function plan(view: ClusterView, scope: Scope): readonly PartitionWrite[] {
   const writes: PartitionWrite[] = [];
@@ -112,8 +112,8 @@ function* everyPartition(view: ClusterView): Iterable<readonly [TopicImage, numb
 }
 
 /**
- * Counts as Kafka does: of the partitions whose preferred replica is on a broker, those that another broker leads.
- * Partitions in a reassignment are left alone.
+ * Measures imbalance as Kafka does: the share of partitions that prefer a broker but are led by another broker.
+ * Partitions that are being reassigned are skipped.
  */
 function imbalancedPartitions(view: ClusterView, percentage: number): Iterable<readonly [TopicImage, number]> {
   const byPreferred = groupBy(everyPartition(view), ([topic, partition]) => topic.partitions[partition]?.replicas[0]);
@@ -166,14 +166,14 @@ export function writeOf(topic: TopicImage, partition: number, { state, reason }:
 
 const unhurried: ReadonlySet<DecisionReason> = new Set(['shrunk', 'preferred', 'recovered']);
 
-/** Producers wait for a leader. A follower that left the ISR only delays them. */
+/** Leaderless partitions are more urgent, because they block producers. A failed follower only delays producers. */
 function urgency(write: PartitionWrite): number {
   return unhurried.has(write.reason) ? 1 : 0;
 }
 
 /**
- * Packs decisions into multis. Each starts with the check of the controller epoch and of the registration of every
- * leader that it elects, by czxid: a leader that died after the decision is not elected.
+ * Packs decisions into multis. Each multi first checks the controller epoch and, by czxid, the registration of every
+ * leader that it elects, so a broker that died after the decision is not elected.
  */
 export function groupWrites(
   writes: readonly PartitionWrite[],
@@ -207,11 +207,11 @@ function groupOf(writes: readonly PartitionWrite[], guard: ControllerGuard): Wri
 }
 
 /**
- * The first operation of every multi of a controller. The version of a partition state is not enough, because versions
- * start again when a topic is deleted and created again (row 18): a late write could change the new topic. But only
- * controllers delete and create topics. Another controller has raised the epoch before it does so. The same controller
- * does so only after its earlier writes were answered, and its session never applies a request that was sent before a
- * reconnect after later ones.
+ * The first operation of every multi that a controller writes. The version of a partition state is not sufficient,
+ * because versions restart when a topic is deleted and recreated (row 18), so a delayed write could change the new
+ * topic. However, only controllers delete and create topics. A different controller raises the epoch first. The same
+ * controller waits for the responses to its earlier writes, and its session never applies a request that was sent
+ * before a reconnect after later requests.
  */
 export function controllerCheck(guard: ControllerGuard): WriteOperation {
   return { kind: 'check', path: paths.controllerEpoch, version: guard.controllerEpochVersion };

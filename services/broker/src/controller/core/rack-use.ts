@@ -1,6 +1,7 @@
 /**
- * Counts the racks of a partition's replicas. A rack like `zone-a/host-7` names its zone before the first slash, so
- * that several brokers on one host can share a rack and still be spread over zones. Any other rack is its own zone.
+ * Counts the racks of a partition's replicas. In a rack such as `zone-a/host-7`, the text before the first slash is the
+ * zone, so that brokers on one host can share a rack and replicas are still spread over zones. Any other rack is its
+ * own zone.
  */
 export class RackUse {
   readonly #racks = new Map<string, number>();

@@ -251,8 +251,8 @@ async function completeChecked(cluster: ClusterModel, minIsr: number): Promise<b
 }
 
 /**
- * The brokers that have every record from now on, if the high watermark can advance: new records are acknowledged all
- * the time.
+ * The brokers that have every record from now on, assuming that new records are acknowledged continuously while the
+ * high watermark can advance.
  */
 function acknowledgedBy(cluster: ClusterModel, minIsr: number): readonly number[] | undefined {
   const { image } = cluster;

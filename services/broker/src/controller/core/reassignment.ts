@@ -12,36 +12,36 @@ import { type Refusal, refuse } from './refusal.ts';
 import { isInternalTopic } from './topic-name.ts';
 
 /**
- * Partition reassignment (KIP-455): add replicas, catch up, remove replicas (row 13). The whole state is in the
- * coordinators' tree, so any controller can continue:
+ * Partition reassignment (KIP-455) adds replicas, lets them catch up and then removes replicas (row 13). All state is
+ * in the coordinators' tree, so any controller can resume a reassignment.
  *
- * 1. alter: `replicas` becomes the target plus the replicas to remove; `adding` and `removing` say which is which. The
- *    added replicas start to fetch;
- * 2. leaders add them to the ISR (R6);
- * 3. when all added replicas are in the ISR, one multi sets `replicas` to the target, takes the removed replicas out of
- *    ISR and ELR, elects one that stays if the leader was removed, and raises the leader epoch. So nothing that a
- *    leader knows of a replica outlives that replica (row 12);
- * 4. a broker that sees an assignment without itself deletes its log.
+ * 1. `replicas` becomes the target plus the replicas to remove, as recorded in `adding` and `removing`. The added
+ *    replicas start to fetch.
+ * 2. The leader adds them to the ISR (R6).
+ * 3. When all added replicas are in the ISR, one multi sets `replicas` to the target, deletes the removed replicas from
+ *    the ISR and the ELR, elects a remaining replica if the leader was removed, and increments the leader epoch. A
+ *    leader's state about a replica therefore never outlives that replica (row 12).
+ * 4. A broker that is no longer in the assignment deletes its log.
  *
  * A cancellation is step 3 with the original replicas as the target.
  */
 
-/** Partitions that are changed in one multi. */
+/** The maximum number of partitions that one multi changes. */
 const partitionsPerMultiMax = 500;
 
 export interface PartitionMove {
   readonly partition: number;
-  /** Undefined: cancels the current reassignment. */
+  /** Undefined to cancel the current reassignment. */
   readonly target: readonly number[] | undefined;
 }
 
 export interface MoveResult {
   readonly partition: number;
-  /** Undefined: the reassignment was started or cancelled. */
+  /** Undefined if the reassignment was started or cancelled. */
   readonly refusal: { readonly error: KafkaErrorName; readonly message: string } | undefined;
 }
 
-/** The result for each partition that was asked for, and the multi that carries it out. */
+/** The result for each requested partition, and the multi that applies the changes. */
 export interface MovesPlan {
   readonly ok: true;
   readonly results: readonly MoveResult[];
@@ -50,21 +50,21 @@ export interface MovesPlan {
 
 export interface MoveOptions {
   readonly guard: ControllerGuard;
-  /** KIP-860: false refuses a target with another number of replicas. */
+  /** If false, a target with a different number of replicas is rejected (KIP-860). */
   readonly allowReplicationFactorChange: boolean;
   /**
-   * An earlier attempt of the same request may have been written. Then a reassignment that it has cancelled is no
-   * longer there, and that is a success.
+   * An earlier attempt of the same request may have been written. Cancelling a reassignment that no longer exists then
+   * counts as a success.
    */
   readonly isRepeat?: boolean;
   /**
-   * The controller itself moves the partitions. When an operator moves partitions of an internal topic, the controller
-   * stops placing its replicas.
+   * True if the controller itself moves the partitions. Once an operator reassigns partitions of an internal topic, the
+   * controller stops placing the replicas of that topic.
    */
   readonly byController?: boolean;
 }
 
-/** A partition's new assignment, with the state that belongs to it when replicas are removed. */
+/** A partition's new assignment, and its new state if replicas are removed. */
 interface Change {
   readonly partition: number;
   readonly assignment: Pick<PartitionImage, 'replicas' | 'adding' | 'removing'>;
@@ -146,7 +146,8 @@ function moveOf(
   const replicas = [...target, ...original.filter((id) => !target.includes(id))];
   const adding = replicas.filter((id) => !original.includes(id));
   const removing = replicas.filter((id) => !target.includes(id));
-  // If another reassignment was in progress, replicas that it has added and this one does not want are removed at once.
+  // If another reassignment was in progress, the replicas that it added and the new target omits are removed
+  // immediately.
   return changeTo(view, topic, partition, image, { replicas, adding, removing });
 }
 
@@ -187,13 +188,13 @@ function completionOf(
   if (state.leader === noLeader) return undefined;
   const isShrinking = image.removing.length > 0;
   const after = isShrinking ? decideWithin(view, topic, partition, assignment.replicas) : state;
-  // In the ISR as the incarnation that is still alive.
+  // The ISR must contain the incarnation that is currently alive.
   const hasJoined = (id: number): boolean => after?.isr.some((member) => member.brokerId === id) ?? false;
   if (after === undefined || !adding.every(hasJoined)) return undefined;
   return { partition, assignment, state: isShrinking ? after : undefined };
 }
 
-/** The messages are those of Kafka's controller. */
+/** The messages match those of Kafka's controller. */
 function targetProblem(
   { image, away }: ClusterView,
   { replicas }: PartitionImage,
@@ -207,7 +208,7 @@ function targetProblem(
   return `The manual partition assignment includes broker ${unknown}, but no such broker is registered.`;
 }
 
-/** The topic's znode and the partition states change in one multi: all of them or none. */
+/** The topic's znode and the partition states change atomically in one multi. */
 function multiOf(
   topic: TopicImage,
   changes: readonly Change[],

@@ -1,6 +1,6 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 
-/** Why a change is not allowed: Kafka's error and a message for the user. */
+/** The reason why a change is rejected: a Kafka error and a message for the user. */
 export interface Refusal {
   readonly ok: false;
   readonly error: KafkaErrorName;

@@ -9,7 +9,7 @@ import { type ControllerGuard, groupWrites, type PartitionKey, type PartitionWri
 export type ElectionKind = 'preferred' | 'unclean';
 
 export interface ElectionResult extends PartitionKey {
-  /** Undefined: the requested leader was elected. */
+  /** Undefined if the requested leader was elected. */
   readonly refusal: { readonly error: KafkaErrorName; readonly message: string } | undefined;
 }
 
@@ -22,11 +22,11 @@ export interface ElectionsPlan {
 
 export interface RequestedElections {
   readonly kind: ElectionKind;
-  /** Undefined: every partition. Then partitions that need no election are left out of the result. */
+  /** Undefined for all partitions. Partitions that need no election are then omitted from the result. */
   readonly keys: readonly PartitionKey[] | undefined;
   /**
-   * An earlier attempt of the same request may have been written. Then a partition that needs no election was elected
-   * by it.
+   * An earlier attempt of the same request may have been written. A partition that needs no election then counts as
+   * elected by that attempt.
    */
   readonly isRepeat?: boolean;
 }

@@ -7,8 +7,8 @@ import { type Refusal, refuse } from './refusal.ts';
 import { type ConfigChange, changedConfig } from './topic-config-change.ts';
 
 /**
- * Limit of resources with settings of their own. The settings of a group outlive the group, so nothing else limits
- * their number.
+ * The maximum number of resources with their own settings. The settings of a group outlive the group, so nothing else
+ * bounds this number.
  */
 export const resourceConfigsMax = 10_000;
 

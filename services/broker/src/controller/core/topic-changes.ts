@@ -19,18 +19,18 @@ import { addedReplicas, partitionsPerTopicMax, replicasOf } from './topic-replic
 import type { PartitionsSpec, TopicRules, TopicSpec } from './topic-spec.ts';
 
 /**
- * Limit of partitions that are created or deleted in one multi. A larger topic is created with all its partitions at
- * once, and the partition states follow in further multis.
+ * The maximum number of partitions that one multi creates or deletes. A larger topic is still created atomically with
+ * all its partitions, and the partition states follow in further multis.
  */
 export const partitionsPerMultiMax = 2_000;
 
 /**
- * Limit of deletion records (`/admin/deleted_topics/ID`); the oldest are removed. A broker that was away for longer
- * quarantines the logs of those topics.
+ * The maximum number of deletion records (`/admin/deleted_topics/ID`). The oldest are removed first. A broker that was
+ * offline until after the removal quarantines the logs of those topics.
  */
 export const deletedTopicsMax = 10_000;
 
-/** A planned change of a topic. The multis are written one after the other, each guarded by the controller epoch. */
+/** A planned change to a topic. The multis are written sequentially, and each checks the controller epoch. */
 export interface TopicChange {
   readonly ok: true;
   readonly topicId: string;
@@ -39,9 +39,9 @@ export interface TopicChange {
 }
 
 /**
- * Creates a topic in one multi, if it fits: the topic exists with its config and its leaders, or not at all. A topic
- * with this very id is the result of an earlier attempt of the same request: then nothing is written. The same holds
- * when it was deleted since. An id is never used again, because the record of its deletion would delete the new logs.
+ * Creates a topic with its config and its leaders atomically, if they fit in one multi. If a topic with this id exists
+ * or has since been deleted, an earlier attempt of the same request created it, and nothing is written. An id is never
+ * reused, because its deletion record would cause the new logs to be deleted.
  */
 export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: TopicRules): TopicChange | Refusal {
   const { image } = view;
@@ -84,7 +84,7 @@ export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: Topic
   return { ok: true, topicId: spec.topicId, replicas, multis };
 }
 
-/** The config of a deleted topic of this name may still exist. It must not apply to the new one. */
+/** The config of a deleted topic of this name may still exist, and must not apply to the new topic. */
 function configWrites(topic: string, configs: ConfigOverrides, existingVersion: number): readonly WriteOperation[] {
   const path = paths.topicConfig(topic);
   const data = encodeConfig(configs);
@@ -139,7 +139,7 @@ function partitionMultis(
   return [...multis, current];
 }
 
-/** The first step of a deletion. From here on the topic will be deleted, even if this controller fails. */
+/** The first step of a deletion. Once the mark is written, the topic will be deleted even if this controller fails. */
 export function planDeletionMark(
   topic: TopicImage,
   requestId: string | undefined,

@@ -27,8 +27,8 @@ export function planAlterTopicConfig(
 ): { readonly ok: true; readonly multis: readonly (readonly WriteOperation[])[] } | Refusal {
   const problem = configProblem(rules.topicConfig, change.set);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
-  // Removing an override that does not exist is no error, even for unknown keys: Kafka's tools remove throttles that
-  // were never set.
+  // Removing an override that does not exist is not an error, even for unknown keys, because Kafka's tools remove
+  // throttles that were never set.
   const twice = change.remove.find((name) => change.set.has(name));
   if (twice !== undefined) return refuse('INVALID_REQUEST', `configuration key '${twice}' is both set and removed`);
   const config = changedConfig(topic.config, change);
@@ -58,13 +58,13 @@ function endedElrs(view: ClusterView, topic: TopicImage): readonly WriteOperatio
   });
 }
 
-/** Each problem costs an error and a search for a similar name, and a request can have thousands. */
+/**
+ * Bounds the work, because each problem costs an error and a search for a similar name, and a request can contain
+ * thousands.
+ */
 const problemsMax = 20;
 
-/**
- * Returns why these overrides are invalid, one line for each of the first problems if there are several; undefined
- * when they are valid.
- */
+/** Describes the first problems of these overrides, one per line. Returns undefined if the overrides are valid. */
 export function configProblem(definition: ConfigDefinition<Settings>, configs: ConfigOverrides): string | undefined {
   const collector = new ProblemCollector();
   for (const [name, value] of configs) {

@@ -7,13 +7,13 @@ import { RackUse } from './rack-use.ts';
 import { type PartitionMove, planMoves } from './reassignment.ts';
 
 /**
- * Adds missing replicas to an internal topic. It is created when the first client needs it, which may be before all
- * brokers have joined. As they join, a reassignment that only adds replicas gives it the rest. This ends permanently
- * when an operator has assigned replicas.
+ * Adds missing replicas to an internal topic. The topic is created when the first client needs it, possibly before all
+ * brokers have joined. As brokers join, a reassignment adds the remaining replicas. This stops permanently once an
+ * operator has assigned replicas.
  *
- * A broker first gets a replica of one partition, and those of the others when it is in the ISR of that one.
- * `min.insync.replicas` counts replicas that are being added, so a broker that can never reach the leaders would block
- * every group.
+ * A broker first receives a replica of one partition, and receives the others only after it has joined that partition's
+ * ISR. `min.insync.replicas` counts replicas that are being added, so a broker that cannot reach the leaders would
+ * otherwise block every group.
  */
 export function planGrowth(
   view: ClusterView,
@@ -29,8 +29,8 @@ export function planGrowth(
   const moves = topic.partitions.flatMap((image, partition): readonly PartitionMove[] => {
     const isLed = image.state !== undefined && image.state.leader !== noLeader;
     if (!isLed || image.removing.length > 0 || image.replicas.length > replicationFactor) return [];
-    // A replica that is being added and whose broker died is dropped: the others need not wait for a broker that may
-    // not return.
+    // A replica that is being added is dropped if its broker died, so that the reassignment does not wait for a broker
+    // that may never return.
     const kept = image.replicas.filter(
       (id) => !image.adding.includes(id) || brokers.some((broker) => broker.id === id),
     );
@@ -44,7 +44,7 @@ export function planGrowth(
   return planMoves(view, topic, moves, { guard, allowReplicationFactorChange: true, byController: true }).multis;
 }
 
-/** The number of a topic's replicas on each broker, and how often it is the preferred leader. */
+/** Counts a topic's replicas and preferred leaders on each broker. */
 class Load {
   readonly #replicas = new Map<number, number>();
   readonly #preferred = new Map<number, number>();
@@ -77,7 +77,9 @@ class Load {
     return chosen;
   }
 
-  /** The broker that is the preferred leader of the fewest partitions becomes that of this one. */
+  /**
+   * The broker that is the preferred leader of the fewest partitions becomes the preferred leader of this partition.
+   */
   order(before: number, replicas: readonly number[]): readonly number[] {
     count(this.#preferred, before, -1);
     const times = (id: number): number => this.#preferred.get(id) ?? 0;

@@ -17,8 +17,7 @@ export function topicNameProblem(name: string): string | undefined {
 }
 
 /**
- * Metrics use the same name for two topics that differ only in '.' and '_'. So only the first of such a pair can be
- * created.
+ * Two topics whose names differ only in '.' and '_' would have the same metric name, so only the first can be created.
  */
 export function collidingTopic(name: string, existing: Iterable<string>): string | undefined {
   if (!/[._]/.test(name)) return undefined;
@@ -33,7 +32,7 @@ export function collidingTopic(name: string, existing: Iterable<string>): string
 /** Stores the committed offsets and the state of consumer groups. */
 export const groupsTopic = '__consumer_offsets';
 
-/** Topics of the brokers themselves. Clients may read them, but not create or delete them. */
+/** Internal topics. Clients can read them, but cannot create or delete them. */
 const internalTopics: ReadonlySet<string> = new Set([groupsTopic, '__transaction_state']);
 
 export function isInternalTopic(name: string): boolean {

@@ -5,7 +5,7 @@ import type { ClusterView } from './leader-election.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import type { TopicRules, TopicSpec } from './topic-spec.ts';
 
-/** Limit of partitions of a topic. The topic's znode must stay below 1 MiB. */
+/** The maximum number of partitions in a topic. The topic's znode must stay below 1 MiB. */
 export const partitionsPerTopicMax = 20_000;
 
 export type Replicas = { readonly ok: true; readonly replicas: readonly (readonly number[])[] };
@@ -46,9 +46,10 @@ interface Wanted {
 }
 
 /**
- * Prefers brokers that are not shutting down. When there are too few of them, each one gets every partition, and the
- * remaining replicas are assigned to brokers that are shutting down, then to brokers that are away, those that left
- * last first: a broker that will not return is the last choice. They start to follow as soon as they are back.
+ * Prefers brokers that are not shutting down. If there are too few, each of them receives every partition. The
+ * remaining replicas are assigned to brokers that are shutting down and then to absent brokers, most recently departed
+ * first, because a long absence is more likely to be permanent. These replicas start to fetch when their broker
+ * restarts.
  */
 function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | Refusal {
   const { replicationFactor } = wanted;

@@ -3,11 +3,11 @@ import type { Random } from '@naru/runtime';
 import type { ConfigOverrides } from '../../metadata/metadata-image.ts';
 import type { ControllerGuard } from './planner.ts';
 
-/** What a change of a topic depends on besides the request and the cluster. */
+/** The inputs to a topic change other than the request and the cluster state. */
 export interface TopicRules {
   readonly guard: ControllerGuard;
   readonly random: Random;
-  /** The settings that a topic may override. Other keys are refused. */
+  /** The settings that a topic may override. Other keys are rejected. */
   readonly topicConfig: ConfigDefinition<Settings>;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
@@ -16,17 +16,17 @@ export interface TopicRules {
 /** A request to create a topic. */
 export interface TopicSpec {
   readonly name: string;
-  /** The id that the new topic gets. */
+  /** The id of the new topic. */
   readonly topicId: string;
-  /** -1: the default. */
+  /** -1 selects the default. */
   readonly numPartitions: number;
   readonly replicationFactor: number;
-  /** The replicas of each partition; empty: the controller assigns them. */
+  /** The replicas of each partition. If empty, the controller assigns them. */
   readonly assignments: readonly (readonly number[])[];
   readonly configs: ConfigOverrides;
   /** The request comes from a broker, which may create internal topics. */
   readonly forBrokers?: boolean;
-  /** The writes are not planned, which is most of the work. */
+  /** Skips planning the writes, which is most of the work. */
   readonly validateOnly?: boolean;
 }
 
@@ -34,10 +34,10 @@ export interface TopicSpec {
 export interface PartitionsSpec {
   /** The new total. */
   readonly count: number;
-  /** The replicas of the added partitions; empty: the controller assigns them. */
+  /** The replicas of the added partitions. If empty, the controller assigns them. */
   readonly assignments: readonly (readonly number[])[];
   /** Identifies the request, so that a retry finds the result of the first attempt. */
   readonly requestId?: string | undefined;
-  /** The writes are not planned, which is most of the work. */
+  /** Skips planning the writes, which is most of the work. */
   readonly validateOnly?: boolean;
 }

@@ -18,14 +18,17 @@ import { NextDeadline } from './next-deadline.ts';
 import { Outbox } from './outbox.ts';
 import { Rebalance } from './rebalance.ts';
 
-/** Deadline of a new member whose first JoinGroup is waiting (Kafka's bound): its client may be dead. */
+/**
+ * The deadline of a new member whose first JoinGroup is waiting, because its client may have died. Kafka uses the same
+ * value.
+ */
 const newMemberJoinTimeoutMs = 300_000;
-/** Member ids that were handed out (KIP-394) and have not joined yet. */
+/** The maximum number of member ids that were issued (KIP-394) and have not joined yet. */
 const pendingIdsMax = 10_000;
 const never = Number.POSITIVE_INFINITY;
 
 /**
- * One classic consumer group: Kafka's classic protocol as a state machine without clocks, disks or promises. Each event
+ * One consumer group in Kafka's classic protocol, as a state machine without clocks, disks or promises. Each event
  * returns effects.
  *
  * ```
@@ -34,13 +37,13 @@ const never = Number.POSITIVE_INFINITY;
  *   └───no members────┘    └────── join, leave, an expired session, a missing SyncGroup ──────────┘
  * ```
  *
- * This class handles members that join, stay and leave. `Rebalance` makes the generations.
+ * This class handles joins, heartbeats and leaves. `Rebalance` creates the generations.
  */
 export class ClassicGroup {
   readonly id: string;
   readonly #context: GroupContext;
   readonly #members = new Membership();
-  /** Member ids that were handed out and have not joined yet, with the time at which they expire. */
+  /** Member ids that were issued and have not joined yet, with their expiry times. */
   readonly #pendingIds = new Map<string, number>();
   readonly #out = new Outbox();
   readonly #deadline = new NextDeadline();
@@ -54,7 +57,7 @@ export class ClassicGroup {
   }
 
   /**
-   * Restores the group from the log. All sessions restart. A reserved generation is repeated: its members have to
+   * Restores the group from the log and restarts all sessions. If the generation was only reserved, its members must
    * rejoin.
    */
   static restore(id: string, value: GroupMetadataValue, context: GroupContext, nowMs: number): ClassicGroup {
@@ -102,9 +105,7 @@ export class ClassicGroup {
     return this.#rebalance.state === 'Empty' && this.#rebalance.generation.number === 0 && this.#pendingIds.size === 0;
   }
 
-  /**
-   * The group has no members, so it may be replaced by a server-assigned group. Pending member ids become invalid then.
-   */
+  /** The group has no members, so a server-assigned group may replace it, which invalidates pending member ids. */
   get isEmpty(): boolean {
     return this.#rebalance.state === 'Empty';
   }
@@ -154,7 +155,7 @@ export class ClassicGroup {
     } else if (this.#pendingIds.size >= pendingIdsMax) {
       this.#out.answerJoin(token, { ok: false, error: 'GROUP_MAX_SIZE_REACHED' });
     } else {
-      // With the handshake, a client that dies between the two requests leaves no member behind that others wait for
+      // With the handshake, a client that dies between the two requests leaves no member that the others must wait for
       // (KIP-394).
       this.#pendingIds.set(id, this.#deadline.by(nowMs + request.sessionTimeoutMs));
       this.#out.answerJoin(token, { ok: false, error: 'MEMBER_ID_REQUIRED', memberId: id });
@@ -191,7 +192,8 @@ export class ClassicGroup {
         this.#rebalance.tryCompleteJoin(nowMs);
         return;
       case 'CompletingRebalance':
-        // The client retries: its answer was lost, or is still to be sent with those of the others.
+        // The client is retrying. Its response was lost, or will be sent together with the responses of the other
+        // members.
         if (isChanged) this.#startRebalance(member, token, nowMs);
         else if (this.#rebalance.isReserving) this.#out.waitInJoin(member, token);
         else this.#out.answerJoin(token, this.#rebalance.joined(member));
@@ -222,10 +224,10 @@ export class ClassicGroup {
   }
 
   /**
-   * A static member has returned under a new id (KIP-345). Its former id is fenced, and the log records that before the
-   * member is answered (row 52):
+   * A static member has rejoined with a new id (KIP-345). Its previous id is fenced, and this is written to the log
+   * before the response is sent (row 52):
    * 1. Instance i owns partition p as member m1, and hangs.
-   * 2. i is started elsewhere and joins: m2 replaces m1.
+   * 2. Instance i is started elsewhere and joins, so m2 replaces m1.
    * 3. Without the write, a new coordinator would load m1, and both m1 and m2 would be assigned p.
    */
   #replaceStatic(former: Member, id: string, request: JoinRequest, token: Token, nowMs: number): void {
@@ -302,8 +304,8 @@ export class ClassicGroup {
 
   /** Returns undefined when the member has nothing to do. */
   heartbeat(claim: Claim, nowMs: number): GroupError | undefined {
-    // The member has joined the generation that is being written, and its heartbeat names the previous one. That
-    // generation has ended, its membership has not.
+    // The member has joined the generation that is being written, and its heartbeat names the previous generation. That
+    // generation has ended, but the member is still in the group.
     const isJoining = this.#rebalance.isReserving && this.#members.find(claim.memberId)?.joinToken !== undefined;
     const known = isJoining ? this.#members.identityError(claim.memberId, claim.instanceId) : this.#claimError(claim);
     if (known !== undefined) return known;
@@ -311,7 +313,7 @@ export class ClassicGroup {
     return isJoining || this.#rebalance.state === 'PreparingRebalance' ? 'REBALANCE_IN_PROGRESS' : undefined;
   }
 
-  /** A request that the member sent while the group was server-assigned has been answered: its session starts now. */
+  /** Restarts the member's session after the response to a request that it sent while the group was server-assigned. */
   extendSession(memberId: string, nowMs: number): void {
     const member = this.#members.find(memberId);
     if (member !== undefined) this.#deadline.extendSession(member, nowMs);
@@ -343,9 +345,9 @@ export class ClassicGroup {
   }
 
   /**
-   * Checks whether a commit of offsets may be written (G4). A commit without a generation comes from outside the group.
-   * It is refused while the group has members, as they would overwrite each other. Such a commit may have a member id
-   * nevertheless: librdkafka's consumers generate one when they start, even those that assign partitions themselves.
+   * Checks whether an offset commit may be written (G4). A commit without a generation comes from outside the group,
+   * and is rejected while the group has members because the commits would overwrite each other. Such a commit may still
+   * have a member id, because librdkafka's consumers generate one at startup even with manual assignment.
    */
   checkCommit(claim: Claim, nowMs: number): GroupError | undefined {
     if (this.#rebalance.state === 'Dead') return 'NOT_COORDINATOR';
@@ -353,7 +355,7 @@ export class ClassicGroup {
     if (this.isBlank && claim.generation >= 0) return 'ILLEGAL_GENERATION';
     const error = this.#claimError(claim);
     if (error !== undefined) return error;
-    // The partitions are about to be reassigned: a commit of the old owner may arrive too late.
+    // The partitions are about to be reassigned, so a commit from the previous owner may arrive too late.
     if (this.#rebalance.state === 'CompletingRebalance') return 'REBALANCE_IN_PROGRESS';
     this.#deadline.extendSession(this.#members.get(claim.memberId), nowMs);
     return undefined;
@@ -365,7 +367,7 @@ export class ClassicGroup {
     if (nowMs < this.#deadline.atMs || this.#rebalance.state === 'Dead') return [];
     for (const [id, deadlineMs] of [...this.#pendingIds]) if (deadlineMs <= nowMs) this.#pendingIds.delete(id);
     for (const member of [...this.#members]) {
-      // Removing another member may have completed the rebalance, and that may have removed this one.
+      // Removing another member may have completed the rebalance, which may have removed this member.
       if (this.#members.find(member.id) === member && endOfMembership(member) <= nowMs) this.#drop(member, nowMs);
     }
     for (const member of this.#rebalance.tick(nowMs)) {
@@ -385,8 +387,8 @@ export class ClassicGroup {
   // Closing.
 
   /**
-   * Closes the group: this broker is no longer its coordinator, or the group is deleted or replaced by a
-   * server-assigned one. Waiting requests are answered with `error`, later ones are refused.
+   * Closes the group because this broker is no longer its coordinator, or because the group was deleted or replaced by
+   * a server-assigned group. Waiting requests fail with `error`, and later requests are rejected.
    */
   end(error: 'NOT_COORDINATOR' | 'UNKNOWN_MEMBER_ID' | 'REBALANCE_IN_PROGRESS'): readonly GroupEffect[] {
     for (const member of this.#members) this.#out.answerWaiting(member, error);

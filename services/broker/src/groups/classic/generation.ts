@@ -3,7 +3,9 @@ import type { Joined, Synced } from './group-types.ts';
 import { joinedMembers, type Member, memberValue, noBytes } from './member.ts';
 import type { Membership } from './membership.ts';
 
-/** One generation of a classic group: what its members have in common, as the log and the members get it. */
+/**
+ * One generation of a classic group: the state that its members share, as written to the log and sent to the members.
+ */
 export class Generation {
   number = 0;
   protocolType = '';
@@ -11,7 +13,7 @@ export class Generation {
   protocol: string | undefined;
   leader: string | undefined;
 
-  /** `assignments` undefined: a reservation, which has no leader either. */
+  /** If `assignments` is undefined, the value is a reservation, which also has no leader. */
   value(
     members: Membership,
     assignments: ReadonlyMap<string, Uint8Array> | undefined,

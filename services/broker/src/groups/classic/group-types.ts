@@ -4,7 +4,7 @@ import type { GroupMetadataValue } from '../records/group-metadata-value.ts';
 /** Kafka's names, as tools show them. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead';
 
-/** Error codes with which a group refuses a request. */
+/** The error codes with which a group rejects a request. */
 export type GroupError = Extract<
   KafkaErrorName,
   | 'COORDINATOR_NOT_AVAILABLE'
@@ -66,7 +66,7 @@ export interface Claim {
 }
 
 export interface SyncRequest extends Claim {
-  /** Empty: not checked. */
+  /** Not checked if empty. */
   readonly protocolType: string;
   readonly protocol: string;
   /** By member id. */
@@ -105,7 +105,7 @@ export interface Synced {
   readonly assignment: Uint8Array;
 }
 
-/** Identifies a waiting request. Each gets exactly one answer. */
+/** Identifies a waiting request. Each request receives exactly one response. */
 export type Token = number;
 
 export type GroupEffect =

@@ -15,18 +15,20 @@ export interface Member {
   /** In order of preference. */
   protocols: readonly GroupProtocol[];
   assignment: Uint8Array;
-  /** Its waiting JoinGroup: the member has joined the next generation. */
+  /** The member's waiting JoinGroup. If set, the member has joined the next generation. */
   joinToken: Token | undefined;
-  /** Its waiting SyncGroup. */
+  /** The member's waiting SyncGroup. */
   syncToken: Token | undefined;
-  /** It has received a generation, and has not sent SyncGroup yet. */
+  /** The member has received a generation and has not sent SyncGroup yet. */
   isSyncPending: boolean;
   /**
-   * End of the session unless the member sends a request. While one of its requests is waiting, the deadline counts
-   * only for new members.
+   * The session expires at this time unless the member sends a request. While a request is waiting, the deadline
+   * applies only to new members.
    */
   deadlineMs: number;
-  /** It has never received a generation: its client does not know its member id, and cannot leave the group. */
+  /**
+   * The member has never received a generation, so its client does not know its member id and cannot leave the group.
+   */
   isNew: boolean;
 }
 
@@ -70,8 +72,8 @@ export function restoredMember(value: GroupMemberValue, protocol: string | null,
 }
 
 /**
- * The end of the session. A member whose request is waiting does not expire, unless it is new: its client may be dead
- * without having learned its member id.
+ * The time at which the session expires. A member with a waiting request does not expire unless it is new, because a
+ * new client may have died before it learned its member id.
  */
 export function endOfMembership(member: Member): number {
   const isWaiting = member.joinToken !== undefined || member.syncToken !== undefined;
@@ -109,8 +111,8 @@ export function commonProtocols(members: Iterable<Pick<Member, 'protocols'>>): R
 }
 
 /**
- * Each member votes for the first of its protocols that all support; of equal protocols the one with the earliest vote
- * wins. Undefined when there is no common protocol.
+ * Each member votes for its first protocol that all members support. In a tie, the protocol with the earliest vote
+ * wins. Returns undefined if there is no common protocol.
  */
 export function electProtocol(members: readonly Pick<Member, 'protocols'>[]): string | undefined {
   const candidates = commonProtocols(members);

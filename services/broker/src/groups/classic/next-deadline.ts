@@ -3,7 +3,8 @@ import type { Member } from './member.ts';
 const never = Number.POSITIVE_INFINITY;
 
 /**
- * The earliest time at which something may expire. It may be too early, as deadlines that are extended do not move it.
+ * The earliest time at which anything may expire. The time may be too early, because extending a deadline does not
+ * update it.
  */
 export class NextDeadline {
   #atMs: number = never;

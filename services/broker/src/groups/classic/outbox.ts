@@ -3,7 +3,7 @@ import type { Failed, GroupEffect, GroupError, Joined, Synced, Token } from './g
 import type { Member } from './member.ts';
 
 /**
- * Collects the effects of an event. A waiting request is answered exactly once; a member has at most one waiting
+ * Collects the effects of an event. A waiting request receives exactly one response. A member has at most one waiting
  * JoinGroup and one waiting SyncGroup.
  */
 export class Outbox {
@@ -31,7 +31,7 @@ export class Outbox {
     this.#effects.push({ kind: 'sync-answered', token, answer });
   }
 
-  /** A retry replaces the client's former request. */
+  /** A retry replaces the client's previous request. */
   waitInJoin(member: Member, token: Token): void {
     this.answerJoinOf(member, { ok: false, error: 'REBALANCE_IN_PROGRESS' });
     member.joinToken = token;

@@ -13,26 +13,26 @@ const never = Number.POSITIVE_INFINITY;
 export interface RebalanceParts {
   readonly context: GroupContext;
   readonly members: Membership;
-  /** Member ids that were handed out and have not joined yet: the rebalance waits for them. */
+  /** Member ids that were issued and have not joined yet. The rebalance waits for them. */
   readonly pendingIds: ReadonlyMap<string, unknown>;
   readonly out: Outbox;
   readonly deadline: NextDeadline;
 }
 
 /**
- * The rebalances of a classic group. Each makes a new generation.
+ * The rebalances of a classic group. Each rebalance creates a new generation.
  *
  * A generation is in the log before any member learns of it (G2, G8, row 52):
- * 1. All members have joined. The generation number is incremented, and the generation is written with its members as a
- *    reservation: without a leader and assignments.
- * 2. The reservation is replicated: JoinGroup is answered. So no generation number is ever used twice, and a replaced
- *    static member stays fenced under the next coordinator.
- * 3. The leader's SyncGroup contains the assignments: the generation is written again, with them.
- * 4. That is replicated, too: SyncGroup is answered.
+ * 1. When all members have joined, the generation number is incremented. The generation is written with its members as
+ *    a reservation, without a leader or assignments.
+ * 2. When the reservation is replicated, the JoinGroup responses are sent. A generation number is therefore never
+ *    reused, and a replaced static member stays fenced under the next coordinator.
+ * 3. When the leader's SyncGroup arrives, the generation is written again with the assignments.
+ * 4. When that record is replicated, the SyncGroup responses are sent.
  *
- * A member that joins or leaves between 1 and 2 starts the next rebalance; members that still wait in JoinGroup have
- * already joined it. Between 3 and 4 the waiting members are answered REBALANCE_IN_PROGRESS. A write that is not known
- * to be replicated counts as failed: the members retry, with a higher generation.
+ * A member that joins or leaves between steps 1 and 2 starts the next rebalance, and members that are still waiting in
+ * JoinGroup have already joined it. Between steps 3 and 4, the waiting members receive REBALANCE_IN_PROGRESS instead. A
+ * write that is not known to be replicated counts as failed, and the members retry with a higher generation.
  */
 export class Rebalance {
   readonly generation = new Generation();
@@ -44,16 +44,13 @@ export class Rebalance {
   #state: GroupState = 'Empty';
   /** End of the current JoinGroup phase. */
   #joinDeadlineMs: number = never;
-  /**
-   * The first rebalance of a group waits at least this long, for consumers that start together; undefined in other
-   * rebalances.
-   */
+  /** Delays the first rebalance of a group for consumers that start together. Undefined in other rebalances. */
   #initialDelay: InitialDelay | undefined;
   #syncDeadlineMs: number = never;
   /** Writes that the group waits for: the ticket of the reservation, and the assignments. */
   #reserving: number | undefined;
   #assigning: { readonly ticket: number; readonly assignments: ReadonlyMap<string, Uint8Array> } | undefined;
-  /** Writes that fence the former id of a static member, with the new id, whose JoinGroup waits for them. */
+  /** Maps each write that fences a static member's previous id to the new id, whose JoinGroup waits for the write. */
   readonly #fencing = new Map<number, string>();
 
   constructor(parts: RebalanceParts) {
@@ -64,7 +61,7 @@ export class Rebalance {
     this.#deadline = parts.deadline;
   }
 
-  /** Restores the generation from the log. A reserved generation is repeated: its members have to rejoin. */
+  /** Restores the generation from the log. If the generation was only reserved, its members must rejoin. */
   restore(value: GroupMetadataValue, nowMs: number): void {
     this.generation.protocolType = value.protocolType;
     this.generation.number = value.generation;
@@ -137,7 +134,7 @@ export class Rebalance {
     }
     const joined = [...this.#members].filter(({ joinToken }) => joinToken !== undefined);
     if (this.#members.size > 0 && joined.length === 0) {
-      // Only static members are left, and they are away until their sessions expire: none of them can lead.
+      // Only absent static members remain until their sessions expire, and none of them can be the leader.
       this.#joinDeadlineMs = this.#deadline.by(nowMs + this.#members.rebalanceTimeoutMs);
       return;
     }
@@ -148,8 +145,8 @@ export class Rebalance {
       return;
     }
     if (!joined.some(({ id }) => id === this.generation.leader)) this.generation.leader = joined[0]?.id;
-    // Every JoinGroup was checked against all members, including static ones that are away, so there is normally a
-    // common protocol.
+    // Every JoinGroup was checked against all members, including absent static members, so a common protocol normally
+    // exists.
     this.generation.protocol = electProtocol([...this.#members]) ?? electProtocol(joined);
     this.#state = 'CompletingRebalance';
     for (const member of this.#members) member.assignment = noBytes;
@@ -180,8 +177,8 @@ export class Rebalance {
   }
 
   /**
-   * Members whose metadata are together too large for one record are removed: they would rejoin with the same metadata
-   * forever.
+   * If the combined metadata is too large for one record, the members are removed, because they would otherwise rejoin
+   * with the same metadata forever.
    */
   #reservationFailed(joined: readonly Member[], failure: GroupError, nowMs: number): void {
     this.#state = 'PreparingRebalance';
@@ -197,8 +194,8 @@ export class Rebalance {
   // Assignments.
 
   /**
-   * Stores the leader's assignments; a second SyncGroup of the leader is ignored. Assignments of unknown members are
-   * dropped, members without one get no partitions.
+   * Stores the leader's assignments and ignores a second SyncGroup from the leader. Assignments for unknown members are
+   * dropped, and members without an assignment receive no partitions.
    */
   assign(assignments: ReadonlyMap<string, Uint8Array>): void {
     if (this.#assigning !== undefined) return;
@@ -266,15 +263,15 @@ export class Rebalance {
   }
 
   /**
-   * Writes the stable generation again because one of its members has a new id. The new member's JoinGroup is answered
-   * when its former id is no longer in the log.
+   * Rewrites the stable generation because one of its members has a new id. The JoinGroup response is sent when the log
+   * no longer contains the previous id.
    */
   fence(memberId: string): void {
     const assignments = new Map([...this.#members].map(({ id, assignment }) => [id, assignment]));
     this.#fencing.set(this.#out.write(this.#value(assignments)), memberId);
   }
 
-  /** `assignments` undefined: a reservation. */
+  /** If `assignments` is undefined, the value is a reservation. */
   #value(assignments: ReadonlyMap<string, Uint8Array> | undefined): GroupMetadataValue {
     return this.generation.value(this.#members, assignments, this.#context.wallMs());
   }

@@ -21,7 +21,7 @@ const ofNoTransaction: Origin = { offset: Number.POSITIVE_INFINITY, producerId: 
 
 /**
  * The groups and offsets in the log of one `__consumer_offsets` partition, up to some offset. Only `apply` changes
- * them: when a new leader loads the log, and when its own writes are replicated (G8).
+ * them, when a new leader loads the log and when the leader's own writes are replicated (G8).
  */
 export class CommittedState {
   readonly #classicGroups = new Map<string, GroupMetadataValue>();

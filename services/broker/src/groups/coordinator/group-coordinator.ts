@@ -58,7 +58,7 @@ export interface GroupCoordinatorOptions {
   readonly logger: Logger;
 }
 
-/** Undefined: the member is in the group and has nothing to do. */
+/** Undefined if the member is in the group and has nothing to do. */
 export type HeartbeatError = GroupError | CoordinatorError | undefined;
 
 type FoundGroup = { readonly ok: true; readonly shard: GroupShard } & (
@@ -72,15 +72,15 @@ const memberIdPrefixMax = 255;
 const loadWaitMsMax = 2_000;
 
 /**
- * The groups that this broker coordinates: those whose partition of `__consumer_offsets` it leads. Finds the shard,
- * passes events to the group's state machine and executes the effects. It takes no decisions.
+ * Coordinates the groups whose partition of `__consumer_offsets` this broker leads. Finds the shard, passes events to
+ * the group's state machine and executes the effects. All decisions are made by the state machines.
  */
 export class GroupCoordinator {
   readonly settings: GroupCoordinatorSettings;
   readonly publisher: MetadataPublisher;
   readonly clock: Clock;
   readonly catalog: ImageCatalog;
-  /** Server-assigned groups. The rest of this class is about classic groups, or about all kinds. */
+  /** Server-assigned groups. The rest of this class handles classic groups, or groups of all types. */
   readonly serverAssignedGroups: ServerAssignedGroups;
   readonly streamsGroups: StreamsGroups;
   readonly #options: GroupCoordinatorOptions;
@@ -144,7 +144,7 @@ export class GroupCoordinator {
     return this.#shards.active;
   }
 
-  /** Some partitions are still being loaded: `shards` is incomplete. */
+  /** True while some partitions are being loaded, in which case `shards` is incomplete. */
   get isLoading(): boolean {
     return this.#shards.isLoading;
   }
@@ -177,7 +177,7 @@ export class GroupCoordinator {
     });
   }
 
-  /** The group '' has offsets and no members: clients from before groups needed a name commit to it. */
+  /** The group '' can have offsets but no members. Old clients, for which the group id was optional, commit to it. */
   shardForMembers(groupId: string): ShardLookup {
     return groupId === '' ? { ok: false, error: 'INVALID_GROUP_ID' } : this.shardFor(groupId);
   }
@@ -186,7 +186,7 @@ export class GroupCoordinator {
     return isTooLong(groupId) ? { ok: false, error: 'INVALID_GROUP_ID' } : this.#shards.find(groupId);
   }
 
-  /** As `shardFor`, and waits while the shard is being loaded. */
+  /** Like `shardFor`, but waits while the shard is being loaded. */
   async loadedShardFor(groupId: string): Promise<ShardLookup> {
     if (!isTooLong(groupId)) await this.#shards.findLoaded(groupId, loadWaitMsMax);
     return this.shardFor(groupId);
@@ -207,8 +207,8 @@ export class GroupCoordinator {
   // Members.
 
   async join(groupId: string, request: JoinRequest): Promise<Joined | Failed | Refused<CoordinatorError>> {
-    // The first member of a cluster joins while `__consumer_offsets` is being opened. Some clients print a stack trace
-    // for a refusal, so the request waits.
+    // The first member in a cluster joins while `__consumer_offsets` is being opened. The request waits, because some
+    // clients print a stack trace for an error.
     if (groupId !== '') await this.loadedShardFor(groupId);
     const found = this.shardForMembers(groupId);
     if (!found.ok) return found;
@@ -243,7 +243,7 @@ export class GroupCoordinator {
   }
 
   /**
-   * Returns undefined when the member has nothing to do. That answer may be delayed by up to `maxWaitMs`, until a
+   * Returns undefined if the member has nothing to do. That response may be delayed by up to `maxWaitMs`, until a
    * rebalance starts.
    */
   heartbeat(groupId: string, claim: Claim, maxWaitMs = 0): HeartbeatError | Promise<HeartbeatError> {
@@ -252,7 +252,7 @@ export class GroupCoordinator {
     if (error !== undefined || maxWaitMs === 0) return error;
     return new Promise((resolve) => {
       this.#waiting.add(groupId, claim.memberId, maxWaitMs, (occasion) => {
-        // The group may have become a server-assigned or a classic one meanwhile.
+        // The group may have changed its type in the meantime.
         const later = this.#heartbeatNow(groupId, claim);
         if (occasion === 'changed' && later === undefined) return false;
         resolve(later);

@@ -51,7 +51,7 @@ function listing(shard: GroupShard, groupId: string): GroupListing {
   return { groupId, protocolType: group?.protocolType ?? '', state: group?.state ?? 'Empty', type: 'Classic' };
 }
 
-/** `group` undefined: there is no classic group with this id. */
+/** `group` is undefined if no classic group has this id. */
 export function describeGroup(
   coordinator: GroupCoordinator,
   groupId: string,
@@ -68,7 +68,7 @@ export function describeGroup(
   return { ok: true, group: { ...listing(shard, groupId), generation, protocol, members } };
 }
 
-/** `protocol` empty: the group is not stable. */
+/** `protocol` is empty if the group is not stable. */
 function describeMember(member: Readonly<Member>, protocol: string): MemberDescription {
   return {
     memberId: member.id,
@@ -80,7 +80,7 @@ function describeMember(member: Readonly<Member>, protocol: string): MemberDescr
   };
 }
 
-/** `group` undefined: there is no server-assigned group with this id. */
+/** `group` is undefined if no server-assigned group has this id. */
 export function describeServerAssignedGroup(
   coordinator: GroupCoordinator,
   groupId: string,

@@ -23,7 +23,7 @@ export interface OffsetToCommit extends TopicPartition {
   readonly topicId?: string | undefined;
 }
 
-/** Retention time that the commit itself specifies; undefined: the broker's. */
+/** The retention time that the commit specifies. If undefined, the broker's setting applies. */
 export type OwnRetentionMs = number | undefined;
 
 const unknownOffset = -1;
@@ -51,8 +51,9 @@ export async function commitOffsets(
 }
 
 /**
- * Commits offsets that take effect with the transaction. A client that names its membership must still have it, so that
- * a consumer that was replaced cannot move the offsets of its successor (KIP-447, row 49). Older clients name none.
+ * Commits offsets that take effect with the transaction. If the client supplies its membership, the membership must be
+ * current, so that a replaced consumer cannot move the offsets of its successor (KIP-447, row 49). Older clients supply
+ * no membership.
  */
 export async function commitOffsetsInTransaction(
   coordinator: GroupCoordinator,
@@ -69,7 +70,7 @@ export async function commitOffsetsInTransaction(
   if (error !== undefined) return all(error);
   const { errors, records } = recordsOf(coordinator, groupId, offsets);
   if (records.length === 0) return errors.map((error) => error ?? 'NONE');
-  // The coordinator of the transaction can take seconds. By then the next owner may have fetched the offsets.
+  // The transaction coordinator can take seconds to respond. By then the next owner may have fetched the offsets.
   const join: TransactionOfWrite['join'] = async (epochMin) => (await transaction.join(epochMin)) ?? refusal();
   const outcome = await shard.writeInTransaction(records, { ...transaction, join });
   const code = outcome in commitCodeOf ? commitCodeOf[outcome as WriteOutcome] : (outcome as KafkaErrorName);
@@ -166,9 +167,9 @@ export const noOffset: OffsetCommitValue = {
 };
 
 /**
- * Returns replicated offsets of the group; `partitions` undefined: of all partitions that have one. `claim` undefined:
- * no membership is checked. A partition without an offset has -1, never an error: new consumers fetch before their
- * first commit.
+ * Returns the replicated offsets of the group. If `partitions` is undefined, returns all committed offsets. If `claim`
+ * is undefined, membership is not checked. A partition without an offset yields -1 rather than an error, because new
+ * consumers fetch offsets before their first commit.
  */
 export function fetchOffsets(
   coordinator: GroupCoordinator,

@@ -29,7 +29,7 @@ export interface GroupShardOptions {
   readonly catalog: TopicCatalog;
   readonly commitTimeoutMs: number;
   readonly logger: Logger;
-  /** Executes effects that no request caused: the group was loaded, or ends. */
+  /** Executes effects that result from loading or closing the group rather than from a request. */
   readonly run: (shard: GroupShard, group: ClassicGroup, effects: readonly GroupEffect[]) => void;
   readonly onActive: (shard: GroupShard) => void;
   readonly onClosed: (shard: GroupShard) => void;
@@ -37,7 +37,7 @@ export interface GroupShardOptions {
 
 /**
  * The groups of one partition of `__consumer_offsets`, during one leader epoch of this broker (rows 50, 51). When the
- * epoch ends, waiting requests are answered NOT_COORDINATOR.
+ * epoch ends, waiting requests fail with NOT_COORDINATOR.
  */
 export class GroupShard {
   readonly partition: Partition;
@@ -100,7 +100,8 @@ export class GroupShard {
       this.serverAssignedGroups.set(id, this.newServerAssignedGroup(id, state.records(id)));
     }
     for (const [id, state] of this.committed.streamsGroups) {
-      // An earlier release skips these records, and may have given the id to another group since. That one counts.
+      // An earlier release skips these records, and may have created another group with this id. That group takes
+      // precedence.
       if (this.find(id) === undefined) this.streamsGroups.set(id, this.newStreamsGroup(id, state.records(id)));
     }
     const groups = this.classicGroups.size + this.serverAssignedGroups.size + this.streamsGroups.size;
@@ -125,15 +126,13 @@ export class GroupShard {
     return [...this.classicGroups.values(), ...this.serverAssignedGroups.values(), ...this.streamsGroups.values()];
   }
 
-  /**
-   * Creates a server-assigned group without adding it to the shard: that happens when its first records are in the log.
-   */
+  /** Creates a server-assigned group. The group is added to the shard only when its first records are in the log. */
   newServerAssignedGroup(id: string, records: readonly ConsumerGroupRecord[]): ServerAssignedGroup {
     const { serverAssignedSettings, catalog, clock } = this.#options;
     return ServerAssignedGroup.restore(id, records, serverAssignedSettings, catalog, clock.monotonicMs());
   }
 
-  /** As `newServerAssignedGroup`. */
+  /** Like `newServerAssignedGroup`. */
   newStreamsGroup(id: string, records: readonly StreamsGroupRecord[]): StreamsGroup {
     const { streamsSettings, catalog, clock } = this.#options;
     const group = new StreamsGroup(id, () => streamsSettings(id), catalog);
@@ -167,7 +166,7 @@ export class GroupShard {
     if (group.isBlank && this.classicGroups.get(group.id) === group) this.classicGroups.delete(group.id);
   }
 
-  /** Removes the group: later requests get a new one. */
+  /** Removes the group. Later requests create a new group. */
   endGroup(id: string): void {
     this.serverAssignedGroups.delete(id);
     this.streamsGroups.delete(id);
@@ -181,7 +180,7 @@ export class GroupShard {
     this.#options.run(this, group, group.end(error));
   }
 
-  /** As `StateLog.write`. */
+  /** See `StateLog.write`. */
   write(
     records: readonly GroupRecord[],
     done: (outcome: WriteOutcome) => void,
@@ -191,7 +190,7 @@ export class GroupShard {
     this.#log.write(records, done, onAppended, isAtomic);
   }
 
-  /** As `StateLog.writeInTransaction`. */
+  /** See `StateLog.writeInTransaction`. */
   writeInTransaction(
     records: readonly GroupRecord[],
     transaction: TransactionOfWrite,

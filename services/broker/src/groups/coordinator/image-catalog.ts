@@ -4,7 +4,7 @@ import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 export interface ImageCatalogOptions {
   readonly publisher: MetadataPublisher;
   readonly isInternalTopic: (name: string) => boolean;
-  /** Whether brokers decide by ACLs. */
+  /** Whether ACL authorization is enabled. */
   readonly hasAcls: boolean;
 }
 

@@ -8,7 +8,7 @@ export interface ExpiryInput {
   readonly groupId: string;
   /** Undefined for a group that has offsets only. */
   readonly group: Pick<ClassicGroup, 'subscribedTopics' | 'membersCount'> | undefined;
-  /** Its offsets that have no effect yet. A tombstone behind them would undo their commit. */
+  /** The group's offsets that have not taken effect yet. A tombstone after them would undo their commit. */
   readonly coming?: readonly OffsetRecord[] | undefined;
   readonly nowWallMs: number;
   /** `offsets.retention.minutes`. */

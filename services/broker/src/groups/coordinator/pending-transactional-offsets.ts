@@ -4,7 +4,7 @@ export type OffsetRecord = Extract<GroupRecord, { readonly kind: 'offset' }>;
 
 interface Undecided {
   readonly record: OffsetRecord;
-  /** Of the record in the log. */
+  /** The offset of the record in the log. */
   readonly offset: number;
 }
 
@@ -18,7 +18,9 @@ export class PendingTransactionalOffsets {
     this.#byProducer.set(producerId, records);
   }
 
-  /** A record with effect was written for the same partition: those before it in the log no longer count. */
+  /**
+   * An effective record was written for the same partition, so pending records that precede it in the log are obsolete.
+   */
   overwritten(record: OffsetRecord, offset: number): void {
     if (this.#byProducer.size === 0) return;
     const key = keyOf(record);

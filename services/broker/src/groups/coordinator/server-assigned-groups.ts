@@ -46,13 +46,13 @@ export interface ServerAssignedGroupsOptions {
   readonly settings: ServerAssignedGroupSettings;
   readonly context: GroupContext;
   readonly logger: Logger;
-  /** The group has changed: waiting heartbeats of the classic protocol are checked again. */
+  /** Called when the group has changed, so that waiting heartbeats of the classic protocol are checked again. */
   readonly onChanged: (groupId: string) => void;
-  /** The group has become a classic one. */
+  /** Called when the group has been downgraded to a classic group. */
   readonly onDowngraded: (group: ClassicGroup) => void;
 }
 
-/** Answer to a request of the classic protocol. */
+/** The response to a request of the classic protocol. */
 export type ClassicResponse<Answer> = Answer | Failed;
 
 export type HeartbeatResult =
@@ -60,9 +60,9 @@ export type HeartbeatResult =
   | Refused<ServerAssignedGroupError | CoordinatorError | 'GROUP_ID_NOT_FOUND' | 'MESSAGE_TOO_LARGE'>;
 
 /**
- * The server-assigned groups of this broker (KIP-848): passes events to their state machines, writes the records that
- * these return, and answers when the records are replicated. An answer may be delayed until there is news for the
- * member, so that a rebalance does not wait for heartbeat intervals.
+ * The server-assigned groups of this broker (KIP-848). Passes events to their state machines, writes the resulting
+ * records, and responds when the records are replicated. A response may be delayed until the member's state changes, so
+ * that a rebalance does not wait for heartbeat intervals.
  */
 export class ServerAssignedGroups {
   readonly #options: ServerAssignedGroupsOptions;
@@ -75,12 +75,12 @@ export class ServerAssignedGroups {
     this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
   }
 
-  /** An answer without news is delayed by up to `maxWaitMs`. */
+  /** A response that contains no change is delayed by up to `maxWaitMs`. */
   async heartbeat(groupId: string, request: MemberHeartbeat, maxWaitMs: number): Promise<HeartbeatResult> {
     const found = this.#groupFor(groupId, request.memberEpoch === 0);
     if (!found.ok) return found;
     const { shard, group } = found;
-    // A new heartbeat replaces the member's waiting one.
+    // A new heartbeat replaces the member's waiting heartbeat.
     this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
@@ -88,7 +88,7 @@ export class ServerAssignedGroups {
     return this.#execute(shard, group, decision);
   }
 
-  /** `memberEpoch` -1: the member leaves. -2: a static member leaves temporarily. */
+  /** A `memberEpoch` of -1 leaves the group. With -2, a static member leaves temporarily. */
   async leave(groupId: string, memberId: string, instanceId: string, memberEpoch: number): Promise<HeartbeatResult> {
     const found = this.#groupFor(groupId, false);
     if (!found.ok) return found;
@@ -115,7 +115,7 @@ export class ServerAssignedGroups {
     return error;
   }
 
-  /** Removes a member at once. An administrator can remove members of either protocol. */
+  /** Removes a member immediately. An administrator can remove members of either protocol. */
   leaveNow(
     shard: GroupShard,
     group: ServerAssignedGroup,
@@ -139,7 +139,7 @@ export class ServerAssignedGroups {
     this.#alarm.by(group.nextDeadlineMs);
     if (!decision.ok) return decision;
     const outcome = await this.#write(shard, group, decision.records);
-    // The client's session starts with the answer, even if the group has changed its kind meanwhile.
+    // The client's session starts with the response, even if the group has changed its type in the meantime.
     const nowMs = this.#options.clock.monotonicMs();
     const member = group.state.members.get(memberId);
     if (member !== undefined) group.extendSession(memberId, member.metadata, nowMs);
@@ -195,7 +195,10 @@ export class ServerAssignedGroups {
     return { ok: true, shard, group: shard.newServerAssignedGroup(groupId, upgraded.records) };
   }
 
-  /** Writes even without records: the answer may depend on earlier records that are not replicated yet. */
+  /**
+   * Writes even if there are no records, because the response may depend on earlier records that are not replicated
+   * yet.
+   */
   async #execute(
     shard: GroupShard,
     group: ServerAssignedGroup,
@@ -243,7 +246,7 @@ export class ServerAssignedGroups {
   }
 
   /**
-   * Replaces the group by a classic one in a single batch. If the batch is too large, the group remains
+   * Replaces the group with a classic group in a single batch. If the batch is too large, the group remains
    * server-assigned.
    */
   #downgradeIfDue(shard: GroupShard, group: ServerAssignedGroup): void {
@@ -298,8 +301,8 @@ function isNoNews(decision: Decision<HeartbeatResponse>, { memberEpoch }: Member
 }
 
 /**
- * Records that precede the first ones of a new group: the tombstone of the classic group with the same id, and the
- * state taken over from it.
+ * The records that precede a new group's first records: the tombstone of the classic group with the same id, and the
+ * state migrated from that group.
  */
 function firstRecords(shard: GroupShard, group: ServerAssignedGroup): readonly GroupRecord[] {
   const taken = group.state.isBlank ? [] : group.state.records(group.id);

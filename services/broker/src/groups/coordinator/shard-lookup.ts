@@ -18,7 +18,7 @@ export interface Refused<Code> {
 /** The result of looking for the shard of a group. */
 export type ShardLookup = { readonly ok: true; readonly shard: GroupShard } | Refused<CoordinatorError>;
 
-/** What a member is told when its records were not replicated. */
+/** The error that a member receives if its records were not replicated. */
 export const errorOf = {
   'not-available': 'COORDINATOR_NOT_AVAILABLE',
   'not-coordinator': 'NOT_COORDINATOR',

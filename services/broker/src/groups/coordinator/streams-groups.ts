@@ -14,7 +14,7 @@ import { WaitingHeartbeats } from './waiting-heartbeats.ts';
 export interface StreamsGroupsOptions {
   readonly shardFor: (groupId: string) => ShardLookup;
   readonly activeShards: () => readonly GroupShard[];
-  /** The running brokers whose release does not know streams groups. */
+  /** The running brokers whose release does not support streams groups. */
   readonly olderBrokers: () => readonly number[];
   readonly clock: Clock;
   readonly timers: Timers;
@@ -24,7 +24,7 @@ export interface StreamsGroupsOptions {
 
 export type StreamsResult = (StreamsResponse & { readonly ok: true }) | StreamsRefusal;
 
-/** Creates topics with the rights of a member. Returns the problem, or undefined. */
+/** Creates topics with the permissions of a member. Returns an error message, or undefined on success. */
 export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<string | undefined>;
 
 interface Found {
@@ -32,12 +32,12 @@ interface Found {
   readonly group: StreamsGroup;
 }
 
-/** Pause after an attempt to create topics, so that a large group does not flood the controller. */
+/** The backoff after an attempt to create topics, so that a large group does not flood the controller. */
 const creationPauseMs = 1_000;
 
 /**
- * The streams groups of this broker (KIP-1071): passes events to their state machines, writes the records that these
- * return, answers when the records are replicated, and has missing internal topics created.
+ * The streams groups of this broker (KIP-1071). Passes events to their state machines, writes the resulting records,
+ * responds when the records are replicated, and creates missing internal topics.
  */
 export class StreamsGroups {
   readonly #options: StreamsGroupsOptions;
@@ -51,7 +51,7 @@ export class StreamsGroups {
     this.#alarm = new Alarm(options.clock, options.timers, (nowMs) => this.#tick(nowMs));
   }
 
-  /** An answer without news is delayed by up to `maxWaitMs`. */
+  /** A response that contains no change is delayed by up to `maxWaitMs`. */
   async heartbeat(
     groupId: string,
     request: StreamsHeartbeat,
@@ -61,18 +61,18 @@ export class StreamsGroups {
     const found = this.#groupFor(groupId, request.memberEpoch === 0);
     if (!found.ok) return found;
     const { group } = found;
-    // A new heartbeat replaces the member's waiting one.
+    // A new heartbeat replaces the member's waiting heartbeat.
     if (!group.isOvertaken(request)) this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
     const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.isNews;
     const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#execute(found, decision));
-    // The answer does not wait for the controller: a slow one must not end sessions.
+    // The response does not wait for the controller, because a slow controller must not cause sessions to expire.
     if (result.ok && result.memberEpoch > 0) void this.#createMissing(group, createTopics);
     return result;
   }
 
-  /** For administrators: the tasks of a killed instance need not wait for the end of its session. */
+  /** Lets an administrator reassign the tasks of a killed instance before its session expires. */
   leaveNow(found: Found, memberId: string): 'UNKNOWN_MEMBER_ID' | 'COORDINATOR_NOT_AVAILABLE' | undefined {
     const records = found.group.remove(memberId);
     if (records.length === 0) return 'UNKNOWN_MEMBER_ID';
@@ -101,7 +101,7 @@ export class StreamsGroups {
     this.#alarm.close();
   }
 
-  /** Finds the group, or creates one that is not in the shard yet. */
+  /** Finds the group, or creates a group that is not in the shard yet. */
   #groupFor(groupId: string, isJoin: boolean): (Found & { readonly ok: true }) | StreamsRefusal {
     const found = this.#options.shardFor(groupId);
     if (!found.ok) return found;
@@ -122,7 +122,10 @@ export class StreamsGroups {
     return { ok: true, shard, group: shard.newStreamsGroup(groupId, []) };
   }
 
-  /** Writes even without records: the answer may depend on earlier records that are not replicated yet. */
+  /**
+   * Writes even if there are no records, because the response may depend on earlier records that are not replicated
+   * yet.
+   */
   async #execute(found: Found, decision: StreamsDecision): Promise<StreamsResult> {
     if (!decision.ok) return decision;
     const outcome = await this.#write(found, decision.records);
@@ -188,7 +191,7 @@ export class StreamsGroups {
   }
 }
 
-/** Tombstones for what the log has under the id of a new streams group, except the offsets. */
+/** Tombstones for all existing records under the id of a new streams group, except the offsets. */
 function replacedRecords(shard: GroupShard, group: string): readonly GroupRecord[] {
   const classic: readonly GroupRecord[] = shard.classicGroups.has(group) ? [{ kind: 'group', group, value: null }] : [];
   const serverAssigned = shard.serverAssignedGroups.get(group)?.tombstones() ?? [];

@@ -1,12 +1,17 @@
 import type { Timer, Timers, TurnEnd } from '@naru/runtime';
 
 /**
- * Why a waiting heartbeat is checked. `changed`: the group has changed. `due`: its waiting time has ended. `over`: the
- * member has sent another request, or this broker is no longer the coordinator.
+ * The reason for checking a waiting heartbeat.
+ * - `changed`: the group has changed.
+ * - `due`: the maximum wait has elapsed.
+ * - `over`: the member has sent another request, or this broker is no longer the coordinator.
  */
 export type Occasion = 'changed' | 'due' | 'over';
 
-/** Answers if there is news, and in any case unless the occasion is `changed`. Returns whether it has answered. */
+/**
+ * Sends the response, unless the trigger is `changed` and nothing has changed for this member. Returns whether the
+ * response was sent.
+ */
 type Serve = (occasion: Occasion) => boolean;
 
 interface Waiter {
@@ -15,8 +20,8 @@ interface Waiter {
 }
 
 /**
- * Heartbeats that wait for news, so that a member learns of a rebalance when it starts, not a heartbeat interval later.
- * At most one per member.
+ * Long-polling heartbeats, at most one per member. They let a member learn of a rebalance as soon as it starts rather
+ * than one heartbeat interval later.
  */
 export class WaitingHeartbeats {
   readonly #timers: Timers;

@@ -7,15 +7,15 @@ import { partitionsByName } from '../server-assigned/partition-set.ts';
 import type { ServerAssignedGroup } from '../server-assigned/server-assigned-group.ts';
 
 /**
- * Converts a server-assigned group whose members all use the classic protocol to a classic group (KIP-848). Undefined:
- * the group remains server-assigned.
+ * Converts a server-assigned group whose members all use the classic protocol to a classic group (KIP-848). Returns
+ * undefined if the group remains server-assigned.
  *
- * The group's epoch becomes the generation. No member can have had that generation with other partitions. The record is
- * a reservation: it has no leader, so the coordinator that wrote it, or loads it, makes all members rejoin. Until then
- * members in this epoch can commit, and members in an earlier one are fenced.
+ * The group epoch becomes the generation. No member can have held different partitions in that generation. The record
+ * is a reservation without a leader, so the coordinator that writes or loads it requires all members to rejoin. Until
+ * then, members in this epoch can commit, and members in an earlier epoch are fenced.
  *
- * The downgrade is a separate step, taken as soon as the last member of the other protocol is removed. If the
- * coordinator dies in between, the next one downgrades the group.
+ * The downgrade is a separate step that runs as soon as the last member of the other protocol is removed. If the
+ * coordinator fails between the two steps, its successor downgrades the group.
  */
 export function downgrade(
   { state, catalog }: ServerAssignedGroup,

@@ -84,7 +84,7 @@ const joining = { instanceId: '', rackId: undefined, rebalanceTimeoutMs: 20_000,
 const saidNothing = { topicPattern: undefined, assignor: undefined, sequence: 0 };
 const client = { clientId: 'c', clientHost: '/h', view: wholeView };
 
-/** Sends a heartbeat of the new protocol. Its records are in the log at once. */
+/** Sends a heartbeat of the new protocol. Its records are applied immediately. */
 function beat(
   group: ServerAssignedGroup,
   memberId: string,

@@ -18,8 +18,8 @@ import type { TopicCatalog } from '../server-assigned/topic-catalog.ts';
 export type Upgrade =
   | { readonly ok: true; readonly records: readonly ConsumerGroupRecord[] }
   /**
-   * GROUP_ID_NOT_FOUND, as in Kafka: the group cannot be upgraded. COORDINATOR_LOAD_IN_PROGRESS: it is rebalancing, and
-   * the client retries.
+   * GROUP_ID_NOT_FOUND means that the group cannot be upgraded, as in Kafka. COORDINATOR_LOAD_IN_PROGRESS means that
+   * the group is rebalancing and the client should retry.
    */
   | {
       readonly ok: false;
@@ -33,25 +33,26 @@ interface Holder {
   readonly metadata: ReturnType<typeof metadataOf>;
   readonly assigned: PartitionSet;
   /**
-   * Partitions that the member said it still owned when it joined this generation, and the generation in which it got
-   * them.
+   * The partitions that the member reported as owned when it joined this generation, and the generation in which it
+   * received them.
    */
   readonly claimed: PartitionSet;
   readonly claimedGeneration: number;
 }
 
 /**
- * Converts a classic group with members to a server-assigned one (KIP-848). The generation becomes the epoch of the
+ * Converts a non-empty classic group to a server-assigned group (KIP-848). The generation becomes the epoch of the
  * group, of its target assignment and of every member, so that commits and heartbeats of this generation remain valid.
- * The caller writes these records in one batch with the classic group's tombstone and the changes made by the new
- * member, so that a coordinator that dies leaves one kind of group or the other.
+ * The caller writes these records in one batch with the classic group's tombstone and the new member's changes, so that
+ * a coordinator failure leaves exactly one type of group.
  *
- * Only a stable group can be upgraded: only then are the partitions known that its members may hold. These are their
- * assigned partitions, and those that a cooperative member brought into this generation and is about to revoke (G1):
- * 1. Member a holds p and joins generation 5, which does not assign p to it (KIP-429: generation 6 gives p to another
+ * Only a stable group can be upgraded, because only then is it known which partitions its members may hold. These are
+ * their assigned partitions, and the partitions that a cooperative member carried into this generation and is about to
+ * revoke (G1):
+ * 1. Member a holds p and joins generation 5, which does not assign p to it (KIP-429: generation 6 assigns p to another
  *    member).
- * 2. The group is upgraded before a has learned of that.
- * 3. If p counted as free, the new member would read it at the same time as a.
+ * 2. The group is upgraded before member a has learned of this.
+ * 3. If p were treated as free, the new member would read it concurrently with member a.
  */
 export function upgrade(group: ClassicGroup, settings: ServerAssignedGroupSettings, catalog: TopicCatalog): Upgrade {
   const notAllowed = reasonNotAllowed(group, settings);
@@ -89,7 +90,7 @@ function reasonNotAllowed(
   return `group ${group.id} has ${group.membersCount} members, more than group.consumer.max.size`;
 }
 
-/** A string is the reason why the group cannot be upgraded. */
+/** A string result is the reason why the group cannot be upgraded. */
 function holderOf(member: Readonly<Member>, protocol: string, catalog: TopicCatalog): Holder | string {
   const subscription = subscriptionOf(metadataFor(member, protocol));
   const assignment = assignmentOf(member.assignment);
@@ -124,7 +125,7 @@ function recordsOf(
   const { id, generation: epoch } = group;
   const held = assigned;
   const pending = new Map<Holder, PartitionSet>();
-  // If two members claim a partition, the one with the later generation owns it. The other one lost it without
+  // If two members claim a partition, the member with the later generation owns it. The other member lost it without
   // noticing.
   for (const holder of holders.toSorted((a, b) => b.claimedGeneration - a.claimedGeneration)) {
     const kept = difference(holder.claimed, held);

@@ -38,7 +38,7 @@ const targetAssignment = { topicPartitions: partitions };
 const currentAssignment = {
   memberEpoch: int32(),
   previousMemberEpoch: int32(),
-  /** 0: stable; 1: has partitions to revoke; 2: waits for partitions that others still have to revoke. */
+  /** 0 is stable, 1 has partitions to revoke, and 2 waits for other members to revoke partitions. */
   state: int8(),
   assignedPartitions: heldPartitions,
   partitionsPendingRevocation: heldPartitions,
@@ -62,7 +62,7 @@ export const consumerMemberValue: typeof memberCodec = {
   decode: (bytes) => {
     const value = memberCodec.decode(bytes);
     if (value.classic === null) return value;
-    // Copies the bytes: a kept slice would keep the whole batch in memory.
+    // Copies the bytes, because a retained slice would keep the whole batch in memory.
     const protocols = value.classic.protocols.map(({ name, metadata }) => {
       return { name, metadata: Uint8Array.from(metadata) };
     });

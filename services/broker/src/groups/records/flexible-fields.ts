@@ -1,8 +1,8 @@
 import { limits, ProtocolError, type Reader } from '@naru/kafka-protocol';
 
 /**
- * Reads the fields of Kafka's records. Older versions have plain lengths, flexible versions (KIP-482) compact lengths
- * and tagged fields. Throws `ProtocolError`.
+ * Reads the fields of Kafka's records. Older versions have fixed-size lengths, and flexible versions (KIP-482) have
+ * compact lengths and tagged fields. Throws `ProtocolError`.
  */
 export class FieldReader {
   readonly #reader: Reader;
@@ -21,7 +21,7 @@ export class FieldReader {
     return notNull(this.nullableString(), field);
   }
 
-  /** Returns a copy: a kept slice would keep the whole batch in memory. */
+  /** Returns a copy, because a retained slice would keep the whole batch in memory. */
   bytes(field: string): Uint8Array {
     const length = this.#length();
     return Uint8Array.from(notNull(this.#reader.bytes(length), field));
@@ -34,7 +34,7 @@ export class FieldReader {
     return count;
   }
 
-  /** Skips tagged fields, which newer versions added; none of them is needed here. */
+  /** Skips the tagged fields that newer versions added. None of them is needed here. */
   skipTags(): void {
     if (!this.#isFlexible) return;
     const count = this.#reader.unsignedVarint();

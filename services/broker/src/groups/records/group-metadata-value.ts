@@ -8,11 +8,11 @@ export interface GroupMetadataValue {
   /** Null in an empty group. */
   readonly protocol: string | null;
   /**
-   * Null in an empty group. Null in a group with members marks a reserved generation, which Kafka does not write: the
-   * members have joined and have no assignments yet, so the coordinator that loads it makes them rejoin.
+   * Null in an empty group. In a group with members, null marks a reserved generation, which Kafka does not write. The
+   * members have joined but have no assignments yet, so the coordinator that loads the record requires them to rejoin.
    */
   readonly leader: string | null;
-  /** Time of the last change of state, in milliseconds since the epoch; -1 unknown. */
+  /** The time of the last state change, in milliseconds since the epoch, or -1 if unknown. */
   readonly stateTimestampMs: number;
   readonly members: readonly GroupMemberValue[];
 }
@@ -29,7 +29,7 @@ export interface GroupMemberValue {
   readonly assignment: Uint8Array;
 }
 
-/** Kafka writes this version since 2.3. Version 4 (flexible) can be read, too. */
+/** Kafka has written this version since 2.3. Version 4 (flexible) can also be read. */
 const versionWritten = 3;
 const versionMax = 4;
 const flexibleFrom = 4;
@@ -89,7 +89,7 @@ function decodeMember(reader: Reader, fields: FieldReader, version: number): Gro
     instanceId,
     clientId,
     clientHost,
-    // v0 clients had one timeout for both.
+    // Version 0 clients used one value for both timeouts.
     rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
     sessionTimeoutMs,
     subscription: fields.bytes('subscription'),

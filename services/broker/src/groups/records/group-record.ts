@@ -73,7 +73,7 @@ function encodeValue(record: GroupRecord): Uint8Array | null {
   }
 }
 
-/** Returns undefined for unknown kinds of keys. Throws `ProtocolError` for other contents. */
+/** Returns undefined for an unknown key type. Throws `ProtocolError` for malformed content. */
 export function decodeRecord(key: Uint8Array, value: Uint8Array | null): GroupRecord | undefined {
   const decoded = decodeKey(key);
   switch (decoded.kind) {

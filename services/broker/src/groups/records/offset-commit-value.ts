@@ -5,19 +5,19 @@ import { FieldReader } from './flexible-fields.ts';
 export interface OffsetCommitValue {
   /** The next offset to read. */
   readonly offset: number;
-  /** Leader epoch of the last processed record; -1 unknown (KIP-320). */
+  /** The leader epoch of the last processed record, or -1 if unknown (KIP-320). */
   readonly leaderEpoch: number;
   readonly metadata: string;
   /** Milliseconds since the epoch. */
   readonly commitTimestampMs: number;
-  /** Only when the client specified a retention time, as old versions of OffsetCommit can. */
+  /** Set only if the client specified a retention time, which old versions of OffsetCommit allow. */
   readonly expireTimestampMs?: number;
 }
 
-/** Kafka writes this version since 2.1. Version 4 (flexible, with a topic id) can be read, too. */
+/** Kafka has written this version since 2.1. Version 4 (flexible, with a topic id) can also be read. */
 const versionWritten = 3;
 /**
- * The version with an expiry time instead of a leader epoch. Clients that specify a retention time do not know leader
+ * The version with an expiry time instead of a leader epoch. Clients that specify a retention time predate leader
  * epochs.
  */
 const expiringVersion = 1;
@@ -36,7 +36,7 @@ export function encodeOffsetCommit(value: OffsetCommitValue): Uint8Array {
   });
 }
 
-/** Version 0 has no leader epoch, version 1 an expiry time instead, version 2 neither. Throws `ProtocolError`. */
+/** Versions 0 to 2 have no leader epoch, and only version 1 has an expiry time. Throws `ProtocolError`. */
 export function decodeOffsetCommit(bytes: Uint8Array): OffsetCommitValue {
   const reader = new Reader(bytes);
   const version = reader.int16();

@@ -12,11 +12,11 @@ export type RecordKey =
   | { readonly kind: StreamsMemberKind; readonly group: string; readonly member: string }
   | { readonly kind: 'unknown'; readonly version: number };
 
-/** A classic group; a server-assigned group (KIP-848); the epoch of its target assignment. */
+/** The records of a classic group, of a server-assigned group (KIP-848), and of the epoch of its target assignment. */
 export type GroupKind = 'group' | 'consumer-group' | 'target-epoch';
-/** A member of a server-assigned group: its metadata, its target assignment, its current assignment. */
+/** The records of a member of a server-assigned group: its metadata, target assignment and current assignment. */
 export type MemberKind = 'consumer-member' | 'target-assignment' | 'current-assignment';
-/** The same for a streams group (KIP-1071), and its topology. */
+/** The corresponding records of a streams group (KIP-1071), and its topology. */
 export type StreamsGroupKind = 'streams-group' | 'streams-target-epoch' | 'streams-topology';
 export type StreamsMemberKind = 'streams-member' | 'streams-target' | 'streams-current';
 

@@ -17,7 +17,7 @@ const codecs = {
     epoch: int32(),
     /** Hash of the tasks and settings at the start of the epoch. */
     metadataHash: int64(),
-    /** The member that has asked the application to stop. Kafka keeps this in memory, and skips the tag. */
+    /** The member that requested the shutdown of the application. Kafka keeps this in memory and skips the tag. */
     stoppedBy: string({ tag: 10_000, default: '' }),
   }),
   'streams-topology': valueCodec(topology),
@@ -37,7 +37,7 @@ const codecs = {
   'streams-current': valueCodec({
     memberEpoch: int32(),
     previousMemberEpoch: int32(),
-    /** 1: stable; 2: has tasks to revoke; 3: waits for tasks that others still have to revoke. */
+    /** 1 is stable, 2 has tasks to revoke, and 3 waits for other members to revoke tasks. */
     state: int8(),
     activeTasks: heldTasks,
     standbyTasks: heldTasks,

@@ -5,7 +5,7 @@ const topicBytesMin = 2;
 
 /**
  * Returns the topics in a consumer's metadata (ConsumerProtocolSubscription: int16 version, array of strings, then
- * fields that are ignored). Undefined when the bytes have another format: brokers do not validate them.
+ * fields that are ignored). Returns undefined for any other format, because brokers do not validate these bytes.
  */
 export function subscribedTopics(subscription: Uint8Array): ReadonlySet<string> | undefined {
   try {

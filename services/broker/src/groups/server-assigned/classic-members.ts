@@ -24,16 +24,16 @@ import { noPartitions, type PartitionSet, partitionsById, partitionsByName } fro
 import type { Caller, ServerAssignedGroup } from './server-assigned-group.ts';
 
 /**
- * Members of the classic protocol in a server-assigned group: a group changes its protocol member by member (KIP-848).
+ * Members of the classic protocol in a server-assigned group. A group migrates one member at a time (KIP-848).
  *
- * The member's epoch is its generation. The group has no leader, and members do not wait for each other. With JoinGroup
- * the member takes its next step towards the target assignment; the owned partitions in its subscription show which
- * ones it has revoked. SyncGroup returns the partitions of that step. When the next step is possible, the member's
- * heartbeat is answered REBALANCE_IN_PROGRESS, and it rejoins.
+ * The member's epoch is its generation. The group has no leader, and members do not wait for each other. Each JoinGroup
+ * moves the member one step towards the target assignment, and the owned partitions in its subscription show which
+ * partitions it has revoked. SyncGroup returns the partitions of that step. When the next step is possible, the
+ * member's heartbeat fails with REBALANCE_IN_PROGRESS and the member rejoins.
  *
  * ```
  *   heartbeat: REBALANCE_IN_PROGRESS ──► revokes (eager: everything) ──► JoinGroup(owned) ──► SyncGroup ──► heartbeats
- *        ▲          cooperative, and had partitions to revoke: rejoins at once ◄────┘                           │
+ *        ▲      cooperative, and had partitions to revoke: rejoins immediately ◄────┘                           │
  *        └── the epoch grew, topics changed, it has partitions to revoke, or partitions became free ◄───────────┘
  * ```
  */
@@ -41,7 +41,7 @@ export type ClassicDecision<Answer> =
   | { readonly ok: true; readonly records: readonly ConsumerGroupRecord[]; readonly answer: Answer }
   | Failed;
 
-/** Member ids that were handed out (KIP-394) and have not joined yet. */
+/** The maximum number of member ids that were issued (KIP-394) and have not joined yet. */
 const pendingIdsMax = 10_000;
 
 export function joinClassic(
@@ -85,7 +85,7 @@ function joinError(group: ServerAssignedGroup, request: JoinRequest, settings: G
     return 'INCONSISTENT_GROUP_PROTOCOL';
   }
   if (group.isFullFor(memberId, instanceId)) return 'GROUP_MAX_SIZE_REACHED';
-  // If the other members leave, those of the classic protocol must be able to continue as a classic group.
+  // If the other members leave, the classic members must be able to continue as a classic group.
   const ownIds = [memberId, group.state.idOfInstance(instanceId)];
   const others = [...group.state.members.values()].filter(({ id }) => !ownIds.includes(id));
   const peers = others.flatMap(({ metadata }) => metadata.classic ?? []);
@@ -93,9 +93,9 @@ function joinError(group: ServerAssignedGroup, request: JoinRequest, settings: G
 }
 
 /**
- * Returns the id with which the member joins. A removed member must not rejoin under its old id: it may still hold
- * partitions that now belong to others, and its commits would be accepted again (G4). So only ids of members and
- * recently handed out ids are accepted.
+ * Returns the id with which the member joins. A removed member must not rejoin under its old id, because it may still
+ * hold partitions that now belong to other members, and its commits would be accepted again (G4). Only the ids of
+ * current members and recently issued ids are therefore accepted.
  */
 function memberIdOf(
   group: ServerAssignedGroup,
@@ -147,9 +147,9 @@ export function metadataOf(
 }
 
 /**
- * The partitions that the member holds; undefined when they are unknown. A JoinGroup that was retried after a lost
- * answer, or was overtaken by a later one, contains an old generation in the subscription (versions 2 and later). Its
- * owned partitions lack the ones that were assigned since, and those would be reassigned while in use (G1).
+ * The partitions that the member holds, or undefined if they are unknown. A JoinGroup that was retried after a lost
+ * response, or overtaken by a later JoinGroup, has an old generation in its subscription (version 2 and later). Its
+ * owned partitions omit the partitions assigned since then, which would be reassigned while still in use (G1).
  */
 function ownedOf(group: ServerAssignedGroup, { before, former }: Caller, said: Subscription): PartitionSet | undefined {
   if (former !== undefined || before.current.epoch === 0) return noPartitions;
@@ -169,7 +169,7 @@ export function syncClassic(group: ServerAssignedGroup, request: SyncRequest, no
   group.extendSession(memberId, member.metadata, nowMs);
   group.deadlines.clear('sync', memberId);
   const { current } = member;
-  // A member with partitions to revoke has to learn of that first, from this answer.
+  // A member with partitions to revoke must first learn of them from this response.
   if (group.state.epoch > current.epoch && current.state !== memberStates.unrevoked) {
     expectJoin(group, member, nowMs);
     return { ok: false, error: 'REBALANCE_IN_PROGRESS' };
@@ -204,7 +204,10 @@ function hasNextStep(group: ServerAssignedGroup, { current, target }: GroupMembe
   return current.state === memberStates.unreleased && [...target].some(isFree);
 }
 
-/** The member must rejoin within its rebalance timeout, even if it sends heartbeats: others wait for its partitions. */
+/**
+ * The member must rejoin within its rebalance timeout even if it sends heartbeats, because other members are waiting
+ * for its partitions.
+ */
 function expectJoin(group: ServerAssignedGroup, { id, metadata }: GroupMember, nowMs: number): void {
   if (!group.deadlines.has('join', id)) group.deadlines.set('join', id, nowMs + metadata.rebalanceTimeoutMs);
 }
@@ -218,7 +221,7 @@ function memberOf(group: ServerAssignedGroup, id: string): GroupMember {
   return group.state.members.get(id) as GroupMember;
 }
 
-/** The member's first protocol. The group has no leader that assigns, so the protocol matters only to the member. */
+/** The member's first protocol. No group leader computes the assignment, so the protocol matters only to the member. */
 function nameOf({ classic }: ConsumerMemberValue): string {
   return classic?.protocols[0]?.name ?? '';
 }

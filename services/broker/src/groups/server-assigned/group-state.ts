@@ -6,9 +6,9 @@ import { noPartitions, type PartitionSet, partitionKey, partitionSet, topicParti
 /** Kafka's numbers in the records. */
 export const memberStates = {
   stable: 0,
-  /** Has to revoke partitions before it is assigned others. */
+  /** The member must revoke partitions before it is assigned new ones. */
   unrevoked: 1,
-  /** Has all partitions that are free; other members still hold the rest. */
+  /** The member has all of its target partitions that are free. Other members still hold the rest. */
   unreleased: 2,
 } as const;
 export type MemberState = (typeof memberStates)[keyof typeof memberStates];
@@ -16,8 +16,8 @@ export type MemberState = (typeof memberStates)[keyof typeof memberStates];
 /** The partitions that a member holds. */
 export interface CurrentAssignment {
   /**
-   * The epoch that the member's heartbeats must contain. 0: it has never been answered. `awayEpoch`: a static member
-   * that has left temporarily.
+   * The epoch that the member's heartbeats must contain. It is 0 before the first response, and `awayEpoch` for a
+   * static member that has left temporarily.
    */
   readonly epoch: number;
   /** Still accepted, as the member may not have learned of `epoch` yet. */
@@ -27,8 +27,8 @@ export interface CurrentAssignment {
   /** Owned by the member until it confirms the revocation. */
   readonly pendingRevocation: PartitionSet;
   /**
-   * For each partition, also one to revoke: the member epoch since which the member has held it. A partition without
-   * an entry counts as assigned just now.
+   * The member epoch since which the member has held each partition, including partitions pending revocation. A
+   * partition without an entry is treated as newly assigned.
    */
   readonly heldSince: ReadonlyMap<string, number>;
 }
@@ -67,8 +67,7 @@ export const noMetadata: ConsumerMemberValue = {
 
 /**
  * The state of one server-assigned group in the log. Only `apply` changes it, both when a coordinator loads the log and
- * when it writes (G8). In a compacted log the records of a member can be in any order, so each of them may be the
- * first.
+ * when it writes (G8). In a compacted log, the records of a member can appear in any order.
  */
 export class ServerAssignedGroupState {
   /** Incremented with every change of members, subscriptions or topics. */
@@ -93,7 +92,7 @@ export class ServerAssignedGroupState {
     return this.#instances.get(instanceId);
   }
 
-  /** The member that holds a partition, including one that still has to revoke it. */
+  /** The member that holds a partition, even if the partition is pending revocation. */
   ownerOf(partition: string): string | undefined {
     return this.#owners.get(partition);
   }
@@ -203,8 +202,8 @@ function currentOf(value: CurrentAssignmentValue): CurrentAssignment {
 }
 
 /**
- * Records of earlier releases have only the member's epoch. A static member that is away has none: its partitions count
- * from its return.
+ * Records of earlier releases contain only the member's epoch. An absent static member has no epoch, so its partitions
+ * count as held since its return.
  */
 function heldSinceOf(value: CurrentAssignmentValue): ReadonlyMap<string, number> {
   const held = [...value.assignedPartitions, ...value.partitionsPendingRevocation];

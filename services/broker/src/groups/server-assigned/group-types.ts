@@ -34,7 +34,7 @@ export interface ServerAssignedGroupTimes {
 }
 
 export interface ServerAssignedGroupSettings extends ServerAssignedGroupTimes {
-  /** Times of a single group, which can change while it has members. */
+  /** Per-group overrides of the timeouts, which can change while the group has members. */
   readonly timesOf?: (groupId: string) => ServerAssignedGroupTimes;
   /** `group.consumer.max.size`. */
   readonly membersMax: number;
@@ -50,7 +50,7 @@ export function timesOf(settings: ServerAssignedGroupSettings, groupId: string):
 /** A heartbeat of a member. Undefined fields are unchanged. */
 export interface MemberHeartbeat {
   readonly memberId: string;
-  /** 0: the member joins. */
+  /** 0 for a joining member. */
   readonly memberEpoch: number;
   /** Empty for a dynamic member. */
   readonly instanceId: string;
@@ -67,7 +67,7 @@ export interface MemberHeartbeat {
   readonly sequence: number;
   readonly clientId: string;
   readonly clientHost: string;
-  /** A pattern matches only topics that the member may see. */
+  /** A pattern matches only the topics that the member is authorized to describe. */
   readonly view: TopicView;
 }
 
@@ -79,7 +79,7 @@ export interface HeartbeatResponse {
 }
 
 /**
- * The records to write before the answer is sent. The group does not change until `apply` is called with the records.
+ * The records to write before the response is sent. The group does not change until `apply` is called with the records.
  */
 export type Decision<Answer> =
   | { readonly ok: true; readonly records: readonly ConsumerGroupRecord[]; readonly answer: Answer }

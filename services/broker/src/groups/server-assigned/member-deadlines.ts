@@ -1,13 +1,18 @@
 /**
- * Why a member is removed at its deadline. `session`: it sent no heartbeat. `revocation`: it did not revoke its
- * partitions within the rebalance timeout. `join`: a member of the classic protocol did not rejoin when asked to.
- * `sync`: it joined and did not send SyncGroup.
+ * The reason for removing a member at its deadline.
+ * - `session`: the member sent no heartbeat.
+ * - `revocation`: the member did not revoke its partitions within the rebalance timeout.
+ * - `join`: a classic member did not rejoin when required to.
+ * - `sync`: a classic member joined but did not send SyncGroup.
  */
 type Reason = 'session' | 'revocation' | 'join' | 'sync';
 
 const never = Number.POSITIVE_INFINITY;
 
-/** The deadlines of a group's members. They are not in the log: a coordinator that loads the group restarts them. */
+/**
+ * The deadlines of a group's members. They are not stored in the log, so they restart when a coordinator loads the
+ * group.
+ */
 export class MemberDeadlines {
   readonly #deadlines: Readonly<Record<Reason, Map<string, number>>> = {
     session: new Map(),

@@ -1,7 +1,7 @@
 import type { TopicPartitions } from '../records/consumer-group-values.ts';
 import type { TopicCatalog } from './topic-catalog.ts';
 
-/** Partitions as `TOPIC_ID/PARTITION`: a topic that was deleted and recreated has other keys. */
+/** Partitions as `TOPIC_ID/PARTITION`, so that a recreated topic has different keys. */
 export type PartitionSet = ReadonlySet<string>;
 
 export const noPartitions: PartitionSet = new Set();

@@ -5,17 +5,17 @@ export interface Reconciliation {
   readonly current: CurrentAssignment;
   readonly target: PartitionSet;
   readonly targetEpoch: number;
-  /** The partitions that the member says it holds; undefined when its request does not contain them. */
+  /** The partitions that the member reports as owned. Undefined if its request does not contain them. */
   readonly owned: PartitionSet | undefined;
   /** No other member holds the partition or still has to revoke it. */
   readonly isFree: (partition: string) => boolean;
 }
 
 /**
- * Computes a member's next step towards its target assignment (KIP-848). First the member revokes partitions that are
- * not in the target. When it has confirmed that, it moves to the target's epoch and is assigned the free partitions,
- * and later the rest as others revoke them. So a partition never has two owners, and partitions that stay are never
- * revoked. Returns `current` itself when nothing changes.
+ * Computes a member's next step towards its target assignment (KIP-848). The member first revokes the partitions that
+ * are not in the target. After it confirms the revocation, it moves to the target epoch and is assigned the free
+ * partitions, and the remaining partitions follow as other members revoke them. A partition therefore never has two
+ * owners, and retained partitions are never revoked. Returns `current` itself if nothing changes.
  *
  * ```
  * stable ──target without p──► unrevoked ──heartbeat without p──► stable

@@ -38,8 +38,7 @@ import type { TopicCatalog } from './topic-catalog.ts';
 import { topicPattern } from './topic-pattern.ts';
 
 /**
- * The member that takes a step, in its state before the step, and the former incarnation of the static member that it
- * replaces (row 52).
+ * The state of a member before its step, and the previous incarnation of the static member that it replaces (row 52).
  */
 export interface Caller {
   readonly before: GroupMember;
@@ -50,26 +49,23 @@ const unknownMember = { metadata: noMetadata, target: noPartitions, current: not
 const leaveEpoch = -1;
 
 /**
- * A server-assigned group (KIP-848): a state machine without clocks, disks or promises. Each event returns records. The
- * caller applies them when they are in the log, and only that changes the group; the member is answered when they are
- * replicated. So the next coordinator knows everything that a member was told (G2, G8).
+ * A server-assigned group (KIP-848), as a state machine without clocks, disks or promises. Each event returns records.
+ * The group changes only when the caller applies the records after appending them to the log, and the response is sent
+ * when they are replicated. The next coordinator therefore knows the content of every response (G2, G8).
  *
  * There are three epochs. The group epoch is incremented when members, subscriptions or topics change. The next
- * heartbeat of any member computes the target assignment for it. Each member moves to the target at its own pace
- * (`reconcile`), and its member epoch follows. Its commits contain that epoch, so that a removed member is refused
- * (G4).
+ * heartbeat of any member computes the target assignment for that epoch. Each member converges on the target
+ * independently (`reconcile`), and its member epoch follows. Commits contain the member epoch, so that a removed member
+ * is rejected (G4).
  *
- * Deadlines are not in the log: a coordinator that loads the group restarts all sessions.
+ * Deadlines are not stored in the log, so all sessions restart when a coordinator loads the group.
  */
 export class ServerAssignedGroup {
   readonly id: string;
   readonly state = new ServerAssignedGroupState();
   readonly catalog: TopicCatalog;
   readonly deadlines = new MemberDeadlines();
-  /**
-   * Member ids that were handed out to members of the classic protocol (KIP-394) and have not joined yet, with the time
-   * at which they expire.
-   */
+  /** Member ids that were issued to classic members (KIP-394) and have not joined yet, with their expiry times. */
   readonly pendingIds = new Map<string, number>();
   readonly #settings: ServerAssignedGroupSettings;
   readonly #targets: TargetAssignments;
@@ -168,8 +164,8 @@ export class ServerAssignedGroup {
   }
 
   /**
-   * Takes the next step of a member of either protocol: returns the records for the group and the member's new
-   * assignment. `owned`: the partitions that the member says it holds; undefined when its request does not contain
+   * Computes the next step of a member of either protocol, and returns the records and the member's new assignment.
+   * `owned` holds the partitions that the member reports as owned, or is undefined if the request does not contain
    * them.
    */
   step(
@@ -214,14 +210,13 @@ export class ServerAssignedGroup {
     if (memberEpoch !== 0) return this.#epochError(request);
     const holderId = instanceId === '' ? undefined : this.state.idOfInstance(instanceId);
     const holder = this.state.members.get(holderId ?? '');
-    // Members of the classic protocol do not leave when they stop, so they are replaced at once, as in a classic group
-    // (KIP-345).
+    // Classic members do not leave when they stop, so they are replaced immediately, as in a classic group (KIP-345).
     const isHeld = holder !== undefined && holder.metadata.classic === null && holder.current.epoch !== awayEpoch;
     if (isHeld && holderId !== memberId) return 'UNRELEASED_INSTANCE_ID';
     return this.isFullFor(memberId, instanceId) ? 'GROUP_MAX_SIZE_REACHED' : undefined;
   }
 
-  /** A static member that replaces its former incarnation needs no additional place. */
+  /** A static member that replaces its previous incarnation does not increase the group size. */
   isFullFor(memberId: string, instanceId: string): boolean {
     const { state } = this;
     const hasPlace = state.members.has(memberId) || state.idOfInstance(instanceId) !== undefined;
@@ -229,8 +224,8 @@ export class ServerAssignedGroup {
   }
 
   /**
-   * Checks the member epoch. The previous epoch is accepted as well, as the answer with the current one may have been
-   * lost.
+   * Checks the member epoch. The previous epoch is also accepted, because the response with the current epoch may have
+   * been lost.
    */
   #epochError({ memberId, memberEpoch, instanceId, owned }: MemberHeartbeat): ServerAssignedGroupError | undefined {
     const error = this.identityError(memberId, instanceId);
@@ -280,8 +275,8 @@ export class ServerAssignedGroup {
   // Leaving.
 
   /**
-   * `memberEpoch` -1: the member leaves. -2: a static member leaves temporarily and keeps its partitions until its
-   * session expires.
+   * A `memberEpoch` of -1 leaves the group. With -2, a static member leaves temporarily and keeps its partitions until
+   * its session expires.
    */
   leave(memberId: string, instanceId: string, memberEpoch: number): Decision<HeartbeatResponse> {
     const id = memberId === '' ? (this.state.idOfInstance(instanceId) ?? '') : memberId;
@@ -315,8 +310,8 @@ export class ServerAssignedGroup {
   }
 
   /**
-   * Checks whether a commit of offsets may be written (G4). Commits from outside are accepted only while the group has
-   * no members.
+   * Checks whether an offset commit may be written (G4). Commits from non-members are accepted only while the group is
+   * empty.
    */
   checkCommit(claim: Claim, committed: readonly NamedPartition[]): ServerAssignedGroupError | undefined {
     if (claim.generation < 0 && this.state.members.size === 0) return undefined;
@@ -324,8 +319,8 @@ export class ServerAssignedGroup {
   }
 
   /**
-   * A commit may name an earlier epoch for partitions that the member has held ever since (KIP-1251): a heartbeat can
-   * raise the epoch at any time, and a refusal would abort a transaction.
+   * A commit may carry an earlier epoch for partitions that the member has held continuously since then (KIP-1251). A
+   * heartbeat can raise the epoch at any time, and a rejection would abort a transaction.
    */
   checkClaim(claim: Claim, committed: readonly NamedPartition[] = []): ServerAssignedGroupError | undefined {
     const { memberId, instanceId, generation } = claim;
@@ -339,8 +334,8 @@ export class ServerAssignedGroup {
     };
     const areAllHeld = committed.length > 0 && committed.every(isHeld);
     if (metadata.classic === null) return areAllHeld ? undefined : 'STALE_MEMBER_EPOCH';
-    // The member has rejoined, and the request names its previous generation. That generation has ended, its membership
-    // has not.
+    // The member has rejoined, and the request names its previous generation. That generation has ended, but the member
+    // is still in the group.
     const isJoining = current.previousEpoch === generation && this.deadlines.has('sync', memberId);
     return isJoining ? 'REBALANCE_IN_PROGRESS' : 'ILLEGAL_GENERATION';
   }
@@ -388,7 +383,7 @@ export class ServerAssignedGroup {
   }
 }
 
-/** A member that joins again starts at the committed offsets. A commit of its earlier epochs would move them (G4). */
+/** A member that rejoins starts at the committed offsets, which a commit from its earlier epochs must not move (G4). */
 function restarted(caller: Caller): Caller {
   const { before } = caller;
   return { ...caller, before: { ...before, current: { ...before.current, heldSince: new Map() } } };

@@ -12,7 +12,7 @@ const settings: ServerAssignedGroupSettings = {
   migrationPolicy: 'bidirectional',
 };
 const topics = ['orders', 'orders.audit'];
-/** By user: the topics that it may see. */
+/** The topics that each user is authorized to describe. */
 const rights = new Map<string, readonly string[]>();
 const catalog = {
   version: 1,
@@ -27,7 +27,7 @@ function setRights(all: Readonly<Record<string, readonly string[]>>): void {
   catalog.version++;
 }
 
-/** A group whose records are in the log at once. Members have the names of their users. */
+/** A group whose records are applied immediately. Members are named after their users. */
 class Members {
   group = new ServerAssignedGroup('g', settings, catalog);
   readonly #log: ConsumerGroupRecord[] = [];
@@ -104,7 +104,7 @@ describe('a pattern', () => {
     expect(members.settle('boss', 'alice')).toEqual(before);
     expect(members.group.state.epoch).toBe(epoch);
     members.failOver();
-    // Its arrival starts a rebalance before the coordinator knows what the others may see.
+    // The new member starts a rebalance before the coordinator knows the permissions of the other members.
     members.beat('guest');
     const { alice = [] } = members.settle('alice', 'boss', 'guest');
     expect(alice.every((partition) => orders.includes(partition))).toBe(true);

@@ -6,12 +6,12 @@ import { topicPattern } from './topic-pattern.ts';
 const noTopics: readonly string[] = [];
 
 /**
- * Resolves subscriptions to existing topics. A pattern matches only the topics that the member may see, as in Kafka. It
- * is matched once for each version of the catalog.
+ * Resolves subscriptions to existing topics. As in Kafka, a pattern matches only the topics that the member is
+ * authorized to describe. Each pattern is evaluated once per catalog version.
  */
 export class Subscriptions {
   readonly #catalog: TopicCatalog;
-  /** By member, since its first heartbeat to this coordinator. */
+  /** The view of each member that has sent a heartbeat to this coordinator. */
   readonly #views = new Map<string, TopicView>();
   #version = -1;
   #matches = new Map<string, readonly string[]>();
@@ -24,7 +24,7 @@ export class Subscriptions {
     return this.#catalog.version;
   }
 
-  /** Returns whether it differs from what was known. */
+  /** Returns whether the view has changed. */
   setView(memberId: string, view: TopicView): boolean {
     if (!this.#catalog.isRestricted) return false;
     const isNew = this.#views.get(memberId)?.name !== view.name;
@@ -36,7 +36,7 @@ export class Subscriptions {
     this.#views.delete(memberId);
   }
 
-  /** After a change of the coordinator: what the member may see is known with its next heartbeat. */
+  /** After a coordinator change, a member's permissions are unknown until its next heartbeat. */
   isUnknown({ id, metadata }: GroupMember): boolean {
     return this.#catalog.isRestricted && metadata.subscribedTopicRegex !== null && !this.#views.has(id);
   }
@@ -46,7 +46,7 @@ export class Subscriptions {
     return new Set([...member.metadata.subscribedTopicNames, ...this.#visible(member)]);
   }
 
-  /** Topics that match the member's pattern, but that it may not see. */
+  /** The topics that match the member's pattern but that the member is not authorized to describe. */
   hiddenFrom(member: GroupMember): readonly string[] {
     const all = this.#catalog.isRestricted ? this.#matching(member.metadata.subscribedTopicRegex) : noTopics;
     if (all.length === 0) return noTopics;
@@ -54,7 +54,7 @@ export class Subscriptions {
     return all.filter((topic) => !visible.has(topic));
   }
 
-  /** Numbers of partitions of the topics that exist, by topic id. */
+  /** The partition counts of the existing topics, by topic id. */
   partitionsOf(topics: Iterable<string>): ReadonlyMap<string, number> {
     const partitions = new Map<string, number>();
     for (const name of topics) {
@@ -73,7 +73,7 @@ export class Subscriptions {
     const view = this.#views.get(member.id);
     if (source === null || !this.#catalog.isRestricted) return this.#matching(source);
     if (view !== undefined) return this.#matching(source, view);
-    // It keeps what it has, and gets nothing else until its rights are known.
+    // The member keeps its current topics and receives no others until its permissions are known.
     const assigned = new Set(topicPartitions(member.target).map(({ topicId }) => this.#catalog.nameOf(topicId)));
     return this.#matching(source).filter((topic) => assigned.has(topic));
   }

@@ -9,7 +9,7 @@ import type { TopicCatalog } from './topic-catalog.ts';
 
 const serverAssignors: ReadonlyMap<string, ServerAssignor> = new Map([uniform, range].map((one) => [one.name, one]));
 
-/** Hash that no set of topics has: the next step of any member starts a new epoch. */
+/** A hash that matches no set of topics, so that the next step of any member starts a new epoch. */
 export const outdatedHash = -1;
 
 /**
@@ -22,7 +22,7 @@ export class TargetAssignments {
   /** The last hash, with the versions of the members and topics that it was computed for. */
   #hashed: { readonly members: number; readonly topics: number; readonly hash: number } | undefined;
 
-  /** `names`: assignors, the default first. */
+  /** `names` lists the assignors, the default first. */
   constructor(names: readonly string[], catalog: TopicCatalog) {
     this.#names = names;
     this.subscriptions = new Subscriptions(catalog);
@@ -34,8 +34,9 @@ export class TargetAssignments {
   }
 
   /**
-   * Hash of the subscribed topics, their partitions and the members that may not see them. `membersVersion` identifies
-   * the state of the members for the cache; undefined when they are not in that state.
+   * A hash of the subscribed topics, their partitions and the members that are not authorized for them.
+   * `membersVersion` is the cache key for the state of the members. It is undefined if `members` differs from the
+   * stored state.
    */
   hash(members: readonly GroupMember[], membersVersion?: number): number {
     const topics = this.subscriptions.version;
@@ -69,7 +70,7 @@ export class TargetAssignments {
     return this.subscriptions.partitionsOf(this.topicsOf(members));
   }
 
-  /** So that a member's rights change the hash, although others have the same topics. */
+  /** Ensures that a member's permissions affect the hash even if other members subscribe to the same topics. */
   *#hidden(members: readonly GroupMember[]): Iterable<[string, number]> {
     for (const member of members) {
       const name = member.metadata.instanceId ?? member.id;

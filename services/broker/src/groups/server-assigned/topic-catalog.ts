@@ -1,6 +1,6 @@
-/** What a member may see of the topics now. */
+/** The topics that a member is currently authorized to describe. */
 export interface TopicView {
-  /** The same for all members that may see the same. */
+  /** Equal for all members with the same permissions. */
   readonly name: string;
   shows(topic: string): boolean;
 }
@@ -9,9 +9,9 @@ export const wholeView: TopicView = { name: '', shows: () => true };
 
 /** The topics of the cluster in this broker's metadata. */
 export interface TopicCatalog {
-  /** Changes with every change of topics, numbers of partitions, or what members may see of them. */
+  /** Changes whenever topics, partition counts or topic permissions change. */
   readonly version: number;
-  /** Whether members may see only some of the topics (`TopicView`). */
+  /** Whether authorization may hide topics from members (`TopicView`). */
   readonly isRestricted: boolean;
   /** The topics that a pattern may match. */
   names(): Iterable<string>;

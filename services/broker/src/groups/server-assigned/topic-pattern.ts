@@ -1,8 +1,8 @@
 import { RE2JS, RE2JSException } from 're2js';
 
 /**
- * Compiles the pattern of a subscription. RE2 syntax, as in Kafka, is matched in linear time, whatever the pattern.
- * Undefined when the pattern is invalid.
+ * Compiles the pattern of a subscription. As in Kafka, the syntax is RE2, which matches any pattern in linear time.
+ * Returns undefined if the pattern is invalid.
  */
 export function topicPattern(source: string): ((topic: string) => boolean) | undefined {
   try {

@@ -1,6 +1,6 @@
 import { metadataHash } from '../server-assigned/subscriptions.ts';
 
-/** 32 bits that every coordinator computes alike for the same JSON value. */
+/** A 32-bit hash of a JSON value that is identical on every coordinator. */
 export function contentHash(value: unknown): number {
   return metadataHash(new Map([[JSON.stringify(value), 0]]));
 }

@@ -3,14 +3,15 @@ import { type CurrentAssignment, memberStates, nothingAssigned } from '../server
 import { type Reconciliation, reconcile } from '../server-assigned/reconciliation.ts';
 import { inRole, roleOf, type TaskIds, type TaskSet, taskKey, taskLists, taskSet } from './task-set.ts';
 
-/** The tasks that a member holds. `heldSince` has all active ones, and no standbys. */
+/** The tasks that a member holds. `heldSince` contains all active tasks and no standby tasks. */
 export type CurrentTasks = CurrentAssignment;
 
 export const noCurrentTasks: CurrentTasks = nothingAssigned;
 
 /**
- * A member's next step towards its target, as for partitions. One thing differs: a standby that is to become active
- * is not revoked. It runs until the task is free and then changes its role in one step, so its stores stay open.
+ * Computes a member's next step towards its target, as for partitions, except that a standby task that is to become
+ * active is not revoked. It runs until the active task is free and then changes its role in one step, so its stores
+ * stay open.
  */
 export function reconcileTasks(asked: Reconciliation): CurrentTasks {
   const { current, target, owned, targetEpoch } = asked;
@@ -30,12 +31,12 @@ export function reconcileTasks(asked: Reconciliation): CurrentTasks {
   return { ...next, assigned: new Set(assigned), heldSince };
 }
 
-/** A member that has not heard of a promotion reports a standby. It has not released that task. */
+/** A member that has not learned of a promotion still reports the standby task, and has not released that task. */
 export function asHeld(owned: TaskSet, { heldSince }: CurrentTasks): TaskSet {
   return new Set([...owned].map((key) => (heldSince.has(inRole('active', key)) ? inRole('active', key) : key)));
 }
 
-/** Kafka numbers these states from 1, and those of consumers from 0. */
+/** Kafka numbers these states from 1, but the states of consumer group members from 0. */
 const firstState = 1;
 
 export function currentValue(current: CurrentTasks): StreamsValue<'streams-current'> {

@@ -5,9 +5,12 @@ import type { TaskPlan } from './task-plan.ts';
 import { type TaskIds, taskLists } from './task-set.ts';
 import { inputsOf, type Topology } from './topology.ts';
 
-/** Where the tasks are, so that any instance can route a query. */
+/** The locations of the tasks, so that any instance can route a query. */
 export interface Endpoints {
-  /** A hash of the list, not a counter: it means the same to the next coordinator. 0 for the empty list. */
+  /**
+   * A hash of the list rather than a counter, so that it remains valid under the next coordinator. 0 for the empty
+   * list.
+   */
   readonly epoch: number;
   readonly list: EndpointPartitions[];
 }
@@ -15,7 +18,7 @@ export interface Endpoints {
 const epochMax = 2 ** 31 - 1;
 
 export function endpointsOf(members: Iterable<StreamsMember>, topology: Topology, plan: TaskPlan): Endpoints {
-  // One entry for all members of an endpoint: Java's client keeps only the last of several.
+  // All members of an endpoint share one entry, because the Java client keeps only the last entry for an endpoint.
   const hosts = new Map<string, { readonly userEndpoint: Endpoint; readonly tasks: Set<string> }>();
   for (const { metadata, current } of members) {
     if (metadata.userEndpoint === null) continue;

@@ -11,7 +11,7 @@ export interface CommittedPartition {
   readonly partition: number;
 }
 
-/** Why a heartbeat does not fit the group; undefined if it does. */
+/** The reason for rejecting a heartbeat, or undefined if the heartbeat is valid for the group. */
 export function heartbeatRefusal(
   state: StreamsGroupState,
   request: StreamsHeartbeat,
@@ -30,14 +30,14 @@ export function heartbeatRefusal(
   if (member === undefined) return { ok: false, error: 'UNKNOWN_MEMBER_ID' };
   const { current } = member;
   if (memberEpoch === current.epoch) return undefined;
-  // The answer with the current epoch may have been lost.
+  // The response with the current epoch may have been lost.
   const held = new Set([...current.assigned, ...current.pendingRevocation]);
   const isBehind =
     memberEpoch === current.previousEpoch && (owned === undefined || isSubset(asHeld(owned, current), held));
   return isBehind ? undefined : { ok: false, error: 'FENCED_MEMBER_EPOCH' };
 }
 
-/** With two topologies at a time, two tasks could read the same partition. An empty group takes any. */
+/** With two concurrent topologies, two tasks could read the same partition. An empty group accepts any topology. */
 function topologyRefusal(state: StreamsGroupState, { topology }: StreamsHeartbeat): StreamsRefusal | undefined {
   if (topology === undefined || state.members.size === 0 || isSameTopology(topology, state.topology)) return undefined;
   return {
@@ -48,8 +48,9 @@ function topologyRefusal(state: StreamsGroupState, { topology }: StreamsHeartbea
 }
 
 /**
- * Checks the membership that a request about offsets claims (G4). A commit may name an earlier epoch for tasks that the
- * member has held ever since: a heartbeat can raise the epoch at any time, and a refusal would abort a transaction.
+ * Checks the membership that an offset request claims (G4). A commit may carry an earlier epoch for tasks that the
+ * member has held continuously since then. A heartbeat can raise the epoch at any time, and a rejection would abort a
+ * transaction.
  */
 export function claimError(
   state: StreamsGroupState,

@@ -30,8 +30,8 @@ export function newMember(id: string): StreamsMember {
 }
 
 /**
- * The state of one streams group in the log. Only `apply` changes it (G8). It depends only on the last record of each
- * key, in any order, because that is what compaction leaves.
+ * The state of one streams group in the log. Only `apply` changes it (G8). The state depends only on the last record of
+ * each key, in any order, because compaction retains only those records.
  */
 export class StreamsGroupState {
   metadata = noEpoch;
@@ -39,9 +39,9 @@ export class StreamsGroupState {
   /** The group epoch for which the target assignment was computed. */
   targetEpoch = 0;
   readonly #members = new Map<string, StreamsMember>();
-  /** By task in its role: the members that hold it, including those that still have to revoke it. */
+  /** The members that hold each task in each role, including members that still have to revoke it. */
   readonly #holders = new Map<string, Set<string>>();
-  /** By input topic: the id of its subtopology. */
+  /** The id of the subtopology that reads each input topic. */
   #readers: ReadonlyMap<string, string> = new Map();
 
   get members(): ReadonlyMap<string, StreamsMember> {
@@ -67,7 +67,10 @@ export class StreamsGroupState {
     return this.#holders.has(key);
   }
 
-  /** An active task has one owner. A process has a task once in any role, because its members share the files. */
+  /**
+   * An active task has one owner. A process holds a task at most once in any role, because its members share the state
+   * directory.
+   */
   isFreeFor({ id, metadata }: StreamsMember, key: string): boolean {
     const others = (held: string): string[] => [...(this.#holders.get(held) ?? [])].filter((other) => other !== id);
     const owners = others(inRole('active', key));

@@ -4,7 +4,7 @@ import type { ServerAssignedGroupTimes, ServerAssignedStateName } from '../serve
 import type { TaskSet } from './task-set.ts';
 import type { Topology } from './topology.ts';
 
-/** `NotReady`: topics are missing or have the wrong number of partitions. */
+/** `NotReady` means that topics are missing or have the wrong number of partitions. */
 export type StreamsStateName = ServerAssignedStateName | 'NotReady';
 
 /** `group.streams.*`, or the group's own `streams.*`. They can change while the group has members. */
@@ -22,7 +22,7 @@ export interface Status {
   readonly detail: string;
 }
 
-/** How much state of a task a process has on its disk. */
+/** The offset up to which a process has the state of a task on disk. */
 export interface TaskOffset {
   readonly subtopologyId: string;
   readonly partition: number;
@@ -32,7 +32,7 @@ export interface TaskOffset {
 /** A heartbeat of a member. Undefined fields are unchanged. */
 export interface StreamsHeartbeat {
   readonly memberId: string;
-  /** 0: the member joins. -1: it leaves. */
+  /** 0 for a joining member, and -1 for a leaving member. */
   readonly memberEpoch: number;
   readonly clientId: string;
   readonly clientHost: string;
@@ -40,7 +40,7 @@ export interface StreamsHeartbeat {
   readonly sequence: number;
   readonly endpointInformationEpoch: number;
   readonly shutdownApplication: boolean;
-  /** Only when the member joins. It must be valid (`topologyProblem`). */
+  /** Set only when the member joins. The topology must be valid (`topologyProblem`). */
   readonly topology?: Topology | undefined;
   /** The tasks that the member runs or was assigned. It has closed all others. */
   readonly owned?: TaskSet | undefined;
@@ -66,15 +66,15 @@ export interface EndpointPartitions {
 
 export interface StreamsResponse {
   readonly memberEpoch: number;
-  /** Undefined: unchanged. */
+  /** Undefined if unchanged. */
   readonly assignment: TaskSet | undefined;
   readonly status: readonly Status[];
   readonly endpointInformationEpoch: number;
-  /** Undefined: unchanged. */
+  /** Undefined if unchanged. */
   readonly endpoints: EndpointPartitions[] | undefined;
-  /** The member does not know all of this yet. */
+  /** The response contains a change that the member has not seen yet. */
   readonly isNews: boolean;
-  /** The member waits for tasks that it should get soon. */
+  /** The member is waiting for tasks that it should receive soon. */
   readonly isWaiting: boolean;
 }
 
@@ -84,7 +84,7 @@ export interface StreamsRefusal {
   readonly message?: string;
 }
 
-/** The records to write before the answer is sent. The group does not change until `apply` is called with them. */
+/** The records to write before the response is sent. The group does not change until `apply` is called with them. */
 export type StreamsDecision =
   | { readonly ok: true; readonly records: readonly StreamsGroupRecord[]; readonly answer: StreamsResponse }
   | StreamsRefusal;

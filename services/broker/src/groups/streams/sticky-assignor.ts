@@ -6,12 +6,12 @@ import { inRole, type TaskSet, taskKey } from './task-set.ts';
 export interface Assignee {
   readonly id: string;
   readonly processId: string;
-  /** Its target assignment so far. */
+  /** The member's previous target assignment. */
   readonly previous: TaskSet;
   readonly taskOffsets: readonly TaskOffset[];
 }
 
-/** A member and what it has been given so far. */
+/** A member and the tasks assigned to it so far. */
 interface Share extends Pick<Assignee, 'id' | 'processId'> {
   readonly tasks: Set<string>;
   /** The tasks of its process in any role, by their active keys. */
@@ -20,12 +20,12 @@ interface Share extends Pick<Assignee, 'id' | 'processId'> {
 }
 
 /**
- * Computes the target assignment by member id. The goals, in order:
+ * Computes the target assignment by member id. The goals, in order of priority:
  *
  * 1. A process has a task at most once, in any role.
- * 2. The members' numbers of active tasks differ by at most one, and so do those of stateful ones.
- * 3. A task stays with its member, or else goes to a process that has its state.
- * 4. The standbys of each process are spread evenly over the members of the others.
+ * 2. The number of active tasks per member differs by at most one, as does the number of stateful tasks.
+ * 3. A task stays with its member, or else moves to a process that has its state.
+ * 4. The standby tasks of each process are spread evenly over the members of the other processes.
  */
 export function assignTasks(
   members: readonly Assignee[],
@@ -114,7 +114,7 @@ class Placement {
     return this.#previous.get(key) ?? [];
   }
 
-  /** The members of each such process, the one with the most recent state first. */
+  /** The members of each process that has state for the task, most recent state first. */
   #processesWithState(key: string): readonly (readonly Share[])[] {
     const holders = [...this.#formerHolders(key), ...this.#formerHolders(inRole('standby', key))];
     const onDisk = [...(this.#offsets.get(key) ?? [])].sort(([, a], [, b]) => b - a);
@@ -124,8 +124,8 @@ class Placement {
 }
 
 /**
- * Returns a function that gives the missing copies of a task to candidates, for the tasks of one process. Each member
- * gets at most `evenShare` of them, because that is how many it has room for when the process fails.
+ * Returns a function that assigns the missing standby copies of a task to candidates, for the tasks of one process.
+ * Each member receives at most `evenShare` copies, because it can take over only that many tasks if the process fails.
  */
 function standbyPlacer(copies: number, evenShare: number) {
   const ofTask = new Map<string, number>();
@@ -150,7 +150,7 @@ function tasksOf(taskGroups: readonly TaskGroup[]): readonly { readonly key: str
   );
 }
 
-/** Runs for each task over all members, on the broker's thread. So the costly test comes last. */
+/** Runs on the broker's main thread for every task and member, so the expensive test comes last. */
 function leastLoaded(shares: readonly Share[], isEligible: (share: Share) => boolean): Share | undefined {
   let best: Share | undefined;
   for (const share of shares) {

@@ -6,7 +6,7 @@ import { GroupWorld } from './testing/group-world.ts';
 test('a late heartbeat does not release tasks that were assigned after it in the same epoch', () => {
   const world = new GroupWorld();
   world.settings.initialRebalanceDelayMs = 0;
-  // Thread 1 waits for its tasks during two heartbeats, and gets them with the third.
+  // Thread 1 waits for its tasks during two heartbeats, and receives them with the third.
   for (const slot of [0, 1, 1, 0, 0, 1]) {
     world.heartbeat(slot, 'answered');
     world.closeRevoked(slot);

@@ -26,11 +26,11 @@ import { planTasks, type TaskPlan } from './task-plan.ts';
 import { noTasks, type TaskSet, taskLists } from './task-set.ts';
 import type { Topology } from './topology.ts';
 
-/** What is known of a member besides the log. The next coordinator can do without it. */
+/** A member's state that is not stored in the log. The next coordinator does not need it. */
 interface Session {
   sequence: number;
   taskOffsets: readonly TaskOffset[];
-  /** Of the last answer. */
+  /** The status in the last response. */
   status: readonly Status[];
 }
 
@@ -39,7 +39,7 @@ interface Planned extends TaskPlan {
   readonly topology: Topology;
   readonly catalogVersion: number;
   readonly standbyReplicas: number;
-  /** Changes when the same members would get another assignment. */
+  /** Changes when the same members would receive a different assignment. */
   readonly hash: number;
 }
 
@@ -59,17 +59,18 @@ const left: StreamsResponse = {
 };
 
 /**
- * A streams group (KIP-1071): a state machine without clocks, disks or promises. It has the three epochs of
- * `ServerAssignedGroup` and assigns the tasks of a topology instead of partitions. Each event returns records, and the
+ * A streams group (KIP-1071), as a state machine without clocks, disks or promises. It has the three epochs of
+ * `ServerAssignedGroup`, and assigns the tasks of a topology instead of partitions. Each event returns records, and the
  * caller applies them when they are in the log.
  *
- * Many records are written in several batches, of which a failover may keep only the first. So a new group epoch
- * precedes the changes that cause it, and the target epoch follows the targets: the next heartbeat completes the work.
+ * A large set of records is written in several batches, and a failover may keep only the first batches. A new group
+ * epoch is therefore written before the changes that cause it, and the target epoch after the targets, so that the next
+ * heartbeat completes an interrupted write.
  */
 export class StreamsGroup {
   readonly id: string;
   readonly state = new StreamsGroupState();
-  /** Why the last attempt to create internal topics failed. Members are told. */
+  /** The reason why the last attempt to create internal topics failed. It is reported to the members. */
   creationProblem: string | undefined;
   readonly #settings: () => StreamsGroupSettings;
   readonly #catalog: Catalog;
@@ -118,7 +119,10 @@ export class StreamsGroup {
     return this.#sessions.get(memberId)?.taskOffsets ?? [];
   }
 
-  /** Called with records that were appended to the log or read from it. Members that were read get a new session. */
+  /**
+   * Called with records that were appended to the log or read from it. Members that were read from the log start a new
+   * session.
+   */
   apply(records: readonly StreamsGroupRecord[], nowMs: number): void {
     for (const record of records) this.state.apply(record);
     for (const record of records) if ('member' in record) this.#watch(record.member, nowMs);
@@ -165,7 +169,7 @@ export class StreamsGroup {
     return { ok: true, records, answer };
   }
 
-  /** Returns the records of a heartbeat, and the member as it is after them. */
+  /** Returns the records of a heartbeat, and the member's state after those records. */
   #step(request: StreamsHeartbeat, plan: Planned): { records: StreamsGroupRecord[]; member: StreamsMember } {
     const { id: group, state } = this;
     const before = state.members.get(request.memberId) ?? newMember(request.memberId);
@@ -189,14 +193,14 @@ export class StreamsGroup {
       }
       records.push({ kind: 'streams-target-epoch', group, value: { assignmentEpoch: epoch } });
     }
-    // A member that has not heard of its epoch takes no further step. Its heartbeat may be a delayed one without the
-    // tasks that were assigned since, and another lost answer would leave it two epochs behind.
+    // A member that has not learned of its epoch takes no further step. Its heartbeat may be delayed and omit the tasks
+    // that were assigned since, and another lost response would leave the member two epochs behind.
     if (request.memberEpoch !== 0 && request.memberEpoch !== before.current.epoch) return { records, member };
     member.current = reconcileTasks({
       current: before.current,
       target: member.target,
       targetEpoch: epoch,
-      // A join of a known member may be a delayed one, too.
+      // A join from a known member may also be a delayed request.
       owned: request.memberEpoch === 0 ? undefined : request.owned,
       isFree: (key) => state.isFreeFor(member, key),
     });
@@ -255,7 +259,7 @@ export class StreamsGroup {
     return status;
   }
 
-  /** A request to stop holds until the group is empty. */
+  /** A shutdown request remains in effect until the group is empty. */
   #stoppedBy({ memberId, shutdownApplication }: StreamsHeartbeat): string {
     const earlier = this.membersCount === 0 ? '' : this.state.metadata.stoppedBy;
     return earlier === '' && shutdownApplication ? memberId : earlier;
@@ -272,7 +276,8 @@ export class StreamsGroup {
     const isCurrent = last?.catalogVersion === catalogVersion && last.standbyReplicas === standbyReplicas;
     if (isCurrent && last.topology === topology) return last;
     const plan = planTasks(topology, (topic) => this.#catalog.find(topic)?.partitions);
-    // A smaller source may grow without a new task. The new epoch tells the members to look at their partitions.
+    // A smaller source topic may grow without adding a task. The new epoch prompts the members to check their
+    // partitions.
     const hash = contentHash([plan.taskGroups, [...plan.partitions], standbyReplicas]);
     this.#endpoints = undefined;
     this.#planned = { ...plan, topology, catalogVersion, standbyReplicas, hash };
@@ -285,7 +290,7 @@ export class StreamsGroup {
     return { ok: true, records: this.#removal([member], this.#stoppedBy(request)), answer: left };
   }
 
-  /** An administrator removes a member. No records for an unknown one. */
+  /** Removes a member on behalf of an administrator. Returns no records for an unknown member. */
   remove(memberId: string): readonly StreamsGroupRecord[] {
     const member = this.state.members.get(memberId);
     return member === undefined ? [] : this.#removal([member], this.state.metadata.stoppedBy);
@@ -298,7 +303,8 @@ export class StreamsGroup {
     for (const id of due) if (!this.state.members.has(id)) this.#sessions.delete(id);
     const late = due.flatMap((id) => this.state.members.get(id) ?? []);
     for (const { id, current } of late) {
-      // If the removal cannot be written, it is retried. Heartbeats do not save a member that keeps revoked tasks.
+      // If the removal cannot be written, it is retried. Heartbeats do not prevent the removal of a member that keeps
+      // revoked tasks.
       const reason = current.state === memberStates.unrevoked ? 'revocation' : 'session';
       this.#deadlines.set(reason, id, nowMs + this.#settings().heartbeatIntervalMs);
     }
@@ -313,7 +319,7 @@ export class StreamsGroup {
     ];
   }
 
-  /** Commits from outside are accepted only while the group has no members. */
+  /** Commits from non-members are accepted only while the group is empty. */
   checkCommit(claim: Claim, committed: readonly CommittedPartition[]): KafkaErrorName | undefined {
     return claim.generation < 0 && this.membersCount === 0 ? undefined : this.checkClaim(claim, committed);
   }

@@ -9,9 +9,9 @@ import {
   type Topology,
 } from './topology.ts';
 
-/** Keeps the record of a member with all tasks within what the next coordinator decodes. */
+/** Keeps the record of a member that holds all tasks within the size that the next coordinator can decode. */
 export const tasksMax = 50_000;
-/** A status is sent with every heartbeat. */
+/** Limits the size of a status, which is sent with every heartbeat. */
 const listedMax = 10;
 
 /** The tasks of one subtopology. */
@@ -24,10 +24,10 @@ export interface TaskGroup {
 
 /** A topology applied to the topics of the cluster. */
 export interface TaskPlan {
-  /** Why the application cannot run. There are no tasks then. */
+  /** The reason why the application cannot run. If set, the plan has no tasks. */
   readonly obstacle: Status | undefined;
   readonly taskGroups: readonly TaskGroup[];
-  /** By topic, as far as they could be derived. */
+  /** The partition count of each topic for which it could be derived. */
   readonly partitions: ReadonlyMap<string, number>;
   /** The topics to create, with their numbers of partitions. */
   readonly missing: readonly InternalTopic[];
@@ -66,8 +66,8 @@ export function planTasks(topology: Topology, existing: PartitionsOf): TaskPlan 
 }
 
 /**
- * The partitions of sources and repartition topics. A repartition topic without a number of its own gets the largest
- * one upstream. Joins on foreign keys make cycles, so the numbers spread downstream, the largest first.
+ * The partition counts of source and repartition topics. A repartition topic without an explicit count inherits the
+ * largest upstream count. Foreign-key joins create cycles, so the counts are propagated downstream, largest first.
  */
 export function derivePartitions({ subtopologies }: Topology, existing: PartitionsOf): Map<string, number> {
   const readers = new Map(subtopologies.flatMap((one) => inputsOf(one).map((name) => [name, one] as const)));
@@ -91,7 +91,7 @@ export function derivePartitions({ subtopologies }: Topology, existing: Partitio
   return partitions;
 }
 
-/** Gives joined topics the same number of partitions. Returns the problem if that is not possible. */
+/** Gives joined topics the same partition count. Returns an error message if that is not possible. */
 function alignInputs(
   subtopology: Subtopology,
   partitions: Map<string, number>,
@@ -99,7 +99,8 @@ function alignInputs(
 ): string | undefined {
   const flexible = new Set<string>();
   for (const { name } of subtopology.repartitionSourceTopics.filter((topic) => topic.partitions === 0)) {
-    // Any number is correct for such a topic, and the leader of a classic group may have derived another one.
+    // Any partition count is correct for such a topic, and the leader of a classic group may have derived a different
+    // count.
     const count = existing(name);
     if (count === undefined) flexible.add(name);
     else partitions.set(name, count);
@@ -116,7 +117,10 @@ function alignInputs(
   return undefined;
 }
 
-/** Gives changelogs a partition for each task. Returns the problem if an internal topic exists with another number. */
+/**
+ * Gives each changelog one partition per task. Returns an error message if an internal topic exists with a different
+ * partition count.
+ */
 function sizeTopics(
   subtopology: Subtopology,
   partitions: Map<string, number>,

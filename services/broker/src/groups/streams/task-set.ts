@@ -2,13 +2,13 @@ import type { StreamsValue } from '../records/streams-group-records.ts';
 import { type PartitionSet, partitionKey, topicPartitions } from '../server-assigned/partition-set.ts';
 
 /**
- * Tasks in their roles, as `ROLE:SUBTOPOLOGY/PARTITION`. The keys have the form of those of partitions, so that both
- * types of groups have the same reconciliation.
+ * Tasks with their roles, as `ROLE:SUBTOPOLOGY/PARTITION`. The keys have the same form as partition keys, so that both
+ * group types share the reconciliation code.
  */
 export type TaskSet = PartitionSet;
 export type Role = 'active' | 'standby';
 
-/** The form of requests and records. */
+/** The representation in requests and records. */
 export type TaskLists = StreamsValue<'streams-target'>;
 
 export interface TaskIds {

@@ -1,11 +1,13 @@
 import { derivePartitions } from './task-plan.ts';
 import { type InternalTopic, internalTopicsOf, namesOf, type Subtopology, type Topology } from './topology.ts';
 
-/** These keep the work for a topology small, and its record within what the next coordinator decodes. */
+/**
+ * These limits bound the work for a topology, and keep its record within the size that the next coordinator can decode.
+ */
 const limits = { subtopologies: 1_000, copartitionGroups: 100, entries: 30_000, textBytes: 1_024 } as const;
 const int16Max = 32_767;
 
-/** Why no cluster could run a topology, whatever its topics; undefined for a valid one. */
+/** The reason why a topology is invalid regardless of the existing topics. Undefined for a valid topology. */
 export function topologyProblem(topology: Topology): string | undefined {
   const { epoch, subtopologies } = topology;
   if (epoch < 0) return 'The epoch of a topology must not be negative.';

@@ -1,6 +1,6 @@
 import type { StreamsValue } from '../records/streams-group-records.ts';
 
-/** What the coordinator knows of an application: the topics that its parts read and write. */
+/** The coordinator's view of an application: the topics that its subtopologies read and write. */
 export type Topology = StreamsValue<'streams-topology'>;
 export type Subtopology = Topology['subtopologies'][number];
 export type InternalTopic = Subtopology['stateChangelogTopics'][number];
@@ -16,7 +16,7 @@ export function inputsOf({ sourceTopics, repartitionSourceTopics }: Subtopology)
   return [...sourceTopics, ...namesOf(repartitionSourceTopics)];
 }
 
-/** The topics that the coordinator creates. A table may use its source as its changelog, which is not one of them. */
+/** The topics that the coordinator creates. A source topic that a table uses as its changelog is not included. */
 export function internalTopicsOf(subtopology: Subtopology): readonly InternalTopic[] {
   const inputs = new Set(inputsOf(subtopology));
   const changelogs = subtopology.stateChangelogTopics.filter(({ name }) => !inputs.has(name));
@@ -53,7 +53,7 @@ export function isSameTopology(one: Topology, other: Topology): boolean {
 }
 
 function canonical({ subtopologies }: Topology): string {
-  // The settings of internal topics are left out: they only matter when a topic is created.
+  // The settings of internal topics are omitted, because they matter only when a topic is created.
   const texts = subtopologies.map((one) =>
     JSON.stringify([
       one.subtopologyId,

@@ -27,7 +27,7 @@ export function identityOf(brokerId: number, extra: Partial<BrokerIdentity> = {}
   };
 }
 
-/** The znodes of a cluster, created with the operations of the production code. `image` is what a broker would see. */
+/** The znodes of a cluster, created with the operations of the production code. `image` is a broker's view of them. */
 export class ClusterModel {
   readonly coordinator = new CoordinatorModel();
   readonly sessions = new Map<number, ModelSession>();

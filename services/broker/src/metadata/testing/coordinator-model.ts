@@ -44,7 +44,7 @@ export class CoordinatorModel {
     return session;
   }
 
-  /** Ends a session as the coordinator does after a timeout. The client learns of it through `noticeExpiry`. */
+  /** Expires a session as the coordinator does after a timeout. `noticeExpiry` notifies the client. */
   expire(session: ModelSession): void {
     this.#sessions = this.#sessions.filter((other) => other !== session);
     session.isLive = false;
@@ -142,7 +142,7 @@ export class ModelSession implements CoordinatorSession {
   readonly id: string;
   isLive = true;
   state: SessionState = 'connected';
-  /** Each write takes the next one. */
+  /** Each write consumes the next fault. */
   readonly faults: WriteFault[] = [];
   /** Called before each write reaches the coordinator, so that a test can change something in between. */
   beforeWrite: ((operations: readonly WriteOperation[]) => void | Promise<void>) | undefined;
@@ -210,7 +210,7 @@ export class ModelSession implements CoordinatorSession {
     for (const event of held) event();
   }
 
-  /** After a reconnect for which the coordinator no longer has the history: delivers a new snapshot. */
+  /** Delivers a new snapshot, as after a reconnect for which the coordinator no longer has the history. */
   resnapshot(): void {
     this.#held = undefined;
     for (const watcher of this.#watchers) watcher.onSnapshot(this.#model.snapshot(), this.#model.zxid);

@@ -62,7 +62,7 @@ export function registerReplicaMetrics(metrics: Metrics, { replicas, publisher }
   });
 }
 
-/** The way of records to the disk. */
+/** Metrics of the write path to the disk. */
 export function registerDiskMetrics(
   metrics: Metrics,
   disk: WatchedDisk,
@@ -110,7 +110,7 @@ export function registerConnectionMetrics(metrics: Metrics, listeners: ListenerS
     columns: [
       {
         name: 'kafka.server:type=socket-server-metrics:connection-count',
-        // Prometheus wants to see names that end with _count only in summaries.
+        // Prometheus reserves the suffix _count for summaries.
         kind: 'untyped',
         help: 'Open connections of a listener',
         read: ({ connectionsCount }) => connectionsCount,

@@ -2,7 +2,7 @@ import type { Metrics } from '@naru/observability';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { topicSeriesMax } from './topic-metrics.ts';
 
-/** What the controller reports for the whole cluster, under the names of kafka_exporter. */
+/** Cluster-wide metrics that the controller reports, under the names of kafka_exporter. */
 export function registerClusterMetrics(
   metrics: Metrics,
   publisher: MetadataPublisher,

@@ -5,7 +5,7 @@ import { addressOf } from '../../metadata/endpoint.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
-/** A scrape does not wait longer for another broker, milliseconds. */
+/** The maximum time for which a scrape waits for another broker. */
 const timeoutMs = 1_000;
 const latest = -1;
 
@@ -23,8 +23,8 @@ export interface EndOffsetsOptions {
 }
 
 /**
- * High watermarks of all partitions, also of those that other brokers lead. Their leaders are asked before each scrape,
- * once each.
+ * The high watermarks of all partitions, including those that other brokers lead. Each leader is queried once before
+ * each scrape.
  */
 export class EndOffsets {
   readonly #options: EndOffsetsOptions;
@@ -34,7 +34,7 @@ export class EndOffsets {
     this.#options = options;
   }
 
-  /** Asks the other leaders. One that does not answer in time is left out. */
+  /** Queries the other leaders. A leader that does not respond in time is skipped. */
   async ask(partitions: Iterable<TopicPartition>): Promise<void> {
     const { replicas } = this.#options;
     const elsewhere = [...partitions].filter(({ topic, partition }) => !this.#local(topic, partition)?.isLeader);
@@ -45,7 +45,10 @@ export class EndOffsets {
     this.#answered = answered;
   }
 
-  /** The high watermark. If its leader did not answer, as far as a replica on this broker knows; else undefined. */
+  /**
+   * The high watermark. If the leader did not respond, returns the value of the local replica, or undefined without
+   * one.
+   */
   of(topic: string, partition: number): number | undefined {
     const local = this.#local(topic, partition);
     if (local?.isLeader) return local.highWatermark;

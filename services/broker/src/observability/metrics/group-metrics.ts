@@ -3,7 +3,7 @@ import type { GroupCoordinator } from '../../groups/coordinator/group-coordinato
 import type { EndOffsets } from './end-offsets.ts';
 import { partitionSeriesMax } from './partition-metrics.ts';
 
-/** Groups with series of their own. */
+/** The maximum number of groups with their own series. */
 export const groupSeriesMax = 1_000;
 
 interface CommittedPartition {
@@ -37,7 +37,7 @@ export function registerGroupMetrics(metrics: Metrics, coordinator: GroupCoordin
     rowsMax: groupSeriesMax,
     columns: [
       {
-        // Prometheus wants to see names that end with _sum only in summaries.
+        // Prometheus reserves the suffix _sum for summaries.
         name: 'kafka_consumergroup_current_offset_sum',
         kind: 'untyped',
         help: `${offset}, over all partitions of a topic`,
@@ -72,7 +72,7 @@ function* committed({ shards }: GroupCoordinator, ends: EndOffsets): Generator<C
     for (const group of state.groupsWithOffsets) {
       for (const { topic, partition, value } of state.allOffsetsOf(group)) {
         const end = ends.of(topic, partition);
-        // A follower can know less than its leader has told the consumer.
+        // A follower's high watermark can be lower than the offset that the consumer has read from the leader.
         const lag = end === undefined ? undefined : Math.max(0, end - value.offset);
         yield { group, topic, partition, offset: value.offset, lag };
       }
@@ -80,7 +80,7 @@ function* committed({ shards }: GroupCoordinator, ends: EndOffsets): Generator<C
   }
 }
 
-/** The rows of one group and topic follow each other. */
+/** The rows of one group and topic are adjacent. */
 function* sumsOf(partitions: Iterable<CommittedPartition>): Generator<Omit<CommittedPartition, 'partition'>> {
   let sum: Omit<CommittedPartition, 'partition'> | undefined;
   for (const { group, topic, offset, lag } of partitions) {

@@ -41,7 +41,7 @@ export interface MeasuredParts {
   readonly front: ClientResources;
 }
 
-/** Kafka's numbers. */
+/** Kafka's numbers for the broker states. */
 const stateOf = { starting: 1, recovery: 2, running: 3, leaving: 6, stopping: 7 } as const;
 
 export function registerBrokerState(metrics: Metrics, health: BrokerHealth): void {

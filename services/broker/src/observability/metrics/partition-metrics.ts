@@ -5,17 +5,22 @@ import { noLeader } from '../../metadata/partition-state.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 
-/** Partitions with series of their own. Kafka's operators put up to 4,000 on a broker. */
+/** The maximum number of partitions with their own series. Kafka deployments have up to 4,000 per broker. */
 export const partitionSeriesMax = 5_000;
 
-/** A partition that this broker has a replica of, or describes as the controller while it has no leader. */
+/**
+ * A partition that has a replica on this broker, or a leaderless partition that this broker reports as the controller.
+ */
 interface Row {
   readonly topic: string;
   readonly index: number;
   readonly replica: Partition | undefined;
   /** Undefined while the metadata does not have the partition. */
   readonly image: PartitionImage | undefined;
-  /** This broker describes it for the whole cluster: it leads it, or nobody does and it is the controller. */
+  /**
+   * This broker reports the partition for the whole cluster, either as its leader or, if it has no leader, as the
+   * controller.
+   */
   readonly isDescribed: boolean;
 }
 
@@ -26,8 +31,8 @@ export interface PartitionSources {
 }
 
 /**
- * One row per partition. Each series about the cluster's view of a partition comes from exactly one broker, so that a
- * sum over all brokers is right.
+ * One row per partition. Each cluster-level series of a partition comes from exactly one broker, so that sums over all
+ * brokers are correct.
  */
 export function registerPartitionMetrics(metrics: Metrics, sources: PartitionSources): void {
   metrics.table({
@@ -51,7 +56,7 @@ function* rowsOf({ replicas, publisher, isController }: PartitionSources): Gener
   for (const topic of topics.values()) yield* leaderless(topic, replicas);
 }
 
-/** Partitions that nobody leads, and of which this broker has no replica. */
+/** Leaderless partitions that have no replica on this broker. */
 function* leaderless({ name, id, partitions }: TopicImage, replicas: ReplicaManager): Generator<Row> {
   for (const [index, image] of partitions.entries()) {
     if (!isLeaderless(image) || replicas.partitionById(id, index) !== undefined) continue;

@@ -2,10 +2,10 @@ import type { Column, Metrics } from '@naru/observability';
 import type { QuotaEnforcer } from '../../listeners/limits/quota-enforcer.ts';
 import type { LedgerEntry, QuotaLedger } from '../../security/quotas/quota-ledger.ts';
 
-/** Accounts with series of their own, for each kind of quota. */
+/** The maximum number of accounts with their own series, for each quota type. */
 const quotaSeriesMax = 1_000;
 
-/** What clients with a quota use, and for how long they are held back. */
+/** The usage and the throttle time of clients that have a quota. */
 export function registerQuotaMetrics(metrics: Metrics, { quotas, throttles }: QuotaEnforcer): void {
   const bytes = 'Bytes per second of a user or client id with a quota';
   register(metrics, quotas.produce, 'Produce', ['byte-rate', `${bytes}, from its producers`]);

@@ -1,7 +1,7 @@
 import type { Column, Distribution, Meter, Metrics } from '@naru/observability';
 import type { RequestMetrics, RequestStats } from '../traffic/request-metrics.ts';
 
-/** How many requests there are, how long their steps take, and how they fail; by API. */
+/** Request counts, step durations and errors, by API. */
 export function registerRequestMetrics(metrics: Metrics, requests: RequestMetrics): void {
   metrics.table({
     labelNames: ['request', 'version'],
@@ -37,7 +37,7 @@ export function registerRequestMetrics(metrics: Metrics, requests: RequestMetric
   });
 }
 
-/** Both kinds of fetches count as `Fetch`, too, as in Kafka. */
+/** Both fetch types also count as `Fetch`, as in Kafka. */
 const fetches: ReadonlySet<string> = new Set(['FetchConsumer', 'FetchFollower']);
 
 interface Count {

@@ -1,10 +1,10 @@
 import type { Column, Metrics } from '@naru/observability';
 import type { ReplicaTraffic, TopicTraffic } from '../traffic/topic-traffic.ts';
 
-/** Topics with series of their own. */
+/** The maximum number of topics with their own series. */
 export const topicSeriesMax = 1_000;
 
-/** What clients read and write: one row per topic, and one without label for all topics. */
+/** Client traffic: one row per topic, and one unlabelled row for all topics. */
 export function registerTopicMetrics(metrics: Metrics, traffic: ReplicaTraffic): void {
   metrics.table({
     labelNames: ['topic'],

@@ -14,7 +14,7 @@ export interface MeasuredTransactions {
   readonly timeoutMsMax: number;
 }
 
-/** Coordinators look for late transactions in intervals, and their markers need some time. As in Kafka. */
+/** A margin, as in Kafka, because coordinators check for timeouts periodically and writing the markers takes time. */
 const patienceMs = 300_000;
 
 export function registerTransactionMetrics(

@@ -11,18 +11,16 @@ type StepKind =
   | 'joined-isr'
   | 'leaders-back';
 
-/** An outage that goes on this soon after its end is one and the same, so that a broker that flaps has one entry. */
+/** An outage that resumes within this time is the same outage, so that a flapping broker has a single entry. */
 const pauseMsMax = 60_000;
 
-/**
- * What happens to one broker from the moment at which it leaves the cluster or an ISR until it is back in all of them.
- */
+/** The events of one broker, from the moment it leaves the cluster or an ISR until it has rejoined all ISRs. */
 export class BrokerOutage implements EntrySource {
   readonly brokerId: number;
   readonly startedMs: number;
-  /** In the order in which they began. */
+  /** Ordered by start time. */
   readonly #steps = new Map<StepKind, { readonly timeMs: number; readonly partitions: Tally; note: string }>();
-  /** Partitions in whose ISR the broker was and is not. */
+  /** The partitions whose ISR the broker has left and not rejoined. */
   readonly #behind = new Set<string>();
   #awaySinceMs: number | undefined;
   #awayMs = 0;
@@ -40,12 +38,12 @@ export class BrokerOutage implements EntrySource {
     return this.#endedMs === undefined;
   }
 
-  /** Whether what happens now belongs to this outage. */
+  /** Whether an event at this time belongs to this outage. */
   continuesAt(nowMs: number): boolean {
     return this.#endedMs === undefined || nowMs - this.#endedMs < pauseMsMax;
   }
 
-  /** The broker that keeps the timeline has started. It knows nothing of the time before. */
+  /** The broker that maintains the timeline has started, and has no record of earlier events. */
   started(behind: readonly string[], nowMs: number): void {
     this.#isStart = true;
     for (const partition of behind) this.#behind.add(partition);

@@ -1,11 +1,11 @@
 import { type EntrySource, Tally, type TimelineEntry } from './timeline-entry.ts';
 
-/** Events of one kind with at most this pause between them are one entry. */
+/** Events of one type that are at most this far apart form one entry. */
 const pauseMsMax = 10_000;
 
 export type EventKind = 'topics-created' | 'topics-deleted' | 'leaders-moved' | 'isr-grown';
 
-/** Events of one kind that came together, such as the topics that a script created. */
+/** Events of one type that occurred close together, such as the topics that a script created. */
 export class GroupedEvents implements EntrySource {
   readonly kind: EventKind;
   readonly startedMs: number;
@@ -47,7 +47,7 @@ export class GroupedEvents implements EntrySource {
   }
 }
 
-/** One event that needs no more words. */
+/** An event that has only a title. */
 export class SingleEvent implements EntrySource {
   readonly startedMs: number;
   readonly #title: string;

@@ -1,24 +1,24 @@
-/** What belongs together, such as everything that a broker's restart caused. */
+/** A set of related events, such as all effects of a broker restart. */
 export interface TimelineEntry {
   readonly id: number;
   readonly startedMs: number;
-  /** Null while it goes on. */
+  /** Null while the entry is ongoing. */
   readonly endedMs: number | null;
   readonly severity: 'error' | 'warning' | 'info';
   readonly title: string;
   readonly steps: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
-/** Something that writes its entry when it is asked for, from what it has counted. */
+/** Accumulates events and renders its entry on demand. */
 export interface EntrySource {
   readonly startedMs: number;
   entry(id: number, nowMs: number): TimelineEntry;
 }
 
-/** Names that a text contains; the others are counted. */
+/** The maximum number of names in a text. The rest are only counted. */
 const namedMax = 3;
 
-/** Counts things and remembers the first names. */
+/** Counts items and keeps the first names. */
 export class Tally {
   readonly #names: string[] = [];
   #count = 0;
@@ -32,7 +32,7 @@ export class Tally {
     if (this.#names.length < namedMax) this.#names.push(name);
   }
 
-  /** `2 partitions (a-0, b-0)`; of many the names say nothing. */
+  /** For example `2 partitions (a-0, b-0)`. The names are omitted if there are many. */
   get partitions(): string {
     const names = this.#count > namedMax ? '' : ` (${this.names})`;
     return counted(this.#count, 'partition') + names;

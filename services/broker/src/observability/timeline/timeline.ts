@@ -7,8 +7,8 @@ import type { EntrySource, TimelineEntry } from './timeline-entry.ts';
 const entriesMax = 200;
 
 /**
- * What happened to the cluster, as this broker saw it in the metadata. Events are gathered into entries: the restart of
- * a broker with a thousand partitions is one.
+ * The history of the cluster, as this broker observed it in the metadata. Related events are grouped, so the restart of
+ * a broker with a thousand partitions is one entry.
  */
 export class Timeline {
   readonly sinceMs: number;
@@ -17,12 +17,12 @@ export class Timeline {
   readonly #sources: { readonly id: number; readonly source: EntrySource }[] = [];
   readonly #outages = new Map<number, BrokerOutage>();
   readonly #gathered = new Map<EventKind, GroupedEvents>();
-  /** The last broker that was the controller, also while there is none. */
+  /** The most recent controller, even while the cluster has none. */
   #controllerId: number;
   #stopping: ReadonlySet<number>;
   #nextId = 1;
 
-  /** `brokerId`: the broker that keeps the timeline. */
+  /** `brokerId` is the broker that maintains the timeline. */
   constructor(brokerId: number, image: MetadataImage, wallMs: () => number) {
     this.#wallMs = wallMs;
     this.sinceMs = wallMs();

@@ -6,7 +6,7 @@ class TimedRequest {
   readonly #requests = new RequestMetrics({ monotonicMs: () => this.nowMs });
   readonly #timer = this.#requests.started('Produce');
 
-  /** The handler returns after 2 ms, and the answer follows at 20 ms. */
+  /** The handler returns after 2 ms, and the response follows at 20 ms. */
   answer(work?: LaterWork): { readonly local: number; readonly remote: number; readonly busy: number } {
     this.nowMs = 2;
     this.#timer.handled();

@@ -1,10 +1,10 @@
 import { errorCodes, kafkaError } from '@naru/kafka-protocol';
 import { Distribution, Meter } from '@naru/observability';
 
-/** Version label of requests in our own protocol. */
+/** The version label of requests in Naru's gRPC protocol. */
 const grpc = 'grpc';
 
-/** The requests of one API: how many there were, and how long each step took, milliseconds. */
+/** The request counts of one API, and the duration of each step in milliseconds. */
 export class RequestStats {
   /** `Produce`, `FetchConsumer`. */
   readonly request: string;
@@ -22,12 +22,12 @@ export class RequestStats {
     this.request = request;
   }
 
-  /** By version of the API; `grpc` for our own protocol. */
+  /** By API version, or `grpc` for Naru's gRPC protocol. */
   get versions(): ReadonlyMap<string | number, Meter> {
     return this.#versions;
   }
 
-  /** By name of Kafka's error. */
+  /** By Kafka error name. */
   get errors(): ReadonlyMap<string, Meter> {
     return this.#errors;
   }
@@ -51,7 +51,7 @@ function count<Key>(meters: Map<Key, Meter>, key: Key): void {
   }
 }
 
-/** When a request arrived and when its handler started, milliseconds of the monotonic clock. */
+/** The times at which a request arrived and its handler started, in monotonic milliseconds. */
 interface RequestStart {
   readonly version: number;
   readonly receivedMs: number;
@@ -60,14 +60,14 @@ interface RequestStart {
 
 /** Work for a request after its handler had returned, in monotonic milliseconds. */
 export interface LaterWork {
-  /** It began, or waited for that of other requests from here on. */
+  /** The time at which the work began, or began to wait for the work of other requests. */
   readonly fromMs: number;
   readonly endMs: number;
-  /** The part of this request in the time that the event loop was busy. */
+  /** This request's share of the time for which the event loop was busy. */
   readonly busyMs: number;
 }
 
-/** The requests that a broker serves, by API. Both protocols count here. */
+/** The requests that a broker serves, by API, for both protocols. */
 export class RequestMetrics {
   readonly nowMs: () => number;
   readonly #stats = new Map<string, RequestStats>();
@@ -80,9 +80,9 @@ export class RequestMetrics {
     return this.#stats.values();
   }
 
-  /** `start` is only known in Kafka's protocol, where requests of a connection can wait for each other. */
+  /** `start` is known only in Kafka's protocol, where the requests of a connection can queue. */
   started(api: string, start?: RequestStart): RequestTimer {
-    // As in Kafka, the fetches of followers are another request.
+    // As in Kafka, follower fetches are a separate request type.
     const request = api === 'Fetch' ? 'FetchConsumer' : api;
     let stats = this.#stats.get(request);
     if (stats === undefined) {
@@ -93,7 +93,7 @@ export class RequestMetrics {
   }
 }
 
-/** The times of one request. A request that is never sent an answer is not counted. */
+/** The timings of one request. A request without a response is not counted. */
 export class RequestTimer {
   readonly #stats: RequestStats;
   readonly #nowMs: () => number;
@@ -112,7 +112,7 @@ export class RequestTimer {
     this.#receivedMs = start?.receivedMs ?? this.#startedMs;
   }
 
-  /** How long the client is held back after this request, because it has exceeded a quota. */
+  /** How long the client is throttled after this request because it has exceeded a quota. */
   throttleMs = 0;
 
   /** Time for which the request has kept the event loop busy. */
@@ -120,12 +120,12 @@ export class RequestTimer {
     return (this.#handledMs ?? this.#nowMs()) - this.#startedMs + (this.#later?.busyMs ?? 0);
   }
 
-  /** The handler starts only now: the request has waited for its turn or for a quota. */
+  /** Marks a delayed handler start, after the request has waited in the queue or for a quota. */
   begins(): void {
     this.#startedMs = this.#nowMs();
   }
 
-  /** The handler has returned. From here on, the request waits: for replicas, records or another broker. */
+  /** The handler has returned. From now on, the request waits for replicas, records or another broker. */
   handled(): void {
     this.#handledMs ??= this.#nowMs();
   }
@@ -137,7 +137,10 @@ export class RequestTimer {
     if (response !== undefined) countErrors(this.#stats, response);
   }
 
-  /** The response was written to the connection, after those of earlier requests. `writtenMs`: the write began. */
+  /**
+   * The response was written to the connection, after the responses to earlier requests. `writtenMs` is the time at
+   * which the write began.
+   */
   sent(writtenMs = this.#answeredMs, sentMs = this.#nowMs()): void {
     const answeredMs = this.#answeredMs ?? sentMs;
     const handledMs = this.#handledMs ?? answeredMs;
@@ -156,8 +159,8 @@ export class RequestTimer {
 }
 
 /**
- * Counts the errors in a response: its own, or those of its topics, partitions and groups. The outermost part with an
- * error code decides.
+ * Counts the errors in a response, at the top level or in its topics, partitions and groups. The outermost part with an
+ * error code takes precedence.
  */
 function countErrors(stats: RequestStats, response: object): void {
   const { errorCode } = response as { readonly errorCode?: unknown };

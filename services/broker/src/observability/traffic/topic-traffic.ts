@@ -1,12 +1,12 @@
 import { Distribution, Meter } from '@naru/observability';
 
-/** What clients read and write, of one topic or of all. */
+/** The client traffic of one topic or of all topics. */
 export class TopicTraffic {
   readonly topic: string;
   readonly messagesIn: Meter;
   readonly bytesIn: Meter;
   readonly bytesOut: Meter;
-  /** Records that the leader refused. */
+  /** Records that the leader rejected. */
   readonly bytesRejected: Meter;
   readonly produceRequests: Meter;
   readonly failedProduceRequests: Meter;
@@ -26,7 +26,7 @@ export class TopicTraffic {
   }
 }
 
-/** Counts what a broker's replicas do: the traffic of clients by topic, and replication. */
+/** Counts the client traffic of a broker's replicas by topic, and their replication traffic. */
 export class ReplicaTraffic {
   readonly all = new TopicTraffic('');
   readonly isrShrinks = new Meter();

@@ -13,12 +13,12 @@ export interface ClientQuotasOptions {
   readonly mutationSampleSeconds: number;
 }
 
-/** An excess that takes longer to pay is forgiven: a quota of 1 byte per second must not block a client for days. */
+/** The maximum throttle time. Without it, a quota of 1 byte per second could block a client for days. */
 const waitMsMax = 3_600_000;
 /** One percent of the event loop, as milliseconds per second. */
 const msPerPercent = 10;
 
-/** What the clients of this broker may use, and have used, of each kind of quota. Both protocols use it. */
+/** The quotas and usage of this broker's clients, for each quota type and for both protocols. */
 export class ClientQuotas {
   /** Bytes of produce requests. */
   readonly produce: QuotaLedger;
@@ -28,7 +28,7 @@ export class ClientQuotas {
   readonly request: QuotaLedger;
   /** Partitions that are created or deleted. */
   readonly mutation: QuotaLedger;
-  /** New connections of addresses. */
+  /** New connections per IP address. */
   readonly connection: QuotaLedger;
   readonly windowMs: number;
   readonly #quotas: () => ReadonlyMap<string, ClientQuota>;
@@ -36,7 +36,7 @@ export class ClientQuotas {
   constructor(options: ClientQuotasOptions) {
     const { quotas, nowMs, samples, sampleSeconds, mutationSamples, mutationSampleSeconds } = options;
     this.#quotas = quotas;
-    // Of the last sample, only a part counts, so Kafka's mean is over one sample less.
+    // The last sample is incomplete, so Kafka's mean covers one sample fewer.
     const windowMs = Math.max(1, samples - 1) * sampleSeconds * 1_000;
     const common = { quotas, nowMs, windowMs, waitMsMax };
     this.produce = new QuotaLedger({ ...common, kind: 'producer_byte_rate' });
@@ -44,7 +44,7 @@ export class ClientQuotas {
     this.request = new QuotaLedger({
       ...common,
       kind: 'request_percentage',
-      // Short, so that the members of a group stay in it.
+      // The limit is short so that throttled members stay in their group.
       waitMsMax: sampleSeconds * 1_000,
       unit: msPerPercent,
     });
@@ -70,12 +70,12 @@ export class ClientQuotas {
     return this.#quotas().size > 0;
   }
 
-  /** For how long a client gets no records, because it exceeds a quota. */
+  /** How long a client receives no records because it has exceeded a quota. */
   fetchWaitMs(client: QuotaClient): number {
     return Math.max(this.fetch.waitMs(client), this.request.waitMs(client));
   }
 
-  /** Differs after every change of a quota. */
+  /** Changes whenever a quota changes. */
   get version(): unknown {
     return this.#quotas();
   }

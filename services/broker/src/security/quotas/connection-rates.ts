@@ -6,32 +6,35 @@ export interface ConnectionRatesOptions {
   readonly addresses: QuotaLedger;
   /** `max.connection.creation.rate`. */
   readonly perSecond: () => number;
-  /** The same of one listener; undefined: no limit of its own. */
+  /** The same limit for one listener. Undefined if the listener has no limit of its own. */
   readonly ofListener: (name: string) => number | undefined;
   readonly windowMs: number;
   readonly nowMs: () => number;
 }
 
-/** What happens with a new connection. */
+/** The decision about a new connection. */
 export interface Arrival {
-  /** It is not served for this time. */
+  /** The delay before the connection is served or closed. */
   readonly waitMs: number;
-  /** Why it is closed after that; undefined: it is served. */
+  /** The reason for closing the connection after the delay. Undefined if the connection is served. */
   readonly refusal?: string;
 }
 
 export const atOnce: Arrival = { waitMs: 0 };
 /** The default of `max.connection.creation.rate`: no limit. */
 export const unlimitedRate = 0x7fff_ffff;
-/** Clients give up after about this time, so further connections would only keep those behind them waiting. */
+/**
+ * The maximum queueing time. Clients give up after about this time, so a longer queue would only delay later
+ * connections.
+ */
 const lineMsMax = 30_000;
-/** How long a connection is held that does not get into the line: its client would try again at once. */
+/**
+ * How long a connection that does not fit into the queue stays open, because its client would otherwise retry
+ * immediately.
+ */
 const refusedMs = 1_000;
 
-/**
- * How many new connections a broker accepts per second, how many each listener, and how many of them from one address
- * (KIP-612).
- */
+/** Limits the rate of new connections per broker, per listener and per IP address (KIP-612). */
 export class ConnectionRates {
   readonly #options: ConnectionRatesOptions;
   readonly #all = new Line();
@@ -41,14 +44,15 @@ export class ConnectionRates {
     this.#options = options;
   }
 
-  /** Brokers do not wait for clients: their own listener has no limit but its own. */
+  /** Brokers must not queue behind clients, so only the listener's own limit applies to the inter-broker listener. */
   arrived(host: string, { name, isForBrokers }: { readonly name: string; readonly isForBrokers: boolean }): Arrival {
     const { addresses, perSecond, ofListener } = this.#options;
     if (addresses.isActive) {
       const client = { principal: 'User:', clientId: host } as const;
       const waitMs = addresses.use(client, 1);
       if (waitMs > 0) {
-        // A refused connection does not count, or an address that keeps trying would never get in again.
+        // A rejected connection is not counted, because an address that keeps retrying would otherwise never be
+        // admitted again.
         addresses.use(client, -1);
         return { waitMs, refusal: 'its address exceeds connection_creation_rate' };
       }
@@ -75,11 +79,11 @@ export class ConnectionRates {
   }
 }
 
-/** New connections that wait for each other. */
+/** A rate-limited queue of new connections. */
 class Line {
   #account: TokenBucket | undefined;
 
-  /** Returns how long another connection has to wait; undefined when too many wait already. */
+  /** Returns how long another connection must wait, or undefined if the queue is full. */
   enter(allowance: Allowance, nowMs: number): number | undefined {
     this.#account ??= new TokenBucket(allowance, nowMs);
     if (this.#account.waitMs(allowance, nowMs) > lineMsMax) return undefined;

@@ -1,4 +1,4 @@
-/** A sum that forgets: amounts fade with their age, so that it describes about the last `windowMs`. */
+/** A sum whose amounts decay with age, so that it approximates the total over the last `windowMs`. */
 export class FadingSum {
   #sum = 0;
   #atMs = 0;

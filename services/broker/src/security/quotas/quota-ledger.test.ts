@@ -48,7 +48,7 @@ test('however many connections a client has, it settles at its quota', () => {
   fc.assert(
     fc.property(sizes, fc.integer({ min: 5_000, max: 50_000 }), (requests, rate) => {
       const perSecond = send(new LedgerWorld(quota({ 'client-id': 'busy' }, rate)), requests, 90);
-      // At first it uses what fits into the window, and each connection may exceed the quota by one request.
+      // The client first bursts up to the window, and each connection may exceed the quota by one request.
       const inFlight = sum(requests);
       expect(sum(perSecond)).toBeLessThanOrEqual((rate * (90_000 + windowMs)) / 1_000 + inFlight);
       expect(sum(perSecond.slice(30))).toBeGreaterThan(rate * 60 - 2 * inFlight);
@@ -106,7 +106,7 @@ test('the memory is bounded whatever client ids arrive, and forgotten accounts a
   expect(use('another')).toBeGreaterThan(10_000);
   world.nowMs = 20_000;
   expect(use('late')).toBe(10_000);
-  // Only the common account and those that were just used are left.
+  // Only the shared account and the recently used accounts remain.
   expect(world.ledger.size).toBe(3);
   world.nowMs = 3_700_000;
   expect(use('later')).toBe(10_000);

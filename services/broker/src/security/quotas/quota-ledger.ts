@@ -4,10 +4,10 @@ import { FadingSum } from './fading-sum.ts';
 import { type FoundQuota, QuotaRules } from './quota-rules.ts';
 import { type Allowance, TokenBucket } from './token-bucket.ts';
 
-/** A client as quotas know it. */
+/** The attributes of a client that quotas match. */
 export interface QuotaClient {
   readonly principal: Principal;
-  /** The client's own word; empty when it gives none. */
+  /** Chosen by the client and not verified. Empty if the client sends none. */
   readonly clientId: string;
 }
 
@@ -17,22 +17,22 @@ export interface LedgerOptions {
   /** The current quotas of the cluster. A change replaces the map. */
   readonly quotas: () => ReadonlyMap<string, ClientQuota>;
   readonly nowMs: () => number;
-  /** What a client may use at once after a pause, as milliseconds of its rate. */
+  /** The burst that an idle client may use, in milliseconds of its rate. */
   readonly windowMs: number;
-  /** The longest time for which a client is held back. */
+  /** The maximum time for which a client is throttled. */
   readonly waitMsMax: number;
-  /** What the rate 1 allows per second; default: 1. */
+  /** The amount per second that a quota value of 1 allows. Defaults to 1. */
   readonly unit?: number;
 }
 
-/** Limit of accounts. Clients choose their ids, so they could fill the memory with them. */
+/** The maximum number of accounts. Clients choose their ids, and could otherwise exhaust the memory. */
 export const accountsMax = 10_000;
-/** Longer names share an account, too; no quota can name them. */
+/** Longer names also use the shared account. No quota can name them. */
 const nameLengthMax = 1_024;
-/** A full ledger looks for accounts to forget at most this often. */
+/** The minimum interval at which a full ledger searches for idle accounts to remove. */
 const sweepIntervalMs = 1_000;
 
-/** The account of a user, a client id or both, with what metrics show of it. */
+/** The account of a user, a client id or both, with its metrics. */
 export interface LedgerEntry {
   readonly user: string;
   readonly clientId: string;
@@ -44,8 +44,8 @@ export interface LedgerEntry {
 }
 
 /**
- * What clients have used of one kind of quota, on this broker. An account that is not in use any more is forgotten.
- * When there are too many, further clients share one account: an endless row of new client ids gains nothing.
+ * Tracks the usage of one quota type on this broker. Idle accounts are removed. When the ledger is full, further
+ * clients share one account, so a client gains nothing by continually changing its id.
  */
 export class QuotaLedger {
   readonly #options: LedgerOptions;
@@ -81,7 +81,7 @@ export class QuotaLedger {
     return !this.#rules.isEmpty;
   }
 
-  /** Books what a client has used, and returns for how long to hold it back; 0 within its quota. */
+  /** Records a client's usage and returns its throttle time, which is 0 within the quota. */
   use(client: QuotaClient, amount: number): number {
     const entry = this.#entryOf(client);
     if (entry === undefined) return 0;
@@ -99,23 +99,23 @@ export class QuotaLedger {
     return entry === undefined ? 0 : this.#waitMs(entry, this.#options.nowMs());
   }
 
-  /** What fits into the window of a client: a single request for more could only exceed its quota. */
+  /** The capacity of a client's window. A single request for more always exceeds the quota. */
   windowOf(client: QuotaClient): number {
     return this.allowedIn(this.#options.windowMs, client);
   }
 
-  /** What the quota of a client allows in `ms`. */
+  /** The amount that a client's quota allows in `ms`. */
   allowedIn(ms: number, client: QuotaClient): number {
     const allowance = this.#entryOf(client)?.allowance;
     return allowance === undefined ? Number.POSITIVE_INFINITY : Math.ceil((allowance.perSecond * ms) / 1_000);
   }
 
-  /** Per second, as a mean of about the last window. */
+  /** The mean rate per second over approximately the last window. */
   rateOf({ used, allowance: { windowMs } }: LedgerEntry): number {
     return used.at(windowMs, this.#options.nowMs()) / (windowMs / 1_000);
   }
 
-  /** Mean wait of the requests that have exceeded the quota; 0 when there were none recently. */
+  /** The mean throttle time of the requests that exceeded the quota, or 0 if there were none recently. */
   throttleMsOf({ waitedMs, waits, allowance: { windowMs } }: LedgerEntry): number {
     const nowMs = this.#options.nowMs();
     const count = waits.at(windowMs, nowMs);
@@ -175,7 +175,7 @@ export class QuotaLedger {
 /** The name and the key of the account that clients share when there are too many. */
 const others = '(others)';
 
-/** The length tells where the user ends, as names may contain any character. */
+/** The length prefix delimits the user, because names may contain any character. */
 function keyOf({ user, clientId }: Pick<FoundQuota, 'user' | 'clientId'>): string {
   return `${user.length}:${user}${clientId}`;
 }

@@ -1,13 +1,16 @@
 import type { ClientQuota } from '../../metadata/client-quota.ts';
 
-/** The quota of a client, and whose account it uses: clients with the same two names share it. */
+/**
+ * The quota of a client and the key of its account. Clients with the same user and client id in this key share the
+ * account.
+ */
 export interface FoundQuota {
   readonly perSecond: number;
   readonly user: string;
   readonly clientId: string;
 }
 
-/** Rates by name; null: the default. */
+/** Rates by name. The null key holds the default. */
 type Rates = Map<string | null, number>;
 
 interface UserRules {
@@ -16,19 +19,19 @@ interface UserRules {
 }
 
 /**
- * The quotas of one kind for users and client ids. The most specific one counts, in Kafka's order: quotas of the user
- * come before the default of all users, and that before quotas without a user. Within each of these, a quota for the
- * client id comes before the default of all client ids, and that before one without a client id.
+ * The quotas of one type for users and client ids. The most specific quota applies, in Kafka's order: the quotas of the
+ * user, then the default for all users, then quotas without a user. Within each of these levels, the order is the quota
+ * of the client id, then the default for all client ids, then the quota without a client id.
  */
 export class QuotaRules {
   readonly #users = new Map<string | null, UserRules>();
   readonly #clients: Rates = new Map();
 
-  /** `kind`: `producer_byte_rate`. */
+  /** `kind` is the quota type, for example `producer_byte_rate`. */
   constructor(quotas: Iterable<ClientQuota>, kind: string) {
     for (const { entity, limits } of quotas) {
       const rate = limits.get(kind);
-      // Quotas of addresses are of a kind of their own. To the rules, an address is a client id.
+      // IP address quotas are a separate type, so the rules can treat an address as a client id.
       const { user, 'client-id': clientId = entity.ip } = entity;
       if (rate === undefined) continue;
       if (user === undefined) {
@@ -46,7 +49,7 @@ export class QuotaRules {
     return this.#users.size === 0 && this.#clients.size === 0;
   }
 
-  /** Undefined: the client has no quota. */
+  /** Returns undefined if the client has no quota. */
   find(user: string, clientId: string): FoundQuota | undefined {
     for (const name of [user, null]) {
       const rules = this.#users.get(name);

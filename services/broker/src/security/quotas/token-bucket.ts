@@ -1,17 +1,17 @@
-/** How much of something may be used. */
+/** The refill rate and the capacity of a token bucket. */
 export interface Allowance {
   readonly perSecond: number;
-  /** What an idle client saves up, as milliseconds of its rate. */
+  /** The burst that an idle client accumulates, in milliseconds of its rate. */
   readonly windowMs: number;
 }
 
 /**
- * What one client has used of its quota. It may use at once what fits into the window, as in Kafka. After that the mean
- * is exactly the quota, however many connections share the account: a client that exceeds it waits until the excess is
- * paid.
+ * Tracks one client's use of its quota. As in Kafka, the client may burst up to the capacity of the window. After that,
+ * its mean rate equals the quota regardless of how many connections share the bucket, because a client that exceeds the
+ * quota is throttled until the debt is repaid.
  */
 export class TokenBucket {
-  /** What can be used without a wait; below 0: the excess. */
+  /** The amount that is available without throttling. A negative balance is a debt. */
   #balance: number;
   #atMs: number;
 
@@ -20,24 +20,24 @@ export class TokenBucket {
     this.#atMs = nowMs;
   }
 
-  /** Negative amounts give back. */
+  /** A negative amount is a refund. */
   use(amount: number, allowance: Allowance, nowMs: number): void {
     this.#refill(allowance, nowMs);
     this.#balance -= amount;
   }
 
-  /** Time until the excess is paid, milliseconds; 0 within the quota. */
+  /** The time until the debt is repaid, or 0 within the quota. */
   waitMs(allowance: Allowance, nowMs: number): number {
     this.#refill(allowance, nowMs);
     return this.#balance >= 0 ? 0 : (-this.#balance / allowance.perSecond) * 1_000;
   }
 
-  /** Limits the excess to what the rate pays in `waitMs`. */
+  /** Limits the debt to the amount that the rate repays in `waitMs`. */
   limitDebt(waitMs: number, { perSecond }: Allowance): void {
     this.#balance = Math.max(this.#balance, (-perSecond * waitMs) / 1_000);
   }
 
-  /** It does not differ from a new account, so it can be forgotten. */
+  /** A full bucket is equivalent to a new bucket, so it can be discarded. */
   isFull(allowance: Allowance, nowMs: number): boolean {
     this.#refill(allowance, nowMs);
     return this.#balance >= (allowance.perSecond * allowance.windowMs) / 1_000;

@@ -3,14 +3,14 @@ import { type Principal, userPrincipal } from '../principal.ts';
 import type { Exchange, Mechanism, Refusal, Step } from './exchange.ts';
 import { checkReauthentication, type SaslSession, sessionLifetimeMs } from './reauthentication.ts';
 
-/** The same for all reasons: it does not tell whether the user exists. */
+/** The same message for every cause, so that it does not reveal whether the user exists. */
 export const authenticationFailedMessage = 'Authentication failed: unknown user, wrong password or expired token.';
 
-/** How clients of one listener log in. */
+/** The SASL settings of one listener. */
 export interface AuthenticationRules {
-  /** By name, in the order in which clients are told of them. */
+  /** By name, in the order in which the mechanisms are advertised to clients. */
   readonly mechanisms: ReadonlyMap<string, Mechanism>;
-  /** `connections.max.reauth.ms`; 0: a login is valid as long as its connection. */
+  /** `connections.max.reauth.ms`. With 0, a session lasts as long as its connection. */
   readonly validMsMax: number;
   /** `connection.failed.authentication.delay.ms`. */
   readonly refusalDelayMs: number;
@@ -20,7 +20,7 @@ export interface AuthenticationRules {
 
 export type AuthenticationResult =
   | { readonly kind: 'challenge'; readonly token: Uint8Array }
-  /** `validMs`: 0 without a limit. */
+  /** `validMs` is 0 if the session does not expire. */
   | { readonly kind: 'authenticated'; readonly token: Uint8Array; readonly validMs: number }
   | { readonly kind: 'refused' };
 
@@ -28,15 +28,15 @@ export interface AuthenticatorOptions {
   readonly rules: AuthenticationRules;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Called after every login, also after a later one on the same connection. */
+  /** Called after every successful authentication and re-authentication. */
   readonly onAuthenticated: (principal: Principal, validMs: number) => void;
-  /** Called once. The connection is of no more use. */
+  /** Called once. The connection cannot be used afterwards. */
   readonly onRefused: (reason: string) => void;
 }
 
 /**
- * The login of one connection, in either protocol. A client logs in once, and again on the same connection before its
- * login has expired (KIP-368), with the same mechanism and as the same user.
+ * The SASL authentication of one connection, in either protocol. A client authenticates once, and re-authenticates on
+ * the same connection before its session expires (KIP-368). See `reauthentication.ts`.
  */
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
@@ -53,29 +53,29 @@ export class Authenticator {
     return this.#options.rules;
   }
 
-  /** Whether the client has to log in, for the first time or again, before it may send other requests. */
+  /** Whether the client must authenticate or re-authenticate before it may send other requests. */
   get isDue(): boolean {
     return (
       this.#isRefused || this.#session === undefined || this.#options.clock.monotonicMs() >= this.#session.expiresMs
     );
   }
 
-  /** The client was logged in, and has to log in again. */
+  /** The session has expired, and the client must re-authenticate. */
   get isExpired(): boolean {
     return this.#session !== undefined && !this.#isRefused && this.isDue;
   }
 
-  /** The client gave wrong credentials. `onRefused` has been or will be called. */
+  /** The client presented invalid credentials. `onRefused` has been or will be called. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
 
-  /** Whether a client that has begun to log in has to send its next message. */
+  /** Whether an exchange is in progress and is waiting for the client's next message. */
   get isUnderWay(): boolean {
     return this.#exchange !== undefined;
   }
 
-  /** False when the listener does not have the mechanism. */
+  /** Returns false if the mechanism is not enabled on the listener. */
   begin(name: string): boolean {
     const mechanism = this.rules.mechanisms.get(name);
     if (mechanism === undefined) return false;
@@ -83,7 +83,7 @@ export class Authenticator {
     return true;
   }
 
-  /** Answers the next message. An answer that refuses the client comes late, which slows down guessing. */
+  /** Responds to the next message. A rejection is delayed to slow down password guessing. */
   async respond(token: Uint8Array): Promise<AuthenticationResult> {
     assert(this.#exchange !== undefined, 'authentication has not begun');
     const { mechanism, running } = this.#exchange;
@@ -112,7 +112,7 @@ export class Authenticator {
     this.#isRefused = true;
     const { timers, onRefused } = this.#options;
     await sleep(timers, this.rules.refusalDelayMs);
-    // Now, because some clients leave without an answer to the challenge.
+    // Reported before the challenge is sent, because some clients disconnect without responding to it.
     onRefused(`the login with ${mechanism} failed: ${reason}`);
     if (challenge !== undefined) return { kind: 'challenge', token: challenge };
     this.#exchange = undefined;

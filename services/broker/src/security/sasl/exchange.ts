@@ -1,24 +1,24 @@
-/** What a mechanism makes of a client's message. */
+/** A mechanism's result for one client message. */
 export type Step =
   | { readonly kind: 'challenge'; readonly token: Uint8Array }
   | {
       readonly kind: 'authenticated';
       readonly user: string;
       readonly token: Uint8Array;
-      /** How long the proof of the client is valid; undefined without a limit. */
+      /** How long the client's credential remains valid. Undefined if it does not expire. */
       readonly validMs?: number | undefined;
     }
-  /** `reason` is for the log. All clients get the same text, which does not tell whether the user exists. */
+  /** `reason` is for the log. All clients receive the same text, which does not reveal whether the user exists. */
   | Refusal;
 
 export interface Refusal {
   readonly kind: 'refused';
   readonly reason: string;
-  /** What the mechanism tells the client first. The error follows when the client has answered. */
+  /** A challenge that the mechanism sends first. The error follows when the client has responded. */
   readonly challenge?: Uint8Array;
 }
 
-/** The broker's side of one login. */
+/** The broker's side of one SASL exchange. */
 export interface Exchange {
   respond(token: Uint8Array): Step | Promise<Step>;
 }

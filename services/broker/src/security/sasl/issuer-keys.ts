@@ -5,10 +5,10 @@ import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, ty
 export interface IssuerKeysOptions {
   /** URL or file, for the log. */
   readonly source: string;
-  /** Gets the key set as JSON, within seconds. Throws an `Error` that says what to do. */
+  /** Fetches the key set as JSON, within seconds. Throws an `Error` that describes the fix. */
   readonly fetch: () => Promise<string>;
   readonly refreshMs: number;
-  /** Pause after a failure; doubles each time. */
+  /** The backoff after a failure. It doubles with each failure. */
   readonly retryMs: number;
   readonly retryMsMax: number;
   readonly clock: Clock;
@@ -16,14 +16,14 @@ export interface IssuerKeysOptions {
   readonly logger: Logger;
 }
 
-/** Clients can cause a fetch with tokens of unknown keys, but no more than one in this time. */
+/** The minimum interval between fetches that clients trigger by presenting tokens with unknown keys. */
 const unknownKeyIntervalMs = 60_000;
-/** A failure that goes on is logged again after this time. */
+/** A persistent failure is logged again after this time. */
 const logIntervalMs = 60_000;
 
 /**
- * The public keys with which an issuer signs its tokens. They are fetched beside the logins, which use those that are
- * there: while the issuer does not answer, the last keys stay in use.
+ * The public keys that verify an issuer's tokens. They are fetched in the background, and authentication uses the
+ * cached keys. While the issuer does not respond, the last keys remain in use.
  */
 export class IssuerKeys {
   readonly #options: IssuerKeysOptions;
@@ -40,12 +40,12 @@ export class IssuerKeys {
     this.#options = options;
   }
 
-  /** Gets the keys, and again regularly. Resolves after the first attempt, also if it failed. */
+  /** Fetches the keys now and periodically. Resolves after the first attempt, even if it failed. */
   start(): Promise<void> {
     return this.#refresh();
   }
 
-  /** Why there are no keys yet; undefined if there are. */
+  /** The reason why no keys are available yet, or undefined if keys are available. */
   get problem(): string | undefined {
     return this.#keys === undefined ? (this.#logged?.reason ?? 'they were not fetched yet') : undefined;
   }
@@ -70,7 +70,7 @@ export class IssuerKeys {
     return this.#keys(header, token);
   };
 
-  /** Whether the keys may be newer than before. All logins with unknown keys wait for the same fetch. */
+  /** Whether the keys may have been updated. All authentications with unknown keys wait for the same fetch. */
   async #isRefreshed(): Promise<boolean> {
     const nowMs = this.#options.clock.monotonicMs();
     if (this.#running === undefined) {
@@ -101,7 +101,7 @@ export class IssuerKeys {
     if (!this.#isClosed) this.#timer = timers.after(pauseMs, () => void this.#refresh());
   }
 
-  /** Throws if the text is no key set. */
+  /** Throws if the text is not a key set. */
   #use(text: string): void {
     const { logger, source } = this.#options;
     if (text !== this.#text || this.#keys === undefined) {
@@ -125,14 +125,14 @@ export class IssuerKeys {
   }
 }
 
-/** Throws an `Error` that says what the text should be. */
+/** Throws an `Error` that describes the expected format. */
 export function keySetOf(text: string): JSONWebKeySet {
   let parsed: Partial<JSONWebKeySet> | null | undefined;
   try {
     parsed = JSON.parse(text);
   } catch {}
   const keys = parsed?.keys;
-  // An issuer without keys could not sign anything: the answer is that of another page, or cut off.
+  // An issuer without keys could not sign anything, so such a response is either from the wrong URL or truncated.
   if (Array.isArray(keys) && keys.some((key) => typeof key?.kty === 'string' && key.kty !== 'oct')) {
     return { keys: keys.filter((key) => typeof key?.kty === 'string' && key.kty !== 'oct') };
   }

@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 const refreshMs = 3_600_000;
 
-/** A broker's side of OAUTHBEARER whose issuer answers as `fetch` does. */
+/** The broker's side of OAUTHBEARER, with `fetch` as the issuer. */
 async function setUp(fetch: () => Promise<string> = async () => issuer.keySet, logger: Logger = silentLogger) {
   const simulation = createSimulation({ seed: 1 });
   const { clock, timers } = simulation.addNode('b').runtime;
@@ -53,7 +53,7 @@ test('a token of the issuer names the user, until it ends', async () => {
     user: 'alice',
     validMs: expect.closeTo(300_000, -4),
   });
-  // It has ended, but clocks differ.
+  // The token has expired, but is within the allowed clock skew.
   const ended = await validator.validate(await token('alice', { seconds: -10 }));
   expect(ended).toEqual({ user: 'alice', validMs: expect.closeTo(20_000, -4) });
   const forever = await validator.validate(await token('alice', { seconds: 1e13 }));
@@ -204,7 +204,7 @@ test('a refused client is told so first, then gets the error; the reason is logg
     onRefused: (reason) => void events.push(reason),
   });
   authenticator.begin('OAUTHBEARER');
-  // The limit of the listener is smaller than the rest of the token.
+  // The listener's limit is shorter than the token's remaining lifetime.
   expect(await authenticator.respond(formatBearer(await token('alice')))).toMatchObject({
     kind: 'authenticated',
     validMs: 60_000,

@@ -5,7 +5,10 @@ import type { PasswordCheck } from './plain-exchange.ts';
 import type { ScramUsers } from './scram-users.ts';
 
 const hashPassword = promisify(pbkdf2);
-/** Most passwords that wait to be hashed. At a millisecond each, the last one waits for about a second. */
+/**
+ * The maximum number of passwords that wait to be hashed. At one millisecond each, the last password waits for about a
+ * second.
+ */
 const waitingMax = 1_000;
 
 /** Checks the passwords of a `sasl.jaas.config`. */
@@ -18,8 +21,8 @@ export function checkListedPasswords(passwords: ReadonlyMap<string, string>): Pa
 }
 
 /**
- * Checks passwords against the users' SCRAM credentials. Hashing takes milliseconds on a thread that the disk needs as
- * well: one password is hashed at a time.
+ * Checks passwords against the users' SCRAM credentials. Passwords are hashed one at a time, because hashing takes
+ * milliseconds on a thread that disk I/O also needs.
  */
 export function checkScramPasswords(users: ScramUsers): PasswordCheck {
   let last: Promise<unknown> = Promise.resolve();

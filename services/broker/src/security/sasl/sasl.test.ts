@@ -72,7 +72,7 @@ test('the messages and the proof are those of the example in RFC 7677', () => {
   const nonce = `rOprNGfwEbeRWgbNEkqO${Buffer.from(random.nextBytes(18)).toString('base64')}`;
   const challenge = exchange.respond(Buffer.from('n,,n=user,r=rOprNGfwEbeRWgbNEkqO'));
   expect(challenge.kind === 'challenge' && text(challenge.token)).toBe(`r=${nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096`);
-  // The broker's nonce of the example is not one that ours can make.
+  // This implementation cannot generate the server nonce of the example.
   const message = authMessageOf(
     'n=user,r=rOprNGfwEbeRWgbNEkqO',
     'r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096',

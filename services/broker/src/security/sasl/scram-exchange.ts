@@ -25,8 +25,8 @@ interface Challenge {
 }
 
 /**
- * The broker's side of SCRAM (RFC 5802, 7677). An unknown user gets a challenge like any other and is refused at the
- * end, so that the answers do not tell which users exist.
+ * The broker's side of SCRAM (RFC 5802, 7677). An unknown user receives a normal challenge and is rejected at the end,
+ * so that the responses do not reveal which users exist.
  */
 export class ScramExchange implements Exchange {
   readonly #mechanism: ScramMechanism;
@@ -58,8 +58,8 @@ export class ScramExchange implements Exchange {
   #finish({ first, text, nonce, credential, isUser }: Challenge, token: Uint8Array): Step {
     const final = parseClientFinal(token);
     if (final === undefined) return refused('its final SCRAM message is malformed');
-    // Both must be the ones of this exchange: a recorded login cannot be repeated, nor continued by another client.
-    // librdkafka before 2.6.1 puts its own nonce before ours once more.
+    // Both values must belong to this exchange, so that a recorded exchange cannot be replayed or continued by another
+    // client. librdkafka before 2.6.1 prepends its own nonce a second time.
     const isOfThis = final.nonce === nonce || final.nonce === first.nonce + nonce;
     if (!isOfThis || final.header !== first.header) return refused('its final message is of another login');
     const signed = authMessageOf(first.bare, text, final.withoutProof);

@@ -8,30 +8,30 @@ import {
 } from '@naru/kafka-protocol';
 import type { UserImage } from '../../metadata/user-image.ts';
 
-/** The users of the cluster, as the metadata has them at the moment. */
+/** The users of the cluster in the current metadata. */
 export interface UserDirectory {
   readonly users: ReadonlyMap<string, UserImage>;
-  /** Known to all brokers and to no client. */
+  /** A secret that all brokers share and no client can read. */
   readonly userSecret: string | undefined;
 }
 
 export interface FoundUser {
   readonly credential: ScramCredential;
-  /** False: there is no such user, and no password fits the credential. */
+  /** False if the user does not exist, in which case no password matches the credential. */
   readonly isUser: boolean;
 }
 
-/** How a credential looks from outside. */
+/** The properties of a credential that a client can observe. */
 interface Shape {
   readonly saltBytes: number;
   readonly iterations: number;
-  /** The part of all users, from 0 to 1, that this shape and those before it have. */
+  /** The cumulative share of all users, from 0 to 1, that have this shape or an earlier shape. */
   readonly upTo: number;
 }
 
 const usualShape: Shape = { saltBytes: scramSaltBytes, iterations: scramIterations.min, upTo: 1 };
 
-/** Finds the credentials of users, and invents one for every name that is not a user. */
+/** Finds the credentials of users, and generates a fake credential for every unknown name. */
 export class ScramUsers {
   readonly #directory: () => UserDirectory;
   /** By mechanism, for one state of the metadata. */
@@ -47,12 +47,15 @@ export class ScramUsers {
   find(mechanism: ScramMechanism, user: string): FoundUser {
     const directory = this.#directory();
     const credential = directory.users.get(user)?.credentials.get(mechanism);
-    // Made in both cases, so that both take the same time.
+    // Generated for known users too, so that both cases take the same time.
     const invented = this.#invent(directory, mechanism, user);
     return credential === undefined ? { credential: invented, isUser: false } : { credential, isUser: true };
   }
 
-  /** Always the same for a name, on all brokers. Its salt and iterations are as frequent as among the users. */
+  /**
+   * The fake credential for a name is the same on all brokers. Its salt length and iteration count follow the
+   * distribution among real users.
+   */
   #invent({ users, userSecret = '' }: UserDirectory, mechanism: ScramMechanism, user: string): ScramCredential {
     const bytes = createHmac('sha512', userSecret).update(`${mechanism}:${user}`).digest();
     const place = bytes.readUInt32BE(bytes.length - 4) / 2 ** 32;
@@ -83,7 +86,7 @@ function shapesOf(users: UserDirectory['users'], mechanism: ScramMechanism): rea
     total++;
   }
   let count = 0;
-  // In this order on all brokers, whatever the order of their users is.
+  // Sorted so that the order is the same on all brokers, regardless of the order of their users.
   return [...counts]
     .toSorted(([a], [b]) => a - b)
     .map(([key, times]) => {

@@ -1,15 +1,15 @@
 import type { Clock } from '@naru/runtime';
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from 'jose';
 
-/** Signatures with a private key only: keys of HS256 would be known to the broker, and `none` proves nothing. */
+/** Only asymmetric algorithms are accepted. The broker would have to know an HS256 key, and `none` proves nothing. */
 const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
 
-/** A year: in Java's clients, the time of a login that lasts for centuries overflows. */
+/** One year, because Java clients overflow on a session lifetime of centuries. */
 const validMsMax = 365 * 86_400_000;
 
 export interface TokenRules {
   readonly issuer: string;
-  /** A token must be for one of them. */
+  /** A token must name one of these audiences. */
   readonly audiences: readonly string[];
   /** The claim that names the user. */
   readonly userClaim: string;
@@ -22,7 +22,7 @@ export type ValidatedToken =
   /** For the log. */
   | { readonly reason: string };
 
-/** Checks the tokens of clients: signature, issuer, audience, times and user. There is no way to skip a check. */
+/** Validates the signature, issuer, audience, times and user of client tokens. No check can be disabled. */
 export class TokenValidator {
   readonly #rules: TokenRules;
   readonly #findKey: JWTVerifyGetKey;
@@ -61,13 +61,13 @@ export class TokenValidator {
         reason: `the token of ${shown(user)} was issued in the future: compare the clocks of issuer and broker`,
       };
     }
-    // A token that has ended within the skew is valid for the rest of that.
+    // A token that has expired within the allowed skew is valid for the remainder of the skew.
     const restMs = Math.trunc(exp * 1_000 - nowMs);
     return { user, validMs: Math.min(restMs > 0 ? restMs : restMs + skewMs, validMsMax) };
   }
 }
 
-/** What is wrong with the token, without the token itself. */
+/** Describes why the token is invalid, without including the token. */
 function reasonOf(error: unknown, token: string, rules: TokenRules): string {
   if (error instanceof errors.JWTExpired) {
     return `the token of ${shown(error.payload[rules.userClaim])} ended at ${timeOf(error.payload.exp)}`;

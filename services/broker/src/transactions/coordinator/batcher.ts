@@ -1,6 +1,6 @@
 import type { Timer, Timers, TurnEnd } from '@naru/runtime';
 
-/** Longest wait for the group before: it may hang on a partition that the next one does not need. */
+/** The maximum wait for the previous batch, which may be blocked on a partition that the next batch does not need. */
 const lingerMsMax = 10;
 
 interface Scheduling {
@@ -9,15 +9,15 @@ interface Scheduling {
 }
 
 /**
- * Gathers items into groups, because a replicated write costs about the same for one record as for fifty. Items flush
- * at the end of their turn, unless a group is under way: then they flush together when it is done. So a single producer
- * does not wait, and groups grow with the load.
+ * Accumulates items into batches, because a replicated write costs about the same for one record as for fifty. Items
+ * are sent at the end of the current turn or, if a batch is in flight, when that batch completes. A single producer
+ * therefore does not wait, and batches grow with the load.
  */
 export class Batcher<Item> {
   readonly #scheduling: Scheduling;
   readonly #send: (items: readonly Item[], done: () => void) => void;
   #items: Item[] = [];
-  /** The last group, until it is done. */
+  /** The last batch, until it completes. */
   #inFlight: readonly Item[] | undefined;
   #timer: Timer | undefined;
 

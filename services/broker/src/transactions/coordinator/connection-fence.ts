@@ -3,11 +3,11 @@ import { isSame, type Producer } from '../core/transaction.ts';
 /** The client of a request in Kafka's first transaction protocol. */
 export interface Sender {
   readonly producer: Producer;
-  /** When its connection was accepted. */
+  /** The time at which the client's connection was accepted. */
   readonly connectedMs: number;
 }
 
-/** The request is a late copy: its connection must be closed without an answer. */
+/** The request is a delayed duplicate. Its connection must be closed without a response. */
 export class OutdatedConnectionError extends Error {
   override readonly name = 'OutdatedConnectionError';
 
@@ -17,19 +17,19 @@ export class OutdatedConnectionError extends Error {
 }
 
 /**
- * The newest connection of each producer that uses Kafka's first transaction protocol. In it, the epoch stays the same
- * over many transactions. A producer that got no answer opens another connection and repeats its request there. If the
- * first copy arrives late, it would end or extend the next transaction (X3, X4). So only the newest connection counts.
- * A client that uses two connections loses the older one, and continues on a new one.
+ * Accepts requests only from the newest connection of each producer that uses Kafka's first transaction protocol. In
+ * that protocol, the epoch stays the same across many transactions. A producer that receives no response opens another
+ * connection and retries there. If the original request then arrives late, it would end or extend the next transaction
+ * (row 44). A client that uses two connections loses the older connection and continues on a new connection.
  *
- * While another broker was the coordinator, the producer may have repeated its request there. So a broker that becomes
- * the coordinator again accepts no connection from before its return.
+ * While another broker was the coordinator, the producer may have retried its request there. A broker that becomes the
+ * coordinator again therefore rejects all connections that were opened before that time.
  */
 export class ConnectionFence {
   readonly #newest = new Map<string, Sender>();
   readonly #returnedMs: number;
 
-  /** `returnedMs`: when this broker became the coordinator again; undefined the first time. */
+  /** `returnedMs` is the time at which this broker became the coordinator again, or undefined the first time. */
   constructor(returnedMs: number | undefined) {
     this.#returnedMs = returnedMs ?? Number.NEGATIVE_INFINITY;
   }

@@ -32,7 +32,7 @@ interface Waiting {
 }
 
 /**
- * Brings the markers of decided transactions to the leaders of their partitions. Markers for the same broker share
+ * Sends the markers of decided transactions to the leaders of their partitions. Markers for the same broker share
  * requests.
  */
 export class MarkerSender {
@@ -50,7 +50,7 @@ export class MarkerSender {
     return this.#leaderless;
   }
 
-  /** Resolves when each partition of the transaction has its marker, replicated. Rejects when `signal` aborts. */
+  /** Resolves when the marker is replicated in every partition of the transaction. Rejects when `signal` aborts. */
   async write(prepared: PreparedTransaction, signal: AbortSignal): Promise<void> {
     const marker = this.#markerOf(prepared);
     await Promise.all(
@@ -76,7 +76,7 @@ export class MarkerSender {
     };
   }
 
-  /** Tries until the partition has the marker or no longer exists. */
+  /** Retries until the partition has the marker or no longer exists. */
   async #writeTo(marker: replication.TransactionMarker, signal: AbortSignal): Promise<void> {
     const { publisher, timers, logger } = this.#options;
     for (let delayMs = retryMinMs; ; delayMs = Math.min(2 * delayMs, retryMaxMs)) {
@@ -85,7 +85,7 @@ export class MarkerSender {
       if (leader === 'deleted') return;
       if (leader.id !== noLeader) {
         const errorCode = await this.#ask(leader.id, { ...marker, leaderEpoch: leader.epoch });
-        // The producer has written with a later epoch: before that, the partition had the marker.
+        // If the producer has written with a later epoch, the partition must already have received the marker.
         if (errorCode === errorCodes.NONE || errorCode === errorCodes.INVALID_PRODUCER_EPOCH) return;
         const { topic, partition, producerId } = marker;
         logger.debug({ topic, partition, producerId, reason: kafkaError(errorCode).name }, 'a marker was not written');
@@ -159,9 +159,9 @@ export class MarkerSender {
 }
 
 /**
- * A topic that was deleted needs no markers, also when another one has its name now (row 18). The coordinator knew
- * every topic when it was registered, and metadata never go back, so a missing one was deleted. `id` -1: the partition
- * has no leader at the moment.
+ * A deleted topic needs no markers, even if a new topic has its name (row 18). The coordinator knew every topic when it
+ * was added to the transaction, and metadata never regresses, so a missing topic was deleted. `id` is -1 if the
+ * partition currently has no leader.
  */
 function leaderOf(
   image: MetadataImage,

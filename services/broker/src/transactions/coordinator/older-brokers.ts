@@ -2,11 +2,12 @@ import { brokersWithout, supports } from '../../metadata/features.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 /**
- * Names the brokers whose release does not know transactions; undefined when there are none. Such a broker would show
- * aborted records to consumers with `read_committed`, as soon as it leads a partition that has them.
+ * Names the brokers whose release does not support transactions, or returns undefined if there are none. Such a broker
+ * would expose aborted records to `read_committed` consumers as soon as it led a partition that contains them.
  *
- * `away`: brokers that are not running and expected to return. Of them, only the release that first used their data
- * directory is known. If it is an earlier one, they have to be seen with this one.
+ * `away` lists the offline brokers that are expected to return. For those brokers, only the release that first used the
+ * data directory is known. If that release is too old, the broker must be running with a newer release to pass the
+ * check.
  */
 export function olderBrokers(
   { brokers, directories }: MetadataImage,

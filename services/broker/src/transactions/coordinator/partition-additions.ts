@@ -8,12 +8,15 @@ interface Addition {
   readonly answer: Promise<true | Refused>;
 }
 
-/** Adds `topics()` to the transaction. It calls `decided` when the record is made: later topics need another one. */
+/**
+ * Adds `topics()` to the transaction. Calls `decided` when the record has been built, after which further topics need a
+ * new record.
+ */
 type Add = (topics: () => readonly TransactionTopic[], decided: () => void) => Promise<true | Refused>;
 
 /**
- * Joins the partitions that the leaders register for a producer into one record. Each record has all partitions of the
- * transaction, and the next one can only be written when it is replicated.
+ * Merges the partitions that leaders register for a producer into one record. Each record lists all partitions of the
+ * transaction, and the next record can be written only after the previous record is replicated.
  */
 export class PartitionAdditions {
   readonly #turnEnd: TurnEnd;

@@ -30,11 +30,11 @@ export interface TransactionSettings {
   readonly timeoutCheckMs: number;
 }
 
-/** A decided transaction whose partitions have to get their markers. */
+/** A decided transaction whose markers must be written to its partitions. */
 export interface PreparedTransaction {
   readonly transactionalId: string;
   readonly transaction: Transaction;
-  /** The leader epoch of the coordinator. Partitions refuse markers of an earlier one. */
+  /** The leader epoch of the coordinator. Partitions reject markers from an earlier epoch. */
   readonly coordinatorEpoch: number;
 }
 
@@ -54,15 +54,15 @@ export interface TransactionCoordinatorOptions {
 }
 
 /**
- * How long a request waits for what is under way: the markers of the transaction before, or the loading of a new
- * coordinator. KafkaJS gives up a transaction at the first refusal, and other clients pause before they ask again.
+ * How long a request waits for the markers of the previous transaction, or for a new coordinator to load. KafkaJS
+ * abandons a transaction at the first error, and other clients back off before they retry.
  */
 const waitMsMax = 1_000;
-/** A record of the state that is not replicated after this time is answered as an unknown end. */
+/** A state record that is not replicated within this time is reported as having an unknown outcome. */
 const writeTimeoutMs = 5_000;
 /**
- * The record that a transaction is complete only saves the next coordinator from writing its markers again. A
- * transaction that begins within this time says the same with its first record, and need not wait behind another one.
+ * The completion record only saves the next coordinator from writing the markers again. If a new transaction begins
+ * within this time, its first record implies the completion, and it need not wait for a separate record.
  */
 const completeDelayMs = 200;
 
@@ -73,14 +73,14 @@ const errorOf: Readonly<Record<Exclude<WriteOutcome, 'committed'>, KafkaErrorNam
   'too-large': 'INVALID_REQUEST',
 };
 
-/** Without the cluster's coordinators there are no new ids for a while. The client asks again. */
+/** No new ids can be allocated while the cluster's coordinators are unavailable. The client retries. */
 function whenUnavailable(error: unknown): undefined {
   if (!(error instanceof ProducerIdsUnavailableError)) throw error;
 }
 
 /**
- * The transactions that this broker coordinates: those whose partition of `__transaction_state` it leads. The functions
- * in `core/` decide; this class writes what they decide and answers when it is replicated.
+ * Coordinates the transactions whose partition of `__transaction_state` this broker leads. The functions in `core/`
+ * make the decisions. This class writes the resulting state and responds when it is replicated.
  */
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
@@ -140,7 +140,7 @@ export class TransactionCoordinator {
     );
   }
 
-  /** `sender`: the client itself registers the partitions, in Kafka's first transaction protocol. */
+  /** `sender` is set if the client itself registers the partitions, as in Kafka's first transaction protocol. */
   async addPartitions(transactionalId: string, request: AddPartitions, sender?: Sender): Promise<true | Refused> {
     if (!this.#knows(request.topics)) return { error: 'UNKNOWN_TOPIC_OR_PARTITION' };
     if (sender !== undefined) {
@@ -155,7 +155,10 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Another broker may ask about a topic before this one has heard of it. Then it could not find the leaders. */
+  /**
+   * Another broker may name a topic that is not in this broker's metadata yet, in which case this broker could not find
+   * the leaders.
+   */
   #knows(topics: readonly TransactionTopic[]): boolean {
     const { image } = this.#options.publisher;
     return topics.every(({ id, partitions }) => {
@@ -164,7 +167,7 @@ export class TransactionCoordinator {
     });
   }
 
-  /** The answer is the producer of the next transaction. */
+  /** Returns the producer id and epoch for the next transaction. */
   endTransaction(transactionalId: string, request: EndTransaction, sender?: Sender): Promise<Producer | Refused> {
     const decide = (current: Transaction | undefined, newProducerId: number | undefined): Decision<Producer> =>
       endTransaction(current, request, this.#nowMs, newProducerId);
@@ -172,8 +175,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Whether a leader may append records of a transaction. A record of the state that is on its way does not matter: the
-   * partitions that were registered before it get their markers.
+   * Checks whether a leader may append records of a transaction. An in-flight state record does not matter, because all
+   * partitions that were registered before it receive their markers.
    */
   async verify(
     transactionalId: string,
@@ -191,7 +194,7 @@ export class TransactionCoordinator {
     return found.shard.stateOf(transactionalId, this.#nowMs) ?? { error: 'TRANSACTIONAL_ID_NOT_FOUND' };
   }
 
-  /** All transactional ids of this broker, each as `describe` answers. */
+  /** All transactional ids of this broker, each with the state that `describe` returns. */
   list(): (readonly [string, Transaction])[] {
     const nowMs = this.#nowMs;
     return this.shards.flatMap((shard) =>
@@ -213,7 +216,7 @@ export class TransactionCoordinator {
       if (!found.ok) return found;
       const { shard } = found;
       const current = shard.stateOf(transactionalId, this.#nowMs);
-      // After each wait: the client may have given up and sent the request again.
+      // Checked after each wait, because the client may have timed out and retried the request.
       if (sender !== undefined && fencing(current, sender.producer) === undefined) {
         shard.connections.check(transactionalId, sender);
       }
@@ -238,7 +241,7 @@ export class TransactionCoordinator {
     return this.#options.clock.wallMs();
   }
 
-  // What no request causes.
+  // Background work.
 
   /**
    * Completes a transaction that an earlier coordinator decided (row 44). The state is replicated again before any

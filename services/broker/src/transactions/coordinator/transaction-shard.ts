@@ -33,8 +33,8 @@ interface GatheredWrite {
 
 /**
  * The transactional ids of one partition of `__transaction_state`, during one leader epoch of this broker. A state
- * changes when its record is replicated, and for each id there is one record at a time: a decision is never taken from
- * a state that may still be truncated (X12).
+ * changes only when its record is replicated, and each id has at most one record in flight. A decision is therefore
+ * never based on a state that may still be truncated (T19, row 45).
  */
 export class TransactionShard implements Shard {
   readonly partition: Partition;
@@ -43,7 +43,10 @@ export class TransactionShard implements Shard {
   readonly connections: ConnectionFence;
   /** Decided transactions that have all their markers. */
   readonly #ended = new WeakSet<Transaction>();
-  /** When this coordinator learned of each open transaction, by the monotonic clock: wall clocks may jump. */
+  /**
+   * The time at which this coordinator learned of each open transaction. The clock is monotonic, because wall clocks
+   * may jump.
+   */
   readonly #openedMs = new Map<string, number>();
   /** Ids with a record that is not replicated yet. */
   readonly #changing = new Set<string>();
@@ -104,7 +107,10 @@ export class TransactionShard implements Shard {
     return this.#changing.has(transactionalId);
   }
 
-  /** The state from which a request is decided. A transaction with all its markers is complete before its record is. */
+  /**
+   * The state on which a request is decided. A transaction whose markers are all written counts as complete even before
+   * its completion record is written.
+   */
   stateOf(transactionalId: string, nowMs: number): Transaction | undefined {
     const current = this.transactions.get(transactionalId);
     if (current === undefined) return undefined;
@@ -114,16 +120,18 @@ export class TransactionShard implements Shard {
   }
 
   /**
-   * Lets the requests continue that wait for the end of this transaction. Their record replaces the one that would
-   * only say that the transaction is complete. If it is lost with this coordinator, the next one writes the markers
-   * again, which changes nothing.
+   * Resumes the requests that are waiting for this transaction to complete. Their record replaces the completion
+   * record. If that record is lost in a failover, the next coordinator writes the markers again, which is harmless.
    */
   markersWritten(transactionalId: string, transaction: Transaction): void {
     this.#ended.add(transaction);
     if (!this.#changing.has(transactionalId)) this.#wake(transactionalId);
   }
 
-  /** Resolves when the state is replicated, or with the reason why that is not known. `value` null: removes the id. */
+  /**
+   * Resolves when the state is replicated, or with the reason why the outcome is unknown. A null `value` removes the
+   * id.
+   */
   write(transactionalId: string, value: Transaction | null): Promise<WriteOutcome> {
     this.#changing.add(transactionalId);
     return new Promise((resolve) => {
@@ -136,12 +144,13 @@ export class TransactionShard implements Shard {
     const done = (outcome: WriteOutcome): void => {
       onDone?.();
       if (outcome === 'too-large' && writes.length > 1) {
-        // One record is, and the others are not.
+        // Retries the records individually, so that one oversized record does not fail the others.
         for (const write of writes) this.#append([write]);
         return;
       }
       for (const { record, resolve } of writes) {
-        // After a timeout the record may still be replicated, and nothing else can be decided before.
+        // After a timeout the record may still be replicated, and no other decision can be made until its outcome is
+        // known.
         if (!appended.has(record)) this.#hasChanged(record.transactionalId);
         resolve(outcome);
       }

@@ -18,9 +18,9 @@ export interface AddPartitions {
 }
 
 /**
- * Registers partitions before their first records. The first ones begin the transaction. If each transaction has an
- * epoch of its own, the record is written while the markers of the one before are on their way. The answer still waits
- * for them: in each log, the marker is before the records of the next transaction.
+ * Registers partitions before their first records. The first registration begins the transaction. If each transaction
+ * has its own epoch, the record is written while the markers of the previous transaction are in flight. The response
+ * still waits for those markers, so that in each log the marker precedes the records of the next transaction.
  */
 export function addPartitions(
   current: Transaction | undefined,
@@ -41,7 +41,10 @@ export function addPartitions(
   return ending === undefined ? { kind: 'write', next, answer: true } : { kind: 'write', next };
 }
 
-/** Whether a leader may append the first records of a producer: the markers will reach this partition (KIP-890). */
+/**
+ * Checks whether a leader may append a producer's first records, which requires that the markers will reach this
+ * partition (KIP-890).
+ */
 export function isInTransaction(
   current: Transaction | undefined,
   { producer, topics }: Pick<AddPartitions, 'producer' | 'topics'>,

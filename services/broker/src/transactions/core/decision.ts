@@ -3,19 +3,19 @@ import type { Transaction } from './transaction.ts';
 
 export interface Refused {
   readonly error: KafkaErrorName;
-  /** The cause, if the error does not tell it. */
+  /** The cause, if the error code does not identify it. */
   readonly message?: string;
 }
 
 /**
- * What the coordinator does about a request, decided from the replicated state of its transactional id. The state
- * changes only by records: a decision that needs a change is answered when the change is replicated.
+ * The coordinator's action for a request, decided from the replicated state of the transactional id. The state changes
+ * only through records, so the response to a change is sent when the change is replicated.
  */
 export type Decision<Answer> =
   | { readonly kind: 'answer'; readonly answer: Answer | Refused }
-  /** Writes `next`. Without an answer, decides again from the new state. */
+  /** Writes `next`. If there is no response, decides again from the new state. */
   | { readonly kind: 'write'; readonly next: Transaction; readonly answer?: Answer }
-  /** The transaction before is still getting its markers. Decides again when the state has changed. */
+  /** The markers of the previous transaction are still being written. Decides again when the state has changed. */
   | { readonly kind: 'wait' }
   /** Decides again with a new producer id. */
   | { readonly kind: 'take-producer-id' };

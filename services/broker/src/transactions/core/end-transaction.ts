@@ -16,7 +16,7 @@ export interface EndTransaction {
   readonly protocol: TransactionProtocol;
 }
 
-/** Commits or aborts. The answer is the producer of the next transaction. */
+/** Commits or aborts. The response is the producer id and epoch for the next transaction. */
 export function endTransaction(
   current: Transaction | undefined,
   request: EndTransaction,
@@ -48,8 +48,8 @@ export function endTransaction(
 }
 
 /**
- * The epoch stays the same over many transactions, so a repeated request cannot be told from one for a later
- * transaction. It succeeds if the last transaction had the same end.
+ * The epoch stays the same across many transactions, so a retry is indistinguishable from a request for a later
+ * transaction. The request succeeds if the last transaction had the same outcome.
  */
 function endInFirstProtocol(
   current: Transaction,
@@ -67,7 +67,7 @@ function endInFirstProtocol(
   return hasEnded(current, isCommit) ? answer(producer) : refuse('INVALID_TXN_STATE');
 }
 
-/** The epoch says that the client repeats a request: the transaction already has its end. */
+/** The epoch identifies the request as a retry, so the outcome of the transaction is already decided. */
 function endAgain(current: Transaction, { isCommit }: EndTransaction): Decision<Producer> {
   if (current.status === 'empty') return refuse('PRODUCER_FENCED');
   return hasEnded(current, isCommit) ? answer(clientOf(current)) : refuse('INVALID_TXN_STATE');
@@ -80,15 +80,15 @@ function hasEnded({ status }: Transaction, isCommit: boolean): boolean {
 }
 
 /**
- * The coordinator ends an ongoing transaction: its time is over, or another producer takes the transactional id. The
- * next epoch keeps the old producer out. `by`: the producer itself asked for it and may continue.
+ * The coordinator aborts an ongoing transaction, because it timed out or another producer claimed the transactional id.
+ * The new epoch fences the old producer. `by` is set if the producer itself requested the abort and may continue.
  */
 export function aborted(current: Transaction, nowMs: number, by?: Producer): Transaction {
   const { id, epoch } = current.producer;
   return { ...current, producer: { id, epoch: epoch + 1 }, previous: by, status: 'prepare-abort', updatedMs: nowMs };
 }
 
-/** All markers of a prepared transaction are written. */
+/** The state after all markers of a prepared transaction are written. */
 export function completed(current: Transaction, nowMs: number): Transaction {
   return {
     ...current,

@@ -1,7 +1,7 @@
 import type { KafkaErrorName } from '@naru/kafka-protocol';
 import { clientOf, isSame, type Producer, type Transaction } from './transaction.ts';
 
-/** Why a request is not from the current producer of its transactional id. */
+/** The error for a request that is not from the current producer of its transactional id. */
 export function fencing(current: Transaction | undefined, producer: Producer): KafkaErrorName | undefined {
   if (current === undefined) return 'INVALID_PRODUCER_ID_MAPPING';
   const client = clientOf(current);

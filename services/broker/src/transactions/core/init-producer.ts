@@ -3,13 +3,13 @@ import { aborted } from './end-transaction.ts';
 import { clientOf, epochMax, isEnding, isSame, type Producer, type Transaction } from './transaction.ts';
 
 export interface InitProducer {
-  /** What the producer is already (KIP-360): only it may continue. Undefined for one that starts. */
+  /** The producer's current id and epoch (KIP-360), which must match the stored state. Undefined for a new producer. */
   readonly claim: Producer | undefined;
   readonly timeoutMs: number;
 }
 
 /**
- * Gives a producer its id and epoch. Producers that had the transactional id before are fenced, and their open
+ * Assigns a producer its id and epoch. Previous producers with this transactional id are fenced, and their open
  * transaction is aborted first.
  */
 export function initProducer(

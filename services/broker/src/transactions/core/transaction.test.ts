@@ -45,7 +45,7 @@ describe('EndTxn in the second protocol: the epoch tells a repeated request from
     ['complete-abort', '0', 'complete-abort 6', undecided, undecided],
     ['complete-commit', undecided, 'complete-abort 6', '0', undecided],
   ] as const)('%s', (status, ...expected) => {
-    // The first registration of a partition proves that the client knows its epoch: nothing is a repetition then.
+    // The first partition registration proves that the client knows its epoch, so no later request is a retry.
     const state = status === 'ongoing' ? transaction(status, { previous: undefined }) : transaction(status);
     const epochs = status === 'ongoing' ? [current, current] : [repeated, current];
     const end = (epoch: number, isCommit: boolean) =>
@@ -155,8 +155,8 @@ test('a leader may append when its partition is registered', () => {
 });
 
 /**
- * Two producers fight for one transactional id, and every request may arrive again at any later time. Each transaction
- * has a number, by which the requests are judged.
+ * Two producers compete for one transactional id, and every request may be redelivered at any later time. Each
+ * transaction has a number against which the requests are checked.
  */
 class World {
   state: Transaction | undefined;
@@ -172,7 +172,7 @@ class World {
     this.state = { ...begun.next, producer: { id: 100, epoch: firstEpoch } };
   }
 
-  /** Executes the decisions until there is an answer. Markers are written at once. */
+  /** Executes the decisions until there is a response. Markers are written immediately. */
   run<Answer>(decide: (newId: number | undefined) => Decision<Answer>, number?: number): Answer | { error: string } {
     let newId: number | undefined;
     for (;;) {
@@ -203,7 +203,8 @@ class World {
   init(claim: Producer | undefined): Producer | undefined {
     const send = (number?: number) =>
       this.run((newId) => initProducer(this.state, { claim, timeoutMs }, this.#nowMs, newId), number);
-    // The first request has ended the transaction of this producer. A late copy must not end a newer one.
+    // The first request has ended the transaction of this producer. A delayed duplicate must not end a newer
+    // transaction.
     if (claim !== undefined) this.sent.push(() => send(-1));
     const result = send();
     return 'error' in result ? undefined : this.#give(result);

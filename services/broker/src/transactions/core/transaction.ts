@@ -16,7 +16,7 @@ export interface TransactionTopic {
 
 /**
  * - ongoing: partitions are registered, and records may be in their logs.
- * - prepare-commit, prepare-abort: decided. The partitions get their markers.
+ * - prepare-commit, prepare-abort: the outcome is decided, and the markers are being written.
  * - complete-commit, complete-abort: all markers are written.
  */
 export type TransactionStatus =
@@ -28,8 +28,8 @@ export type TransactionStatus =
   | 'complete-abort';
 
 /**
- * Kafka's two transaction protocols. In the second one each transaction has an epoch of its own, so that no late
- * request or record can reach the next transaction (KIP-890).
+ * Kafka's two transaction protocols. In protocol 2, each transaction has its own epoch, so that no delayed request or
+ * record can reach the next transaction (KIP-890).
  */
 export type TransactionProtocol = 1 | 2;
 
@@ -70,12 +70,12 @@ export interface Transaction {
 }
 
 /**
- * The last epoch that a client may get. One more is left for the coordinator, which ends the transaction of a producer
- * that does not return.
+ * The highest epoch that a client may receive. The next epoch is reserved for the coordinator, which needs it to abort
+ * the transaction of a producer that has failed.
  */
 export const epochMax = 32_766;
 
-/** The producer that the client is, or will be when the current transaction is complete. */
+/** The client's producer id and epoch, either now or after the current transaction completes. */
 export function clientOf({ producer, nextProducerId }: Transaction): Producer {
   return nextProducerId === undefined ? producer : { id: nextProducerId, epoch: 0 };
 }
@@ -88,7 +88,10 @@ export function isPrepared({ status }: Transaction): boolean {
   return status === 'prepare-commit' || status === 'prepare-abort';
 }
 
-/** Partitions may lack the markers of this transaction or of the one before it. Until then, nothing can be decided. */
+/**
+ * True while partitions may lack the markers of this transaction or of the previous transaction. No outcome can be
+ * decided until the markers are written.
+ */
 export function isEnding(transaction: Transaction): boolean {
   return isPrepared(transaction) || transaction.ending !== undefined;
 }
@@ -110,7 +113,7 @@ export function withTopics(
   return hasChanged ? [...all.values()] : undefined;
 }
 
-/** A topic that was deleted and created again during a transaction is another one. */
+/** A topic that was deleted and recreated during a transaction is a different topic. */
 function keyOf({ name, id }: TransactionTopic): string {
   return id === zeroUuid ? name : id;
 }

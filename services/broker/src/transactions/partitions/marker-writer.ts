@@ -9,37 +9,37 @@ import type { Marker } from '../../state-topics/transactional-writes.ts';
 
 type SentMarker = replication.TransactionMarker;
 
-/** The coordinator of groups, which reads the markers in `__consumer_offsets`. */
+/** The group coordinator, which reads the markers in `__consumer_offsets`. */
 export interface OffsetMarkers {
-  /** Returns false while the offsets of the partition are being loaded: it could miss the markers. */
+  /** Returns false while the offsets of the partition are being loaded, because the load could miss the markers. */
   accepts(partition: Partition): boolean;
   appended(partition: Partition, markers: readonly Marker[], endOffset: number): void;
 }
 
-/** The number of a marker that an operator writes. Coordinators number theirs from 1. */
+/** The sequence number of a marker that an operator writes. Coordinators number their markers from 1. */
 export const unnumbered = 0;
 
-/** The last end of a producer's transactions in one partition, as its coordinator has numbered them. */
+/** The last marker of a producer in one partition, with the number that its coordinator assigned. */
 interface LastEnd {
   readonly coordinatorEpoch: number;
   readonly number: number;
   readonly endOffset: number;
 }
 
-/** Below this size, nothing is looked for that could be removed. */
+/** The map is not pruned below this size. */
 const endsMin = 1_000;
 
 /**
- * Writes the markers that coordinators send into the partitions that this broker leads.
+ * Writes the markers from coordinators to the partitions that this broker leads.
  *
- * A request can be delayed, sent again and arrive after the next transaction has begun, which it must not end. In
- * Kafka's first transaction protocol the epochs do not tell the two apart. So a marker is only valid in the leader
- * epoch for which it was sent, and within it each end of a producer's transactions is written once.
+ * A delayed or retried request can arrive after the next transaction has begun, and must not end that transaction. In
+ * Kafka's first transaction protocol, the epochs do not distinguish the two transactions. A marker is therefore valid
+ * only in the leader epoch for which it was sent, and within that epoch each marker of a producer is written only once.
  */
 export class MarkerWriter {
   readonly #replicas: ReplicaManager;
   readonly #offsets: OffsetMarkers;
-  /** By producer id. Ends with the leadership. */
+  /** By producer id. The entries are valid for one leader epoch. */
   readonly #lastEnds = new WeakMap<Partition, { readonly leaderEpoch: number; readonly ends: Map<number, LastEnd> }>();
 
   constructor(replicas: ReplicaManager, offsets: OffsetMarkers) {
@@ -104,7 +104,7 @@ export class MarkerWriter {
   }
 }
 
-/** The markers of one append are checked against the same state, so a producer's second one must be sent again. */
+/** The markers of one append are checked against the same state, so a producer's second marker must be resent. */
 function oneOfEachProducer(markers: readonly SentMarker[]): { added: SentMarker[]; refused: Map<SentMarker, number> } {
   const first = new Map<number, SentMarker>();
   const refused = new Map<SentMarker, number>();
@@ -115,7 +115,7 @@ function oneOfEachProducer(markers: readonly SentMarker[]): { added: SentMarker[
   return { added: [...first.values()], refused };
 }
 
-/** The log forgets producers after some time. Without records of the producer, a late marker ends nothing. */
+/** The log expires idle producers. If the log has no records of a producer, a delayed marker has no effect. */
 function removeForgotten(ends: Map<number, LastEnd>, { log: { producers } }: Partition): void {
   if (ends.size <= 2 * producers.size + endsMin) return;
   for (const producerId of ends.keys()) if (!producers.knows(producerId)) ends.delete(producerId);

@@ -11,7 +11,7 @@ export interface TransactionLinksOptions {
   readonly brokerId: number;
   readonly publisher: MetadataPublisher;
   readonly peers: PeerChannels;
-  /** Answers when this broker coordinates the transaction itself. */
+  /** Handles the request locally if this broker coordinates the transaction. */
   readonly joinHere: (request: replication.JoinTransactionRequest) => Promise<replication.JoinTransactionResponse>;
   readonly timers: Timers;
   readonly clock: Clock;
@@ -19,10 +19,10 @@ export interface TransactionLinksOptions {
 
 const callTimeoutMs = 2_000;
 const retryMs = 20;
-/** After this time the client repeats the produce request. */
+/** After this time, the client retries the produce request. */
 const waitMsMax = 1_500;
 
-/** Errors that end by themselves: the coordinator moves, loads, or completes the transaction before. */
+/** Transient errors: the coordinator is moving, loading, or completing the previous transaction. */
 const passing: ReadonlySet<KafkaErrorName> = new Set([
   'COORDINATOR_LOAD_IN_PROGRESS',
   'COORDINATOR_NOT_AVAILABLE',
@@ -32,7 +32,7 @@ const passing: ReadonlySet<KafkaErrorName> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
 ]);
 
-/** Asks the coordinators of transactions, for the partitions that this broker leads. */
+/** Sends requests to transaction coordinators on behalf of the partitions that this broker leads. */
 export class TransactionLinks {
   readonly #options: TransactionLinksOptions;
 
@@ -41,8 +41,9 @@ export class TransactionLinks {
   }
 
   /**
-   * Returns undefined when the first records of a transaction may be appended: its coordinator will write a marker into
-   * each of the partitions. `epochMin` is the coordinator epoch of the producer's last marker in the partition.
+   * Returns undefined if the first records of a transaction may be appended, because its coordinator will write a
+   * marker to each of the partitions. `epochMin` is the coordinator epoch of the producer's last marker in the
+   * partition.
    */
   async join(request: replication.JoinTransactionRequest, epochMin: number): Promise<KafkaErrorName | undefined> {
     const { clock, timers } = this.#options;
@@ -52,7 +53,7 @@ export class TransactionLinks {
       // A fenced producer aborts its transaction after this error, and stops at the next request to the coordinator.
       if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH';
       if (error === undefined || !passing.has(error)) return error;
-      // Every client repeats a request that is answered so. Some give up at the other ones.
+      // Every client retries after this error, whereas some clients give up after the other errors.
       if (clock.monotonicMs() >= untilMs) return 'NOT_ENOUGH_REPLICAS';
       await sleep(timers, retryMs);
     }
@@ -63,7 +64,7 @@ export class TransactionLinks {
     const partitions = publisher.image.topics.get(transactionsTopic)?.partitions ?? [];
     const state = partitions[partitionOf(request.transactionalId, Math.max(1, partitions.length))]?.state;
     if (state === undefined || state.leader === noLeader) return 'COORDINATOR_NOT_AVAILABLE';
-    // The metadata are late. The coordinator that they name may confirm a transaction that its successor has ended.
+    // The metadata is stale. The coordinator that it names may confirm a transaction that its successor has ended.
     if (state.leaderEpoch < epochMin) return 'NOT_COORDINATOR';
     try {
       const { errorCode } =

@@ -11,13 +11,13 @@ export interface TransactionRecord {
 const { array, int8, int16, int32, int64, string, structs, uuid } = schema;
 
 const keyVersion = 0;
-/** Version 1 is flexible: it has tagged fields, which readers skip that do not know them. */
+/** Version 1 is flexible, so readers skip the tagged fields that they do not know. */
 const versionWritten = 1;
 const none = -1;
 
 /**
- * Kafka's TransactionLogValue. The tags from 100 on are Naru's: with them a repeated request and a topic that was
- * created again are recognized after a change of the coordinator, too.
+ * Kafka's TransactionLogValue. Tags from 100 upwards are Naru's. They let a new coordinator recognize a retried request
+ * and a recreated topic.
  */
 const value = new Message(
   {
@@ -41,7 +41,7 @@ const value = new Message(
   { min: 1, max: 1 },
 );
 
-/** Kafka's numbers. It never writes 6 (Dead) and 7 (PrepareEpochFence). */
+/** Indexed by Kafka's status numbers. Kafka never writes 6 (Dead) or 7 (PrepareEpochFence). */
 const statuses: readonly TransactionStatus[] = [
   'empty',
   'ongoing',
@@ -110,7 +110,7 @@ function decodeValue(bytes: Uint8Array): Transaction {
     protocol: fields.protocol === 2 ? 2 : 1,
   };
   const ending = statuses[fields.endingStatus];
-  // The epoch of its markers is that of the next transaction.
+  // The markers of the previous transaction carry the epoch of the next transaction.
   return ending === undefined
     ? decoded
     : { ...decoded, ending: { ...decoded, status: ending, topics: fields.endingTopics, protocol: 2 } };

@@ -8,7 +8,7 @@ export const sessionTimeoutMs = 10_000;
 export const rebalanceTimeoutMs = 20_000;
 const groupId = 'g';
 
-/** A client and what it knows. */
+/** A client and its view of the group. */
 export interface WorldClient {
   readonly name: string;
   readonly instanceId: string;
@@ -16,7 +16,7 @@ export interface WorldClient {
   generation: number;
   /** The request whose response it waits for. */
   waiting: 'join' | 'sync' | undefined;
-  /** Its assignment as it was told; undefined while it has none. */
+  /** The last assignment that the client received, if any. */
   assignment: string | undefined;
   next: 'join' | 'sync' | 'stay' | 'nothing';
   assignments: ReadonlyMap<string, Uint8Array>;
@@ -175,8 +175,8 @@ export class ClassicGroupWorld {
   }
 
   /**
-   * Another coordinator takes over, with the first `survivors` pending writes in its log. The old one answers nothing
-   * any more.
+   * Another coordinator takes over, with the first `survivors` pending writes in its log. The previous coordinator
+   * sends no more responses.
    */
   failOver(survivors: number): void {
     for (const { value } of this.#writes.splice(0).slice(0, survivors)) this.log.push(value);

@@ -2,9 +2,9 @@ import { partitionKey } from '../partition-set.ts';
 import type { AssignedMember, ServerAssignor } from './server-assignor.ts';
 
 /**
- * Assigns neighbouring partitions of each topic to each member, in the order of instance ids, or member ids for dynamic
- * members. So the same partition numbers of topics of equal size are assigned to the same member. Members that join or
- * leave move only the boundaries.
+ * Assigns a contiguous range of each topic's partitions to each member, ordered by instance id, or by member id for
+ * dynamic members. Topics of equal size are therefore co-partitioned. A member that joins or leaves moves only the
+ * range boundaries.
  */
 export const range: ServerAssignor = {
   name: 'range',

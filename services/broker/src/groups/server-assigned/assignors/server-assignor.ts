@@ -2,7 +2,7 @@ import type { PartitionSet } from '../partition-set.ts';
 
 export interface AssignedMember {
   readonly memberId: string;
-  /** Null: a dynamic member. */
+  /** Null for a dynamic member. */
   readonly instanceId: string | null;
   /** Ids of the existing topics that the member subscribes to. */
   readonly topicIds: ReadonlySet<string>;
@@ -10,10 +10,10 @@ export interface AssignedMember {
   readonly target: PartitionSet;
 }
 
-/** Computes the target assignment of every member. Equal input gives equal output. */
+/** Computes the target assignment of every member. The result is deterministic. */
 export interface ServerAssignor {
   readonly name: string;
-  /** `partitions`: number of partitions by topic id. The result has an entry for every member. */
+  /** `partitions` holds the partition count by topic id. The result has an entry for every member. */
   assign(
     members: readonly AssignedMember[],
     partitions: ReadonlyMap<string, number>,

@@ -2,9 +2,9 @@ import { partitionKey } from '../partition-set.ts';
 import type { AssignedMember, ServerAssignor } from './server-assignor.ts';
 
 /**
- * Assigns every member the same number of partitions (plus or minus one) and moves as few as possible: members keep
- * their partitions, free ones are assigned to the members with the fewest, and then only the surplus of a member moves
- * to another. If members subscribe to different topics, the assignment is as even as the subscriptions allow.
+ * Assigns every member the same number of partitions (plus or minus one) and moves as few as possible. Members keep
+ * their partitions, unassigned partitions go to the least loaded members, and only then does a member's surplus move to
+ * another member. If members subscribe to different topics, the assignment is as even as the subscriptions allow.
  */
 export const uniform: ServerAssignor = {
   name: 'uniform',

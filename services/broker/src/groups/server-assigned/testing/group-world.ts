@@ -21,22 +21,22 @@ const settings: ServerAssignedGroupSettings = {
   migrationPolicy: 'bidirectional',
 };
 
-/** A client and what it knows. */
+/** A client and its view of the group. */
 export interface WorldMember {
   readonly instanceId: string;
-  /** Uses the classic protocol; undefined: heartbeats of KIP-848. */
+  /** Set if the client uses the classic protocol, and undefined for the heartbeats of KIP-848. */
   readonly classic: 'eager' | 'cooperative' | undefined;
   /** The next step of a client of the classic protocol. */
   next: 'join' | 'sync' | 'stay';
   /** The topics that it joined with. */
   joinedTopics: readonly string[];
   memberId: string;
-  /** 0: it is about to join. */
+  /** 0 if the client is about to join. */
   epoch: number;
   topics: readonly string[];
   assignor: string;
   owned: PartitionSet;
-  /** The assignment that it was told and has not adopted yet; undefined when there is none. */
+  /** The assignment that the client has received but not adopted yet, if any. */
   newAssignment: PartitionSet | undefined;
   /** It waits for the response to a heartbeat. */
   waiting: boolean;
@@ -66,7 +66,7 @@ export class ServerAssignedGroupWorld {
   /** Replicated records. */
   readonly log: ConsumerGroupRecord[] = [];
   group: ServerAssignedGroup;
-  /** The log refuses all writes. */
+  /** The log rejects all writes. */
   isRefusing = false;
   readonly #catalog: TopicCatalog & { version: number };
   readonly #context: GroupContext;
@@ -162,7 +162,7 @@ export class ServerAssignedGroupWorld {
     this.#execute(joinClassic(this.group, request, this.#context, this.nowMs), member);
   }
 
-  /** The client gives up a heartbeat that is still on its way. */
+  /** The client abandons a heartbeat that is still in flight. */
   delay(member: WorldMember): void {
     if (!member.isGone && !member.waiting && member.classic === undefined) this.#delayed.push(this.#request(member));
   }
@@ -173,8 +173,8 @@ export class ServerAssignedGroupWorld {
   }
 
   #request({ memberId, epoch: memberEpoch, instanceId, topics, assignor, ...member }: WorldMember): MemberHeartbeat {
-    // Includes the assignment that it has not adopted yet: the coordinator may give partitions that the heartbeat does
-    // not name to others.
+    // Includes the assignment that the client has not adopted yet, because the coordinator may reassign partitions that
+    // the heartbeat omits.
     const owned = member.owned.union(member.newAssignment ?? noPartitions);
     const request = { memberId, memberEpoch, instanceId, topics, assignor, owned, sequence: ++this.#sequence };
     const client = { clientId: 'c', clientHost: '/h', view: wholeView };
@@ -194,7 +194,7 @@ export class ServerAssignedGroupWorld {
     this.#checkOwners();
   }
 
-  /** The client gives up its request: the response will be ignored. */
+  /** The client abandons its request and will ignore the response. */
   loseAnswer(member: WorldMember): void {
     if (!member.waiting) return;
     member.waiting = false;

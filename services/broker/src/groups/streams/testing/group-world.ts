@@ -11,9 +11,9 @@ interface Thread {
   readonly id: string;
   readonly processId: string;
   epoch: number;
-  /** What it was last told to run. */
+  /** The last assignment that the thread received. */
   target: TaskSet;
-  /** It opens tasks at once and closes them late: the worst case for a handover. */
+  /** The thread opens tasks immediately and closes them late, which is the worst case for a handover. */
   open: TaskSet;
   /** For each active task, the epoch that a transaction may have noted when the task was opened. */
   readonly openedIn: Map<string, number>;
@@ -28,7 +28,7 @@ const topology = topologyOf(
   { sourceTopics: ['table'], stateChangelogTopics: [internal('log')] },
 );
 
-/** A streams group, its compacted log, and members that know only what they were told. */
+/** A streams group, its compacted log, and members that know only the responses they received. */
 export class GroupWorld {
   readonly threads = new Map<number, Thread>();
   readonly topics = new Map([
@@ -72,7 +72,7 @@ export class GroupWorld {
     thread.open = new Set([...kept, ...thread.target]);
   }
 
-  /** An earlier heartbeat arrives again. No member waits for its answer. */
+  /** An earlier heartbeat arrives again. No member waits for its response. */
   repeat(slot: number, age: number): void {
     const request = this.threads.get(slot)?.sent.at(-2 - age);
     const decision = request && this.group.heartbeat(request, this.#nowMs);
@@ -103,7 +103,7 @@ export class GroupWorld {
     if (this.group.nextDeadlineMs <= this.#nowMs) this.#write(this.group.tick(this.#nowMs), fate);
   }
 
-  /** Throws unless each task has one owner, and exactly that one can commit for it. */
+  /** Throws unless each task has one owner and only that owner can commit for the task. */
   check(): void {
     const threads = [...this.threads.values()];
     const claims = threads
@@ -145,7 +145,7 @@ export class GroupWorld {
       this.#log.delete(key);
       if (bytes.value !== null) this.#log.set(key, bytes);
     }
-    // A late join of a removed member would add it again, as in Kafka. It is removed when its session ends.
+    // A delayed join of a removed member would add the member again until its session expires, as in Kafka.
     for (const thread of this.threads.values()) if (!this.#isMember(thread)) thread.sent.fill(requestOf(thread));
     if (typeof fate === 'string') return;
     const next = this.#loaded();

@@ -9,11 +9,11 @@ interface IssuerKey {
 }
 
 export interface TokenOptions {
-  /** Replace the usual ones; undefined removes a claim. */
+  /** Overrides the default claims. An undefined value removes a claim. */
   readonly claims?: Readonly<Record<string, unknown>> | undefined;
   /** Milliseconds since 1970. */
   readonly nowMs: number;
-  /** Until the token ends; default: 5 minutes. */
+  /** The lifetime of the token. Defaults to 5 minutes. */
   readonly seconds?: number | undefined;
   /** The key that the token names; default: the one that signs it. */
   readonly kid?: string | undefined;
@@ -41,7 +41,7 @@ export class TokenIssuer {
     return this.#keys[0] as IssuerKey;
   }
 
-  /** Signs with a new key from now on. The one before is no longer in the set. */
+  /** Signs with a new key from now on. The previous key is removed from the set. */
   async rotate(): Promise<void> {
     const { publicKey, privateKey } = await generateKeyPair('ES256', { extractable: true });
     const kid = `key-${++this.#count}`;
