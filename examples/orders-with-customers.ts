@@ -1,4 +1,4 @@
-// Joins each order with the name of its customer, exactly once. `customers` is a table: it stores the last value of each key.
+// Joins each order with the name of its customer, exactly once. `customers` is a table: each key has its last value.
 // Kill this program (kill -9), and run it again: it still knows all customers, and no order is joined twice.
 //
 // customers:  ada:Ada Lovelace

@@ -32,7 +32,7 @@ test('coordinators that respond without a leader lack a majority', () => {
 
 test.each([
   [new RpcError('unimplemented', 'unknown method'), 'it is not a coordinator'],
-  [new RpcError('unavailable', 'cannot connect to a:1: Protocol error'), 'another protocol'],
-])('another server answers: %s', (error, reason) => {
+  [new RpcError('unavailable', 'cannot connect to a:1: Protocol error'), 'does not use the protocol'],
+])('another server responds: %s', (error, reason) => {
   expect(reasonOf(error)).toContain(reason);
 });

@@ -66,7 +66,7 @@ export interface Status {
   readonly details: string;
 }
 
-/** Reports each status that a server call sends. grpc-js itself ends a call whose message or deadline exceeds a limit. */
+/** Reports each status that a server call sends, including those for oversized messages and expired deadlines. */
 export function onStatusSent(
   stream: Grpc.ServerDuplexStream<Buffer, Buffer>,
   listener: (status: Status) => void,
