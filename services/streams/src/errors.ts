@@ -1,9 +1,9 @@
-/** A topology that cannot work. It is thrown while the topology is declared or built. */
+/** The topology is invalid. Thrown while the topology is declared or built. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';
 }
 
-/** An operator failed for a record: the function of an application threw, or a key or value could not be serialized. */
+/** An operator failed on a record, because an application function threw or a key or value could not be serialized. */
 export class ProcessingError extends Error {
   override readonly name = 'ProcessingError';
   /** Name of the operator, as in `describe()`. */

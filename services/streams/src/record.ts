@@ -1,6 +1,6 @@
 import type { ConsumedHeader } from '@naru/client';
 
-/** A record on its way through a topology. Operators do not change it: they forward a new one. */
+/** A record in a topology. Operators do not modify a record; they forward a new one. */
 export interface StreamRecord<K, V> {
   readonly key: K;
   readonly value: V;
@@ -9,7 +9,7 @@ export interface StreamRecord<K, V> {
   readonly headers: readonly ConsumedHeader[];
 }
 
-/** The record with another value. */
+/** Returns a copy of the record with another value. */
 export function withValue<K, V>({ key, timestamp, headers }: StreamRecord<K, unknown>, value: V): StreamRecord<K, V> {
   return { key, value, timestamp, headers };
 }
@@ -20,17 +20,17 @@ export interface Window {
   readonly end: number;
 }
 
-/** A key in a window: what aggregates of windows are stored by. */
+/** A key with its window. Windowed aggregates are stored under such keys. */
 export interface Windowed<K> {
   readonly key: K;
   readonly window: Window;
 }
 
-/** What a table passes on for a changed row. Null: there is no row. */
+/** The update that a table forwards for a row. A null value means that the row does not exist. */
 export interface Change<V> {
   readonly newValue: V | null;
-  /** Also null when no child has asked for old values. */
+  /** Also null if no child has requested old values. */
   readonly oldValue: V | null;
-  /** False: a versioned store has a later version of the row, so joins and groupings skip this one. Default: true. */
+  /** False if a versioned store has a later version of the row. Joins and groupings skip it then. Default: true. */
   readonly isLatest?: boolean | undefined;
 }

@@ -7,18 +7,18 @@ import { StateDirectoryError } from '../stores/engine/errors.ts';
 import { StateDirectory } from '../stores/engine/state-directory.ts';
 import type { Settings } from './settings.ts';
 
-/** Takes the state directory of this instance. `processId` is used unless the directory has one. */
+/** Locks the state directory of this instance. `processId` is used unless the directory already has a process id. */
 export function lockStateDirectory(settings: Settings, processId: string, logger: ClientLogger): StateDirectory {
   const { applicationId, stateDir, client, instanceId = 'instance' } = settings;
   const lock = (path?: string): StateDirectory => StateDirectory.lock({ path, applicationId, processId });
-  // A simulated world has no share in the real disk.
+  // A simulated runtime must not use the real disk.
   if (stateDir === false || (stateDir === undefined && client.runtime !== undefined)) return lock();
   if (stateDir !== undefined) {
     const directory = lock(stateDir);
     if (!directory.isPersistent) logger.warn({ stateDir }, 'stores are in memory: this Node has no node:sqlite');
     return directory;
   }
-  // Several instances may run on one machine without a setting: each takes the first folder that is free.
+  // Several instances may run on one machine without a setting, so each uses the first unlocked directory.
   const folder = join(tmpdir(), `naru-streams-${process.getuid?.() ?? 0}`, applicationId);
   for (let number = 1; ; number++) {
     try {
@@ -36,11 +36,11 @@ export interface Cleanup {
   readonly delayMs: number;
   readonly timers: Timers;
   readonly logger: ClientLogger;
-  /** Undefined during a rebalance. */
+  /** Returns undefined during a rebalance. */
   readonly assignedTasks: () => readonly string[] | undefined;
 }
 
-/** Deletes the files of tasks that were assigned to other instances at two checks in a row. */
+/** Deletes the files of tasks that were assigned to other instances at two consecutive checks. */
 export function startCleanup({ directory, delayMs, timers, logger, assignedTasks }: Cleanup): Timer {
   let unused: readonly string[] = [];
   const later = (): Timer => timers.after(Math.min(Math.max(delayMs, 100), 2 ** 31 - 1), check);

@@ -8,7 +8,7 @@ import type { Topology } from '../topology/topology.ts';
 import { taskGroups } from './plan.ts';
 import type { Settings } from './settings.ts';
 
-/** Knows which thread, or which other instance, has each partition of each store. */
+/** Tracks which thread, or which other instance, hosts each partition of each store. */
 export class InstanceStores implements QuerySource {
   readonly stores = new Map<string, TaskStore>();
   readonly #topology: Topology;
@@ -25,7 +25,7 @@ export class InstanceStores implements QuerySource {
       this.stores.set(name, taskStoreOf(topology, name, settings.applicationId));
   }
 
-  /** `counts`: topic → number of partitions. */
+  /** `counts` maps each topic to its number of partitions. */
   layOut(counts: ReadonlyMap<string, number>): void {
     for (const { store } of this.#topology.globals) this.#tasks.set(store, ['global']);
     for (const { id, topics, stores } of taskGroups(this.#topology, this.#settings.applicationId, counts.keys())) {
@@ -37,7 +37,7 @@ export class InstanceStores implements QuerySource {
 
   locations(store: string): readonly StoreLocation[] {
     const statuses = this.#threads().map(({ status }) => status);
-    // Without the tasks of one thread, a range would silently lack rows.
+    // A range query would silently miss rows if the tasks of one thread were unknown.
     const hasJoined = statuses.filter(({ state, active }) => state === 'running' || active.length > 0);
     if (hasJoined.length < this.#settings.threads) return [];
     const hosts = [...(statuses[0]?.hosts ?? [])];
@@ -57,7 +57,7 @@ export class InstanceStores implements QuerySource {
     const id = this.#tasks.get(store)?.[partition] ?? '';
     const has = ({ status }: LiveThread): boolean =>
       id === 'global' || status.active.includes(id) || status.standby.includes(id);
-    // At least once, readers of the topics see results before their commit, so queries do, too.
+    // With at-least-once processing, consumers see results before they are committed, so queries do too.
     const { uncommitted = !this.#settings.isExactlyOnce } = query;
     return this.#threads()
       .find(has)

@@ -2,7 +2,7 @@ import type { Admin, ClientLogger } from '@naru/client';
 import type { Topology } from '../topology/topology.ts';
 import type { Settings } from './settings.ts';
 
-/** Only a warning: the topic may be created before the first record for it, or by that record. */
+/** Only logs a warning, because the topic may be created before, or by, the first record that is written to it. */
 export async function warnOfMissingOutputs(
   admin: Admin,
   topology: Topology,

@@ -2,58 +2,61 @@ import type { ClientOptions, ConsumerConfigInput, ProducerConfigInput } from '@n
 import type { Duration } from '../duration.ts';
 import type { ErrorHandlers } from '../tasks/failures.ts';
 
-/** What follows an error that has ended a thread. `stop-application` stops the other instances, too. */
+/** The response to an error that has terminated a thread. `stop-application` also stops the other instances. */
 export type ErrorAction = 'replace-thread' | 'stop-client' | 'stop-application';
 
-/** Settings of an application, and those that all clients of the SDK have, such as `bootstrapServers`. */
+/** The settings of an application, including those common to all SDK clients, such as `bootstrapServers`. */
 export interface StreamsOptions extends ClientOptions, ErrorHandlers {
-  /** The same for all instances of an application: their group. The names of internal topics begin with it. */
+  /** Identifies the application on all of its instances. Used as the group id and as the prefix of internal topics. */
   readonly applicationId: string;
-  /** `exactly_once_v2`: results, stores and offsets are committed together. Default: `at_least_once`. */
+  /** With `exactly_once_v2`, results, stores and offsets are committed atomically. Default: `at_least_once`. */
   readonly processingGuarantee?: 'at_least_once' | 'exactly_once_v2' | undefined;
   /**
-   * Names this instance among the others. Started again within 45 seconds, also after it was killed, it goes on with
-   * its tasks at once; until then no other instance takes them. Without a name, an instance that is closed leaves its
-   * tasks to the others at once, and one that was killed after 45 seconds.
+   * Makes this instance a static member. If it restarts within 45 seconds, even after being killed, it resumes its
+   * tasks immediately, and the tasks are not reassigned in the meantime. Without an id, the tasks are reassigned
+   * immediately when the instance is closed, and after 45 seconds when it is killed.
    */
   readonly instanceId?: string | undefined;
-  /** How often work is committed; default: every 30 s, or 100 ms with `exactly_once_v2`. */
+  /** The interval between commits. Default: 30 s, or 100 ms with `exactly_once_v2`. */
   readonly commitInterval?: Duration | undefined;
-  /** The folder for the stores of this instance; `false`: they are in memory. Default: in the temporary folder. */
+  /** The state directory of this instance, or `false` to keep stores in memory. Default: a temporary directory. */
   readonly stateDir?: string | false | undefined;
-  /** How long the files of a task stay after it has moved to another instance; default: 10 minutes. */
+  /** How long the files of a task are retained after it has migrated to another instance. Default: 10 minutes. */
   readonly stateCleanupDelay?: Duration | undefined;
-  /** Memory in which tables merge the updates of a key; 0: every update is passed on. Default: 10 MiB. */
+  /** The size of the record cache, which merges updates of the same key. 0 forwards every update. Default: 10 MiB. */
   readonly cacheMaxBytes?: number | undefined;
-  /** Default: 1. For more, give `Streams` the URL of a module that builds the topology. */
+  /** The number of stream threads. More than one requires the URL of a module that builds the topology. Default: 1. */
   readonly threads?: number | undefined;
-  /** How long a task waits for records of an empty partition; default: 0. -1: not even for records that exist. */
+  /**
+   * How long a task waits for records from an empty partition. With -1, it does not even wait to fetch records that the
+   * broker already has. Default: 0.
+   */
   readonly maxTaskIdle?: Duration | undefined;
-  /** A partition is paused while more of its records wait; default: 1,000. */
+  /** A partition is paused while more than this number of its records are buffered. Default: 1,000. */
   readonly bufferedRecordsPerPartition?: number | undefined;
-  /** Who assigns the tasks: one of the instances (`classic`, the default), or the brokers (`streams`, KIP-1071). */
+  /** Tasks are assigned by one of the instances (`classic`, the default) or by the brokers (`streams`, KIP-1071). */
   readonly groupProtocol?: 'classic' | 'streams' | undefined;
-  /** Copies of each task's stores on other instances; default: 0. */
+  /** The number of standby replicas of each task's stores on other instances. Default: 0. */
   readonly numStandbyReplicas?: number | undefined;
-  /** How many tasks may fill their stores on another instance before they move there; default: 2. */
+  /** The maximum number of tasks that restore their stores on another instance before migrating to it. Default: 2. */
   readonly maxWarmupReplicas?: number | undefined;
-  /** An instance whose stores lack at most so many records can take a task at once; default: 10,000. */
+  /** The maximum lag, in records, at which an instance can take over a task without a warm-up. Default: 10,000. */
   readonly acceptableRecoveryLag?: number | undefined;
-  /** How often the group checks whether warm-ups are ready; default: 10 minutes. */
+  /** How often the group checks whether warm-up replicas have caught up. Default: 10 minutes. */
   readonly probingRebalanceInterval?: Duration | undefined;
-  /** Of internal topics; default: that of the brokers. */
+  /** The replication factor of internal topics. Default: the brokers' default. */
   readonly replicationFactor?: number | undefined;
-  /** `host:port`, where the other instances reach the `queryHandler()` of this one. */
+  /** The `host:port` at which other instances reach the `queryHandler()` of this instance. */
   readonly applicationServer?: string | undefined;
   /** Settings of the consumers, such as `sessionTimeoutMs`. */
   readonly consumer?: ConsumerConfigInput | undefined;
   /** Settings of the producers, such as `compressionType`. */
   readonly producer?: ProducerConfigInput | undefined;
-  /** Decides what follows an error that has ended a thread; default: `stop-client`. */
+  /** Chooses the response to an error that has terminated a thread. Default: `stop-client`. */
   readonly onError?: ((error: unknown) => ErrorAction) | undefined;
 }
 
-/** The same settings by Java's names, as numbers or as text: `'application.id'`, `'num.stream.threads'`. */
+/** The same settings under their Java names, such as `'num.stream.threads'`. Values may be numbers or strings. */
 export interface StreamsProperties extends Partial<StreamsOptions> {
   readonly 'application.id': string;
   readonly [name: `${string}.${string}`]: unknown;

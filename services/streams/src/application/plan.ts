@@ -6,17 +6,17 @@ import { namedTopics, readsTopic, type Topology } from '../topology/topology.ts'
 
 type TopicConfigs = Readonly<Record<string, string | number>>;
 
-/** What some sources read. Topics have their names in the cluster. */
+/** The topics that a set of sources reads, by their full names in the cluster. */
 export interface Subscription {
   /** Input and repartition topics, and the known topics that match a pattern. */
   readonly topics: readonly string[];
-  /** Whole names have to match. */
+  /** A pattern must match the whole topic name. */
   readonly patterns: readonly RegExp[];
 }
 
 export interface RepartitionTopic {
   readonly topic: string;
-  /** Undefined: the number follows from other topics. */
+  /** Undefined if the number is derived from other topics. */
   readonly partitions: number | undefined;
   readonly configs: TopicConfigs;
 }
@@ -24,23 +24,23 @@ export interface RepartitionTopic {
 export interface Changelog {
   readonly store: string;
   readonly topic: string;
-  /** It is an input topic, which the application neither writes nor creates. */
+  /** True for an input topic, which the application neither writes nor creates. */
   readonly isSource: boolean;
   readonly configs: TopicConfigs;
 }
 
-/** A sub-topology with the topics that its tasks read and write, and the stores that they have. */
+/** A sub-topology with the stores of its tasks and the topics that they read and write. */
 export interface TaskGroup extends Subscription {
-  /** As in `describe()`. It is no index: global stores use up numbers, too. */
+  /** The id shown by `describe()`. It is not an index, because global stores also consume ids. */
   readonly id: number;
   readonly nodes: readonly TopologyNode[];
-  /** In the order of the nodes that use them first. */
+  /** Ordered by the first node that uses each store. */
   readonly stores: readonly string[];
   readonly repartitionSources: readonly RepartitionTopic[];
   readonly repartitionSinks: readonly string[];
-  /** Of the stores that are logged. */
+  /** The changelogs of the stores that have logging enabled. */
   readonly changelogs: readonly Changelog[];
-  /** The topics of each need the same number of partitions. */
+  /** The topics in each group must have the same number of partitions. */
   readonly copartitionGroups: readonly Subscription[];
 }
 
@@ -94,9 +94,9 @@ export function changelogOf(store: string, applicationId: string): string {
 }
 
 /**
- * The topics that the application needs for itself. `existing`: topic → number of partitions, of input topics and
- * internal ones. Throws if joined topics differ in that number; `clientId` is for the message. Topics that depend on a
- * pattern without a match are left out, since their number of partitions is not known yet.
+ * Returns the internal topics that the application needs. `existing` maps input and internal topics to their partition
+ * counts. Throws if joined topics are not co-partitioned; `clientId` appears in the message. Topics that depend on a
+ * pattern without a match are omitted, because their partition count is not known yet.
  */
 export function internalTopics(
   topology: Topology,
@@ -118,8 +118,9 @@ export function internalTopics(
 }
 
 /**
- * `existing` with the repartition topics. Each gets the first of these numbers: the one it asks for, that of the topics
- * it is joined with, the one it has, that of the tasks that write it.
+ * Returns `existing` plus the repartition topics. The partition count of a repartition topic is the first of these that
+ * is known: the configured count, the count of the topics it is joined with, its current count, or the number of tasks
+ * that write to it.
  */
 function partitionCounts(
   groups: readonly TaskGroup[],
@@ -142,7 +143,7 @@ function partitionCounts(
     ...groups.filter(({ repartitionSinks }) => repartitionSinks.includes(topic)).flatMap(({ topics }) => topics),
     ...(joined.find((topics) => topics.includes(topic)) ?? []),
   ]);
-  // Foreign-key joins make circles. Each round carries the numbers at least one topic further.
+  // Foreign-key joins create cycles. Each round propagates the counts by at least one topic.
   for (let round = 0; round < open.length; round++)
     for (const [i, topic] of open.entries()) counts.set(topic, highest(upstream[i] as string[], counts));
   return counts;
@@ -152,7 +153,7 @@ function highest(topics: readonly string[], counts: ReadonlyMap<string, number>)
   return topics.reduce((most, topic) => Math.max(most, counts.get(topic) ?? 0), 0);
 }
 
-/** Source with a pattern → its topics. The application's own topics never match. */
+/** Maps each source with a pattern to the matching topics. Internal topics never match. */
 function matchPatterns(topology: Topology, applicationId: string, known: Iterable<string>): Map<SourceNode, string[]> {
   const sources = topology.nodes
     .filter((node) => node.kind === 'source')

@@ -7,7 +7,7 @@ import type { ErrorAction } from './options.ts';
 
 type Input = Readonly<Record<string, unknown>>;
 
-/** Returns the value of a setting, or throws what it has to be. */
+/** Returns the value of a setting, or throws an error that describes the valid values. */
 type Reader<T> = (given: unknown) => T;
 
 function checked<T>(wanted: string, isValid: (given: unknown) => boolean): Reader<T> {
@@ -33,7 +33,7 @@ function atLeast(min: number): Reader<number> {
   return (given) => read(numeric(given));
 }
 
-/** Settings of a client, without those on which the guarantees depend. */
+/** Reads the settings of a client and rejects those on which the processing guarantee depends. */
 function settingsWithout(...reserved: readonly string[]): Reader<Input> {
   return (given) => {
     if (typeof given !== 'object' || given === null) throw new RangeError('it must be an object with settings');
@@ -83,7 +83,7 @@ const readers = {
 type Name = keyof typeof readers;
 type Values = { readonly [N in Name]: ReturnType<(typeof readers)[N]> };
 
-/** Java's names in camel case, where they differ from ours. */
+/** The Java names, in camel case, of settings that have a different name here. */
 const javaNames: ReadonlyMap<string, Name> = new Map([
   ['groupInstanceId', 'instanceId'],
   ['commitIntervalMs', 'commitInterval'],
@@ -96,7 +96,7 @@ const javaNames: ReadonlyMap<string, Name> = new Map([
   ['errorsDeadLetterQueueTopicName', 'deadLetter'],
 ]);
 
-/** Settings of Java that are a part of the topology here. */
+/** Java settings that are part of the topology here. */
 const ofTopology = /^default\.(key\.serde|value\.serde|timestamp\.extractor)$|^topology\.optimization$/;
 
 const defaults = {
@@ -109,15 +109,15 @@ const defaults = {
   producer: {},
 };
 
-/** The checked options of an application. Durations are milliseconds. */
+/** The validated options of an application. Durations are in milliseconds. */
 export type Settings = Partial<Values> &
   Pick<Values, keyof typeof defaults | 'applicationId' | 'commitInterval'> & {
     readonly isExactlyOnce: boolean;
-    /** The SDK checks these. */
+    /** The SDK validates these options. */
     readonly client: ClientOptions;
   };
 
-/** Throws one `ConfigError` for all problems. */
+/** Throws a single `ConfigError` that lists all problems. */
 export function settingsOf(options: object): Settings {
   const own: Record<string, unknown> = {};
   const client: Record<string, unknown> = {};
@@ -153,7 +153,7 @@ function ownName(key: string): string {
   return javaNames.get(camelCase(key)) ?? camelCase(key);
 }
 
-/** Moves the settings of consumers and producers into their objects. As in Java, they may have a prefix or none. */
+/** Moves consumer and producer settings into their own objects. As in Java, the prefix is optional. */
 function nested(options: Input | undefined): Input {
   const result: Record<string, unknown> = { ...options };
   for (const [key, value] of Object.entries(result)) {
@@ -165,7 +165,7 @@ function nested(options: Input | undefined): Input {
   return result;
 }
 
-/** The client that has this setting, unless all have it, or the application itself. */
+/** Returns the client that owns a setting, or undefined if the setting belongs to all clients or to the application. */
 function clientOf(key: string): 'consumer' | 'producer' | undefined {
   const has = (client: keyof typeof clientSettings): boolean =>
     Object.keys(clientSettings[client]).some((setting) => camelCase(setting) === camelCase(key));

@@ -21,14 +21,14 @@ import { warnOfMissingOutputs } from './missing-outputs.ts';
 import type { StreamsOptions, StreamsProperties } from './options.ts';
 import { type Settings, settingsOf } from './settings.ts';
 
-/** Where an application is in its life. It stays `running` while tasks move: see `Streams.tasks`. */
+/** The lifecycle state of an application. It remains `running` during a rebalance; see `Streams.tasks`. */
 export type StreamsState = 'created' | 'starting' | 'running' | 'closed' | 'failed';
 
-/** The tasks of an instance, by their ids. */
+/** The ids of the tasks that are assigned to an instance. */
 export interface InstanceTasks {
   readonly active: readonly string[];
   readonly standby: readonly string[];
-  /** The group is assigning tasks, or an active one is still restoring its stores. */
+  /** True while the group is assigning tasks or an active task is restoring its stores. */
   readonly isRebalancing: boolean;
 }
 
@@ -38,19 +38,19 @@ export interface StreamsEvents {
   readonly state: [state: StreamsState, before: StreamsState];
   /** `tasks` may have changed. */
   readonly tasks: [tasks: InstanceTasks];
-  /** A store begins to be restored, has got further, or is ready. */
+  /** The restoration of a store has started, progressed or completed. */
   readonly restore: [progress: RestoreProgress];
 }
 
 /** Options of `close`. */
 export interface StreamsCloseOptions {
-  /** After so many milliseconds it gives up the last commit; default: 30 s. */
+  /** The time in milliseconds after which the final commit is abandoned. Default: 30 s. */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * An application: runs a topology against a cluster. Start several instances, and they share the work. Its stores are
- * on the disk, and in changelog topics, from which an instance that takes over a task fills its own.
+ * An application that runs a topology against a cluster. Multiple instances share the work. Stores are kept on disk and
+ * backed by changelog topics, from which an instance restores them when it takes over a task.
  */
 export class Streams {
   readonly #source: Topology | URL;
@@ -60,14 +60,14 @@ export class Streams {
   readonly #events = new EventEmitter();
   #stores: InstanceStores | undefined;
   #supervisor: Supervisor | undefined;
-  /** Checks and creates topics at the start. */
+  /** The client that checks and creates topics at startup. */
   #preparing: Client | undefined;
   #state: StreamsState = 'created';
   #isClosing = false;
-  /** Settled when the application has ended. */
+  /** Settles when the application has stopped. */
   #ended: Promise<void> = Promise.resolve();
 
-  /** `topology` may be the URL of a module whose default export builds it: then it runs in worker threads. */
+  /** `topology` may be the URL of a module whose default export builds it. It then runs in worker threads. */
   constructor(topology: Topology | URL, options: StreamsOptions | StreamsProperties) {
     const settings = settingsOf(options);
     this.#source = topology;
@@ -83,12 +83,12 @@ export class Streams {
       );
   }
 
-  /** Where the application is in its life. */
+  /** The lifecycle state of the application. */
   get state(): StreamsState {
     return this.#state;
   }
 
-  /** The tasks that this instance has. */
+  /** The tasks that are assigned to this instance. */
   get tasks(): InstanceTasks {
     return {
       active: this.#threads.flatMap(({ status }) => status.active).sort(),
@@ -97,21 +97,21 @@ export class Streams {
     };
   }
 
-  /** Calls a function at each such event. */
+  /** Registers a listener for an event. */
   on<Event extends keyof StreamsEvents>(event: Event, listener: (...argv: StreamsEvents[Event]) => void): this {
     this.#events.on(event, listener as () => void);
     return this;
   }
 
-  /** Ends the calls of a listener. */
+  /** Removes a listener. */
   off<Event extends keyof StreamsEvents>(event: Event, listener: (...argv: StreamsEvents[Event]) => void): this {
     this.#events.off(event, listener as () => void);
     return this;
   }
 
   /**
-   * Joins the other instances. Resolves when the tasks of this one are ready. Throws if topics are missing, if topics
-   * that are joined do not have the same number of partitions, or if the state directory cannot be used.
+   * Joins the application's group, and resolves when the tasks of this instance are ready. Throws if topics are
+   * missing, if joined topics are not co-partitioned, or if the state directory cannot be used.
    */
   async start(): Promise<void> {
     if (this.#state !== 'created')
@@ -124,35 +124,35 @@ export class Streams {
       });
       this.#ended.then(resolve, reject);
     });
-    // A new promise, so that an error without a handler is an unhandled rejection.
+    // Create a new promise, so that an error without a handler becomes an unhandled rejection.
     this.#ended = this.#ended.then(() => {});
   }
 
   /**
-   * Resolves when the application was closed. Rejects with the error that has ended it. Without a handler for that,
-   * the process ends, as after every unhandled rejection.
+   * Resolves when the application is closed, or rejects with the error that stopped it. If the rejection is not
+   * handled, the process exits, as it does after any unhandled rejection.
    */
   ended(): Promise<void> {
     return this.#ended;
   }
 
-  /** Reads a store, as far as this instance has its partitions. */
+  /** Returns a read-only view of the partitions of a store that this instance hosts. */
   store<K = unknown, V = unknown>(name: string, options?: QueryOptions): StoreView<K, V> {
     return storeView(this.#needStores(), name, options);
   }
 
-  /** The partition of a key in a store, and the instances that have it. */
+  /** Returns the partition of a key in a store, and the instances that host the partition. */
   metadataForKey(store: string, key: unknown): StoreLocation {
     return metadataForKey(this.#needStores(), store, key);
   }
 
-  /** Answers queries by HTTP: `createServer(app.queryHandler()).listen(8080)`. */
+  /** Returns a handler that serves queries over HTTP: `createServer(app.queryHandler()).listen(8080)`. */
   queryHandler(options: QueryHandlerOptions = {}): QueryHandler {
     const onError = (err: unknown): void => this.#logger.warn({ err }, 'a query has failed');
     return queryHandler(this.#needStores(), { onError, ...options });
   }
 
-  /** The figures of this instance, its threads, tasks and operators. `prometheusText` formats them. */
+  /** Returns the metrics of this instance and its threads, tasks and operators. `prometheusText` formats them. */
   async metrics(): Promise<Metric[]> {
     const values = {
       running: Number(this.#supervisor?.isRunning === true),
@@ -166,7 +166,7 @@ export class Streams {
     ];
   }
 
-  /** Commits what was processed and leaves the work to the other instances. */
+  /** Commits the processed records and stops this instance, so that other instances can take over its tasks. */
   async close({ timeoutMs = closeTimeoutMs }: StreamsCloseOptions = {}): Promise<void> {
     this.#isClosing = true;
     this.#supervisor?.stop(timeoutMs);

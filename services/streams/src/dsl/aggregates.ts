@@ -13,16 +13,16 @@ import type { Stored, StoredWindows } from './options.ts';
 import type { GroupOrigin, KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartition } from './repartitioning.ts';
 
-/** Combines two values into one. Null deletes the row. */
+/** Combines two values into one. Returning null deletes the row. */
 export type Reducer<V> = (aggregate: NonNullable<V>, value: NonNullable<V>) => NonNullable<V> | null;
 
-/** How sessions become one. */
+/** Defines how sessions are merged. */
 export interface SessionMerger<A> {
-  /** Makes one aggregate from those of two sessions that a record has connected. */
+  /** Merges the aggregates of two sessions that a record has connected. */
   readonly merge: (left: A, right: A) => A;
 }
 
-/** How an aggregate follows the records of sessions. */
+/** The functions that aggregate the records of sessions. */
 export interface SessionAggregators<A, R> extends SessionMerger<A> {
   readonly add: Aggregator<A, R>;
 }
@@ -30,22 +30,22 @@ export interface SessionAggregators<A, R> extends SessionMerger<A> {
 /** The records of a stream that are aggregated by key. */
 export type StreamGroup<K, V> = GroupOrigin<K, V> & StreamOrigin<K, V>;
 
-/** How records become an aggregate. Only sessions need `merge`. */
+/** Defines how records are aggregated. Only sessions need `merge`. */
 export interface RecordAggregation<K, A> extends Aggregation<A, StreamRecord<K, unknown>> {
   readonly merge?: ((left: A | null, right: A) => A | null) | undefined;
 }
 
-/** The table of an aggregate, and what computes it. */
+/** The result table of an aggregation, and the processor that computes it. */
 export interface AggregateTable<K, Key, A> {
   readonly table: Table<Key, A> & { stores(): readonly StoreDefinition[] };
   readonly processor: (aggregation: RecordAggregation<K, A>) => ProcessorSupplier<K, unknown, Key, Change<A>>;
   /** Serde of the table's keys. */
   readonly key: Serde<Key> | undefined;
-  /** So long after their end the results of windows are final. */
+  /** The time after the end of a window at which its result is final. */
   readonly finalAfter?: number;
 }
 
-/** Makes a table with a row for each key, window or session. */
+/** Creates a table with a row for each key, window or session. */
 export type Layout<K, Key> = <A>(
   store: string,
   serdes: KnownSerdes<K, A>,
@@ -68,13 +68,13 @@ export function counted<K, V, Key>(
   grouping: Grouping<K, V, Key>,
   options: Stored<K, bigint>,
 ): TableOrigin<Key, bigint> {
-  // Java uses up a number more if there are options, but no name of the store.
+  // Java consumes an additional index if there are options but no store name.
   if (isMaterialized(options)) grouping.group.graph.storeNameOf('', options.store);
   const counting = { initial: () => 0n, add: (count: bigint) => count + 1n, merge: (a: bigint, b: bigint) => a + b };
   return aggregated(grouping, counting, { ...options, value: options.value ?? serdes.long() });
 }
 
-/** Combines the values of records; the first one is the first result. */
+/** Reduces the values of records. The first value is the initial result. */
 export function reduced<K, V, Key>(
   grouping: Grouping<K, V, Key>,
   reducer: Reducer<V>,
@@ -87,7 +87,7 @@ export function reduced<K, V, Key>(
   return aggregated(grouping, { initial: () => null, add, merge }, stored, 'REDUCE');
 }
 
-/** The functions of an application. The public classes have checked the type of their records. */
+/** The application's functions. The public classes have already checked their record type. */
 interface Aggregators<A> {
   readonly initial: () => A | null;
   readonly add: Aggregator<A, never>;
@@ -151,7 +151,7 @@ export function aggregatedTogether<K, A, Key>(
   return { graph, operator, key, value: known.value, table, finalAfter, isVersioned: isVersioned(options) };
 }
 
-/** The operator after which the records with the same key are in the same partition. */
+/** Returns the operator after which records with the same key are in the same partition. */
 function partitionedByKey<K, V>(group: StreamGroup<K, V>, store: string): Operator {
   const { graph, operator, isRekeyed, key, value, name } = group;
   if (!isRekeyed) return operator;

@@ -4,10 +4,10 @@ import { follow } from './operators.ts';
 import type { Named } from './options.ts';
 import type { StreamOrigin } from './origins.ts';
 
-/** Name of a branch → its condition; `'otherwise'`: what no other branch takes. */
+/** Maps each branch name to its predicate. `'otherwise'` receives the records that match no other branch. */
 export type Branches<K, V> = Readonly<Record<string, Predicate<K, V> | 'otherwise'>>;
 
-/** Name of a branch → its stream. */
+/** Maps each branch name to its stream. */
 export type BranchStreams<B, Stream> = { readonly [Name in keyof B]: Stream };
 
 interface BranchPlan<K, V> {
@@ -17,7 +17,7 @@ interface BranchPlan<K, V> {
   readonly children: Readonly<Record<string, string>>;
 }
 
-/** Divides a stream. Returns the branches with their names. */
+/** Splits a stream, and returns the branches with their names. */
 export function branched<K, V>(
   origin: StreamOrigin<K, V>,
   branches: Branches<K, V>,
@@ -33,7 +33,7 @@ export function branched<K, V>(
   ]);
 }
 
-/** The operators of the branches are called after the one that divides the stream. */
+/** The branch operators are named after the operator that splits the stream. */
 function branchesOf<K, V>(splitter: string, branches: Branches<K, V>): BranchPlan<K, V> {
   const names = Object.keys(branches);
   const numeric = names.find((name) => /^\d+$/.test(name));

@@ -22,11 +22,11 @@ import { completeSerdes } from './operators.ts';
 import type { Stored } from './options.ts';
 import type { KnownSerdes, TableOrigin } from './origins.ts';
 
-/** Options of joins of tables by a foreign key. Serdes and store are those of the result. */
+/** Options of a foreign-key join of tables. The serdes and the store apply to the result. */
 export interface ForeignKeyJoined<K, V, F, Result> extends Stored<K, Result> {
-  /** The key of the row in the other table; null: none. */
+  /** Returns the key of the row in the other table, or null if there is none. */
   foreignKey(row: KeyValue<K, V>): NoInfer<F> | null;
-  /** The partition of a key in the other table, if its topic is not partitioned by the default hash. */
+  /** Returns the partition of a key in the other table. Required if its topic does not use the default partitioner. */
   readonly otherPartitioner?: ((key: F, sink: SinkTopic) => number | undefined) | undefined;
 }
 
@@ -70,7 +70,7 @@ export function joinedByForeignKey<K, L, F, R, Result>(
   return { graph, operator, ...known, table, isVersioned: isVersioned(options) };
 }
 
-/** Adds the way from the left table to the right one and back. */
+/** Adds the nodes that send subscriptions from the left table to the right table, and responses back. */
 function addNodes<K, L, F, R, Result>(
   topology: Topology,
   join: ForeignKeyJoin<K, L, F, R, Result>,
@@ -115,7 +115,7 @@ function addNodes<K, L, F, R, Result>(
   if (!join.isLeft) topology.addSink(children.retry, { ...toRight, parents: [names.resolve], isDescribed: false });
 }
 
-/** In the order in which Java gives out the numbers. */
+/** Generates the names in the order in which Java assigns their indexes. */
 function namesOf(graph: Graph, name: string | undefined) {
   const own = (kind: string, suffix: string): string => graph.nameOf(`KTABLE-FK-JOIN-${kind}-`, name, suffix);
   return {

@@ -1,8 +1,8 @@
 import type { TableReader } from '../operators/table.ts';
 
-/** A table that every instance has in full. Streams can join it by any key, without a repartition topic. */
+/** A table that is fully replicated on every instance. Streams can join it by any key without repartitioning. */
 export class GlobalKTable<K, V> {
-  /** Name of its store, for queries. */
+  /** The name of the table's store, for queries. */
   readonly store: string;
   /** @internal */
   readonly reader: TableReader<K, V>;

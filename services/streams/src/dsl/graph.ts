@@ -7,7 +7,7 @@ import type { Operator } from './operator.ts';
 import type { BuildOptions } from './options.ts';
 import { refuseGeneratedNames } from './required-names.ts';
 
-/** What streams and tables of one builder have declared so far. */
+/** The operators that the streams and tables of one builder have declared so far. */
 export class Graph {
   /** Topics → the operator that reads them as a stream. */
   readonly sources = new Map<string, ReadOptions<never, never> & { readonly operator: Operator }>();
@@ -20,8 +20,8 @@ export class Graph {
   #namesGiven = 0;
 
   /**
-   * Returns the given name with the suffix, or else a new one. Every call uses up a number, as in Java: the other
-   * names, and with them those of internal topics, are the same for the same program.
+   * Returns the given name with the suffix, or generates a name. As in Java, every call consumes an index, so the same
+   * program has the same operator and internal topic names in both languages.
    */
   nameOf(prefix: string, given?: string, suffix = ''): string {
     const generated = prefix + String(this.#namesGiven++).padStart(10, '0');
@@ -30,12 +30,12 @@ export class Graph {
     return generated;
   }
 
-  /** The name of a store. Only a generated one uses up a number. */
+  /** Returns the name of a store. Only a generated name consumes an index. */
   storeNameOf(prefix: string, given: string | undefined): string {
     return given ?? this.nameOf(`${prefix}STATE-STORE-`);
   }
 
-  /** Adds an operator. One that is added again moves behind all others. */
+  /** Adds an operator. An operator that is added again moves to the end. */
   add(operator: Operator, ...parents: readonly Operator[]): void {
     this.#refuseForeign(parents);
     const all = new Set([...(this.#parents.get(operator) ?? []), ...parents]);
@@ -43,13 +43,13 @@ export class Graph {
     this.#parents.set(operator, all);
   }
 
-  /** The records of these operators meet by key. */
+  /** Declares that the inputs of these operators must be co-partitioned. */
   copartition(...operators: readonly Operator[]): void {
     this.#refuseForeign(operators);
     this.#copartitioned.push(operators);
   }
 
-  /** Leaves the graph as it is, so it can be built again. */
+  /** Does not modify the graph, so it can be built again. */
   build({ optimize = false, requireNames = false }: BuildOptions): Topology {
     const topology = new Topology();
     const edges = optimize ? mergeRepartitions(this.#parents) : this.#parents;

@@ -10,15 +10,15 @@ import type { Named, Serdes } from './options.ts';
 import type { StreamOrigin, TableOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
 
-/** Options of joins of a stream with a table. The serdes are those of the stream. */
+/** Options of a stream-table join. The serdes apply to the stream. */
 export interface Joined<K, V> extends Named, Serdes<K, V> {
-  /** With a versioned table: records wait so long, in stream time, for versions that come late. */
+  /** How long records are buffered, in stream time, to wait for late versions. Requires a versioned table. */
   readonly grace?: Duration | undefined;
 }
 
-/** Options of joins of a stream with a global table. */
+/** Options of a join between a stream and a global table. */
 export interface GlobalJoined<K, V, F> extends Named {
-  /** The key of the row that a record is joined with; null: none. */
+  /** Returns the key of the row that a record is joined with, or null if there is none. */
   readonly foreignKey: (record: StreamRecord<K, NonNullable<V>>) => NoInfer<F> | null;
 }
 
@@ -57,7 +57,7 @@ export function joinedWithGlobalTable<K, L, F, R, Result>(
   isLeft: boolean,
   options: Partial<GlobalJoined<K, L, F>>,
 ): StreamOrigin<K, Result> {
-  // Java has this prefix for inner joins, too.
+  // Java also uses this prefix for inner joins.
   const name = stream.graph.nameOf('KSTREAM-LEFTJOIN-', options.name);
   if (typeof options.foreignKey !== 'function')
     throw new TopologyError(`${name} joins a global table: it needs the option 'foreignKey', such as ({ key }) => key`);

@@ -8,7 +8,7 @@ import { completeSerdes } from './operators.ts';
 import type { Logged, Serdes, StoreOptions } from './options.ts';
 import type { KnownSerdes } from './origins.ts';
 
-/** A table that is kept in a store of this name. Unless `isStored`, the store comes only when an operator reads it. */
+/** Creates a table backed by the named store. Unless `isStored`, it is materialized only if an operator reads it. */
 export function storedTable<K, V>(
   store: string,
   serdes: KnownSerdes<K, V>,
@@ -24,7 +24,7 @@ export function storedTable<K, V>(
   }, isStored);
 }
 
-/** The store with the options of its table. */
+/** Applies the options of a table to its store. */
 export function tableStore<Store>(
   store: StoreDefinition<string, Store>,
   options: StoreOptions,
@@ -40,14 +40,17 @@ export function withLogging<Store>(
   return { ...store, topicConfigs: { ...store.topicConfigs, ...logging } };
 }
 
-/** Whether the options ask for a versioned store. Throws if it has no name: some tables then have no store at all. */
+/**
+ * Whether the options request a versioned store. Throws if the store is unnamed, because some tables are then not
+ * materialized at all.
+ */
 export function isVersioned({ store, historyRetention }: StoreOptions): boolean {
   if (historyRetention !== undefined && store === undefined)
     throw new TopologyError("a table with 'historyRetention' needs a name for its store: add the option 'store'");
   return historyRetention !== undefined;
 }
 
-/** Whether the options correspond to a `Materialized` in Java, with which some operators use up a number more. */
+/** Whether the options correspond to a `Materialized` in Java, for which some operators consume an additional index. */
 export function isMaterialized({
   store,
   key,

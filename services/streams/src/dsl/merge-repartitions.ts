@@ -1,15 +1,15 @@
 import { childrenOf, type Edges, type Operator, parentsOf } from './operator.ts';
 
-/** The way from a change of the key to a repartitioning that it causes. */
+/** The path from a key-changing operator to a repartitioning that it causes. */
 interface Path {
-  /** Changes the key, or merges streams of which one has a changed key. */
+  /** The operator that changes the key, or that merges streams of which one has a changed key. */
   readonly start: Operator;
-  /** Operators that only select records, in their order. */
+  /** The operators in between, in order. They only filter records. */
   readonly between: readonly Operator[];
   readonly repartition: Operator;
 }
 
-/** Replaces the repartitionings that follow the same change of the key by one, directly after that change. */
+/** Merges the repartitionings that follow the same key-changing operator into one, directly after that operator. */
 export function mergeRepartitions(declared: Edges): Edges {
   const paths = [...declared.keys()].flatMap((operator) => (operator.shared ? (pathTo(declared, operator) ?? []) : []));
   const starts = new Set(paths.map(({ start }) => start));
@@ -35,7 +35,7 @@ function merged(edges: Edges, paths: readonly Path[]): Edges {
   const { start, repartition: first } = paths[0] as Path;
   const moved = new Set(paths.flatMap(({ between }) => between));
   const isOnPath = (child: Operator): boolean => moved.has(child) || paths.some((path) => path.repartition === child);
-  // Other children of the moved operators got records without a key before, and still have to.
+  // Other children of the moved operators received records with null keys before, and must still receive them.
   const shared = first.shared!([...moved].some((operator) => !childrenOf(edges, operator).every(isOnPath)));
   const replaced = new Map(paths.map(({ repartition, between }) => [repartition, between.at(-1) ?? shared]));
   const result = new Map<Operator, ReadonlySet<Operator>>();

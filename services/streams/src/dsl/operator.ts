@@ -1,23 +1,23 @@
 import type { Topology } from '../topology/topology.ts';
 
-/** An operator as it was declared. `build()` makes one or more nodes of the topology from it. */
+/** A declared operator. `build()` turns it into one or more nodes of the topology. */
 export interface Operator {
-  /** Name of the node that its children follow. */
+  /** The name of the node that is the parent of the operator's children. */
   readonly name: string;
-  /** Adds the nodes. `parents`: names of the nodes that they follow. */
+  /** Adds the nodes to the topology. `parents` are the names of their parent nodes. */
   readonly addTo: (topology: Topology, parents: readonly string[], build: Build) => void;
-  /** Also joins records without a key: the operators before it have to pass them on. */
+  /** True if the operator also joins records with null keys, so that upstream operators must forward them. */
   readonly joinsNullKeys?: boolean | undefined;
-  /** What it does to records, for the optimiser. Undefined: anything, so nothing is moved across it. */
+  /** The effect on records, for the optimizer. If undefined, no operator is moved across this one. */
   readonly effect?: 'selects' | 'merges' | 'rekeys' | undefined;
-  /** In a repartitioning that the builder has added: makes one with the same topic for several operators. */
+  /** Set for an automatic repartitioning. Creates a repartitioning with the same topic for several operators. */
   readonly shared?: ((keepsNullKeys: boolean) => Operator) | undefined;
 }
 
 /** Operator → its parents, in the order in which operators are added to the topology. */
 export type Edges = ReadonlyMap<Operator, ReadonlySet<Operator>>;
 
-/** One call of `build()`. */
+/** The state of one call to `build()`. */
 export interface Build {
   readonly edges: Edges;
   readonly optimize: boolean;

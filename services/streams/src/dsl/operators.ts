@@ -8,12 +8,12 @@ import type { Serdes } from './options.ts';
 import type { KnownSerdes, Origin, StreamOrigin } from './origins.ts';
 
 export interface FollowOptions extends Pick<Operator, 'joinsNullKeys' | 'effect'> {
-  /** The stores that the processor uses. It is called when the topology is built. */
+  /** Returns the stores that the processor uses. Called when the topology is built. */
   readonly stores?: () => StoreList;
   readonly concurrency?: number | undefined;
 }
 
-/** Adds an operator that is one processor, and returns it. */
+/** Adds and returns an operator that consists of one processor. */
 export function follow<KIn, VIn, KOut, VOut>(
   { graph, operator: parent }: Origin<unknown, unknown>,
   name: string,
@@ -30,7 +30,7 @@ export function follow<KIn, VIn, KOut, VOut>(
   return operator;
 }
 
-/** Both serdes. Throws if one is missing, which is found when the topology is built. */
+/** Returns both serdes, and throws if one is missing. Called when the topology is built. */
 export function completeSerdes<K, V>(
   operator: string,
   { key, value }: KnownSerdes<K, V>,
@@ -52,7 +52,7 @@ export function lazy<T>(make: () => T): () => T {
   };
 }
 
-/** The stream with the serdes that the options give. */
+/** Returns the stream with the serdes from the options. */
 export function withSerdes<K, V>(origin: StreamOrigin<K, V>, { key, value }: Serdes<K, V>): StreamOrigin<K, V> {
   return { ...origin, key: key ?? origin.key, value: value ?? origin.value } as StreamOrigin<K, V>;
 }

@@ -4,13 +4,16 @@ import type { SerdeOf } from '../serialization/serde-of.ts';
 import type { SinkTopic } from '../topology/node.ts';
 import type { ReadOptions, StoreList } from '../topology/options.ts';
 
-/** Options of all operators. */
+/** Options common to all operators. */
 export interface Named {
-  /** Name of the operator; default: a number, as in Java. Names keep topics and state when the topology changes. */
+  /**
+   * The name of the operator. Naming preserves internal topics and state when the topology changes. Default: a
+   * generated name, as in Java.
+   */
   readonly name?: string | undefined;
 }
 
-/** How keys and values are written and read. Default: as where they come from, if their type is still the same. */
+/** The serdes of keys and values. Default: the upstream serdes, unless the type has changed. */
 export interface Serdes<K, V> {
   readonly key?: SerdeOf<NonNullable<K>> | undefined;
   readonly value?: SerdeOf<NonNullable<V>> | undefined;
@@ -18,68 +21,71 @@ export interface Serdes<K, V> {
 
 /** Options of operators whose function may be asynchronous. */
 export interface Concurrent extends Named {
-  /** How many calls may run at once in a task; default: 1. Results keep the order of the input. */
+  /** The maximum number of concurrent calls in a task. Results keep the order of the input. Default: 1. */
   readonly concurrency?: number | undefined;
 }
 
-/** What the bytes of a topic mean. Default: they stay bytes. */
+/** The serdes that deserialize the records of a topic. Default: keys and values remain bytes. */
 export interface Deserialized<K, V> extends Named {
-  /** `nullable(serde)` if there are records without a key. */
+  /** Use `nullable(serde)` if keys may be null. */
   readonly key?: SerdeOf<K> | undefined;
-  /** `nullable(serde)` if there are records without a value. */
+  /** Use `nullable(serde)` if values may be null. */
   readonly value?: SerdeOf<V> | undefined;
 }
 
-/** How records are read. */
+/** Options for reading a topic. */
 export interface Consumed<K, V> extends Deserialized<K, V>, ReadOptions<K, V> {}
 
-/** How records are written. */
+/** Options for writing to a topic. */
 export interface Produced<K, V> extends Named, Serdes<K, V> {
-  /** Chooses the partition of a record. Default, and for undefined: the hash of the key. */
+  /** Chooses the partition of a record. If it is omitted or returns undefined, the hash of the key is used. */
   partitioner?(record: StreamRecord<K, V>, sink: SinkTopic): number | undefined;
 }
 
 /** Options of `repartition`. */
 export interface Repartitioned<K, V> extends Produced<K, V> {
-  /** Default: as many as the topics that the stream is joined with, or else as those that it comes from. */
+  /** Default: the partition count of the topics that the stream is joined with, or else of its source topics. */
   readonly partitions?: number | undefined;
 }
 
-/** Options of `process` and `processValues`. The serdes are those of what the processor forwards. */
+/** Options of `process` and `processValues`. The serdes apply to the records that the processor forwards. */
 export interface Processed<K, V, Stores extends StoreList> extends Concurrent, Serdes<K, V> {
-  /** The stores that it uses. */
+  /** The stores that the processor uses. */
   readonly stores?: Stores | undefined;
 }
 
-/** Options of operators with state. */
+/** Options of stateful operators. */
 export interface Logged {
-  /** Settings of the changelog topic. False: there is none, and the state is lost when its task moves. */
+  /** The settings of the changelog topic. `false` disables logging, so the state is lost when its task migrates. */
   readonly logging?: boolean | Readonly<Record<string, string | number>> | undefined;
 }
 
-/** How the rows of a table are kept. */
+/** Options of the store that backs a table. */
 export interface StoreOptions extends Logged {
-  /** Name of the store, which can then be queried; default: a number. */
+  /** The name of the store, which makes it queryable. Default: a generated name. */
   readonly store?: string | undefined;
-  /** False: every update is passed on at once. Default: the updates of a key are merged until the next commit. */
+  /** `false` forwards every update immediately. By default, updates of a key are merged until the next commit. */
   readonly caching?: boolean | undefined;
-  /** Makes the table versioned: earlier values are kept so long, and the latest timestamp wins. Needs `store`. */
+  /**
+   * Makes the table versioned and retains earlier values for this long. The value with the highest timestamp is the
+   * current one. Requires `store`.
+   */
   readonly historyRetention?: Duration | undefined;
 }
 
 /** Options of operators whose results are the rows of a table. */
 export interface Stored<K, V> extends Named, Serdes<K, V>, StoreOptions {}
 
-/** Options of aggregates of windows. */
+/** Options of windowed aggregations. */
 export interface StoredWindows<K, V> extends Omit<Stored<K, V>, 'historyRetention'> {
-  /** How long windows are kept for queries, and sessions for late records; default: until their results are final. */
+  /** How long windows are retained for queries, and sessions for late records. Default: until results are final. */
   readonly retention?: Duration | undefined;
 }
 
 /** Options of `build`. */
 export interface BuildOptions {
-  /** Uses fewer internal topics, as Java's `topology.optimization=all`. Decide before the first start. */
+  /** Uses fewer internal topics, like Java's `topology.optimization=all`. Choose this before the first start. */
   readonly optimize?: boolean | undefined;
-  /** Refuses stores and internal topics with generated names, which change when an operator is added. */
+  /** Rejects stores and internal topics with generated names, which change when an operator is added. */
   readonly requireNames?: boolean | undefined;
 }

@@ -3,13 +3,13 @@ import type { Table } from '../operators/table.ts';
 import type { Graph } from './graph.ts';
 import type { Operator } from './operator.ts';
 
-/** The serdes that are known for keys and values; undefined where the type has changed since the last one was given. */
+/** The known serdes of keys and values. A serde is undefined if the type has changed since it was specified. */
 export interface KnownSerdes<K, V> {
   readonly key: Serde<K> | undefined;
   readonly value: Serde<V> | undefined;
 }
 
-/** The operator that streams, tables and groups come from, and how their keys and values are written. */
+/** The operator that produces a stream, table or group, with the serdes of its keys and values. */
 export interface Origin<K, V> extends KnownSerdes<K, V> {
   readonly graph: Graph;
   readonly operator: Operator;
@@ -22,15 +22,15 @@ export interface StreamOrigin<K, V> extends Origin<K, V> {
 
 export interface TableOrigin<K, V> extends Origin<K, V> {
   readonly table: Table<K, V>;
-  /** Its rows come from a versioned store. */
+  /** True if the rows come from a versioned store. */
   readonly isVersioned: boolean;
-  /** In a table of windows: how many milliseconds after its end a row is final. */
+  /** For a windowed table, the time in milliseconds after the end of a window at which its row is final. */
   readonly finalAfter?: number | undefined;
 }
 
 export interface GroupOrigin<K, V> extends Origin<K, V> {
-  /** The repartition topic is called so; default: as the store of the aggregate. */
+  /** The name of the repartition topic. Default: the name of the aggregation's store. */
   readonly name: string | undefined;
-  /** Kept for other aggregates of the group, if its topic has a name. */
+  /** Reused by other aggregations of the group if the repartition topic is named. */
   repartition?: Operator;
 }

@@ -1,4 +1,4 @@
-// Takes records into the partition of their key, through a topic of the application's own.
+// Moves records to the partition of their key through an internal topic.
 import { filter } from '../operators/stateless.ts';
 import type { StreamPartitioner } from '../topology/node.ts';
 import type { Graph } from './graph.ts';
@@ -8,14 +8,14 @@ import type { Repartitioned } from './options.ts';
 import type { KnownSerdes, StreamOrigin } from './origins.ts';
 
 interface Repartitioning<K, V> extends KnownSerdes<K, V> {
-  /** The name of the topic; `-repartition` is added where it is missing. */
+  /** The name of the topic. The suffix `-repartition` is added if it is missing. */
   readonly topic: string;
   readonly partitions?: number | undefined;
   readonly partitioner?: StreamPartitioner<K, V> | undefined;
   readonly keepsNullKeys?: boolean;
 }
 
-/** A repartitioning that the application asks for. The optimiser leaves it where it is. */
+/** Adds an explicit repartitioning. The optimizer does not move it. */
 export function repartitioned<K, V>(origin: StreamOrigin<K, V>, options: Repartitioned<K, V>): StreamOrigin<K, V> {
   const { graph, key, value } = withSerdes(origin, options);
   const topic = options.name ?? graph.nameOf('KSTREAM-REPARTITION-');
@@ -24,16 +24,16 @@ export function repartitioned<K, V>(origin: StreamOrigin<K, V>, options: Reparti
   return { graph, operator, key, value, isRekeyed: false };
 }
 
-/** A repartitioning that another operator needs. The caller adds it to the graph. */
+/** Creates a repartitioning that another operator requires. The caller adds it to the graph. */
 export function repartition<K, V>(graph: Graph, plan: Repartitioning<K, V>): Operator {
   return throughTopic(plan, nodeNames(graph, plan.topic), true);
 }
 
-/** The stream, partitioned by its key. Joins without a name share the topic of their stream. */
+/** Returns the stream partitioned by its key. Unnamed joins of a stream share one repartition topic. */
 export function partitionedForJoin<K, V>(stream: StreamOrigin<K, V>, name: string | undefined): StreamOrigin<K, V> {
   const { graph, operator: parent, key, value } = stream;
   if (!stream.isRekeyed) return stream;
-  // Java uses up the numbers even if the topic is shared.
+  // Java consumes the indexes even if the topic is shared.
   const added = repartition(graph, { topic: name ?? parent.name, key, value });
   const operator = (name === undefined ? graph.joinRepartitions.get(parent) : undefined) ?? added;
   if (operator === added) graph.add(operator, parent);
@@ -44,7 +44,7 @@ export function partitionedForJoin<K, V>(stream: StreamOrigin<K, V>, name: strin
 type NodeNames = readonly [sink: string, filter: string, source: string];
 
 function nodeNames(graph: Graph, name: string): NodeNames {
-  // As in Java, the nodes have numbers if the topic has one.
+  // As in Java, the nodes have generated names if the topic has a generated name.
   const given = /^KSTREAM.*-[0-9]{10}$/.test(name) ? undefined : withSuffix(name);
   return [
     graph.nameOf('KSTREAM-SINK-', given, '-sink'),
@@ -78,7 +78,7 @@ function withSuffix(name: string): string {
   return name.endsWith('-repartition') ? name : `${name}-repartition`;
 }
 
-/** Whether an operator that follows this one joins records without a key. */
+/** Whether a downstream operator joins records with null keys. */
 function needsNullKeys(edges: Edges, operator: Operator): boolean {
   return childrenOf(edges, operator).some((child) => child.joinsNullKeys === true || needsNullKeys(edges, child));
 }

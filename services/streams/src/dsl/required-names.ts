@@ -1,7 +1,7 @@
 import { TopologyError } from '../errors.ts';
 import type { Topology } from '../topology/topology.ts';
 
-/** Throws if a store or internal topic is called after one of the generated names. The first lines are Java's. */
+/** Throws if a store or internal topic has a generated name. The first lines of the message are the same as in Java. */
 export function refuseGeneratedNames(topology: Topology, generated: readonly string[]): void {
   const isGenerated = (name: string): boolean => generated.some((part) => name.includes(part));
   const stores = [...topology.stores.keys()].filter(isGenerated);

@@ -45,7 +45,7 @@ export function sourceTable<K, V>(
   const store = graph.storeNameOf(`${topic}-`, options.store);
   const table = storedTable(store, read, options, options.store !== undefined);
   const { source, name } = tableNames(graph, options.name);
-  // The topic has no extracted times, and compaction may have removed old versions from it.
+  // The source topic lacks extracted timestamps, and compaction may have removed old versions from it.
   const canRestoreFromTopic = timestamp === undefined && !isVersioned(options) && typeof logging !== 'object';
   const operator: Operator = {
     name,

@@ -16,20 +16,20 @@ import type { Logged, Named, Serdes } from './options.ts';
 import type { KnownSerdes, StreamOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
 
-/** Options of joins of two streams. */
+/** Options of a stream-stream join. */
 export interface StreamJoined<K, L, R> extends Named, Logged, Serdes<K, L> {
-  /** How far the records may be apart: `windows.join(…)`. */
+  /** The maximum time difference between joined records, from `windows.join(…)`. */
   readonly windows: JoinWindows;
-  /** Serde of the values on the right side; `value` is that of the left side. */
+  /** The serde of the right side's values. `value` applies to the left side. */
   readonly otherValue?: SerdeOf<NonNullable<R>> | undefined;
-  /** The names of both stores begin with it; default: a number. */
+  /** The prefix of the names of both stores. Default: a generated name. */
   readonly store?: string | undefined;
 }
 
-/** Which records without a partner are joined with null. */
+/** The sides whose unmatched records are joined with null. */
 export type OuterSides = 'none' | 'left' | 'both';
 
-/** Joins two streams. Both are partitioned by their key first, if it may have changed. */
+/** Joins two streams. A stream whose key may have changed is repartitioned first. */
 export function joinedStreams<K, L, R, Result>(
   given: readonly [StreamOrigin<K, L>, StreamOrigin<K, R>],
   joiner: Joiner<K, L | null, R | null, Result>,
@@ -100,7 +100,7 @@ function storesOf<K, L, R>(
   };
 }
 
-/** Adds a processor for each side, which reads the store of the other one, and merges their results. */
+/** Adds a processor for each side that reads the store of the other side, and merges their results. */
 function addSides<K, L, R, Result>(
   topology: Topology,
   names: Names,
@@ -118,7 +118,7 @@ function addSides<K, L, R, Result>(
     .addProcessor(names.merger, { parents: [names.left, names.right] }, passThrough);
 }
 
-/** The names of operators and stores. The stores are called after the numbers, even if the operators have names. */
+/** Returns the names of operators and stores. Store names use the generated indexes even if the operators are named. */
 function namesOf<K, L, R>(graph: Graph, outer: OuterSides, { name, store }: StreamJoined<K, L, R>) {
   const [ofLeft, ofRight] = [
     outer === 'both' ? '-outer-this-join' : '-this-join',

@@ -1,4 +1,4 @@
-// The operators of one stream that keep no state of their own.
+// The stateless operators of a single stream.
 import { withFixedKeys } from '../operators/fixed-key.ts';
 import { passThrough } from '../operators/stateless.ts';
 import type { TopicOf } from '../topology/node.ts';
@@ -10,7 +10,7 @@ import type { Concurrent, Named, Processed, Produced } from './options.ts';
 import type { StreamOrigin } from './origins.ts';
 import { sourceStream } from './sources.ts';
 
-/** Java's name of an operator → the parts of a record that it replaces. */
+/** Maps the Java name of an operator to the parts of a record that it replaces. */
 const replacedBy = {
   FILTER: [],
   PEEK: [],
@@ -50,14 +50,14 @@ export function merged<K, V>(left: StreamOrigin<K, V>, right: StreamOrigin<K, V>
   return {
     graph,
     operator,
-    // Two serdes may write the same type in different ways.
+    // Two serdes may serialize the same type differently.
     key: key === right.key ? key : undefined,
     value: value === right.value ? value : undefined,
     isRekeyed: left.isRekeyed || right.isRekeyed,
   };
 }
 
-/** Adds a processor of the application. */
+/** Adds a custom processor. */
 export function processed<K, V, K2, V2>(
   origin: StreamOrigin<K, V>,
   supplier: ProcessorSupplier<K, V, K2, V2>,
@@ -69,7 +69,7 @@ export function processed<K, V, K2, V2>(
   return { graph, operator, key, value, isRekeyed: true } as StreamOrigin<K2, V2>;
 }
 
-/** Adds a processor of the application that keeps the keys. */
+/** Adds a custom processor that does not change keys. */
 export function processedValues<K, V, R>(
   origin: StreamOrigin<K, V>,
   supplier: ProcessorSupplier<K, V, K, R>,

@@ -8,11 +8,11 @@ import type { BuildOptions, Consumed, Deserialized, StoreOptions } from './optio
 import { globalStore, globalTable, sourceStream, sourceTable } from './sources.ts';
 import { KStream, KTable } from './streams.ts';
 
-/** Declares a topology as streams and tables. Names of operators and internal topics are those that Java would give. */
+/** Builds a topology from streams and tables. Operators and internal topics have the same names as in Java. */
 export class StreamsBuilder {
   readonly #graph = new Graph();
 
-  /** The records of topics: of one, of several, or of all whose whole names match a pattern. */
+  /** Creates a stream from one topic, a list of topics, or all topics whose whole names match a pattern. */
   stream<K = Buffer, V = Buffer>(
     topics: string | readonly string[] | RegExp,
     options: Consumed<K, V> = {},
@@ -20,7 +20,7 @@ export class StreamsBuilder {
     return new KStream(sourceStream(this.#graph, typeof topics === 'string' ? [topics] : topics, options));
   }
 
-  /** A topic as a table: the last value of each key. */
+  /** Creates a table that holds the latest value of each key in a topic. */
   table<K = Buffer, V = Buffer>(
     topic: string,
     options: Consumed<K, V> & StoreOptions = {},
@@ -28,7 +28,7 @@ export class StreamsBuilder {
     return new KTable(sourceTable(this.#graph, topic, options as Consumed<NonNullable<K>, NonNullable<V>>));
   }
 
-  /** A topic as a table that every instance reads in full before it runs. For small tables. */
+  /** Creates a table that every instance loads completely before it starts processing. Intended for small tables. */
   globalTable<K = Buffer, V = Buffer>(
     topic: string,
     options: Deserialized<K, V> & Pick<StoreOptions, 'store'> = {},
@@ -36,13 +36,13 @@ export class StreamsBuilder {
     return globalTable(this.#graph, topic, options as Deserialized<NonNullable<K>, NonNullable<V>>);
   }
 
-  /** Adds a store that later calls of `process` and `processValues` can list by its name. */
+  /** Adds a store that later calls to `process` and `processValues` can refer to by name. */
   addStateStore(store: StoreDefinition): this {
     this.#graph.add({ name: store.name, addTo: (topology) => topology.addStateStore(store) });
     return this;
   }
 
-  /** Adds a store that every instance fills from a whole topic, through the processor. All processors can read it. */
+  /** Adds a store that every instance populates from a whole topic, using the processor. All processors can read it. */
   addGlobalStore<const Store extends StoreDefinition, K = Buffer, V = Buffer>(
     store: Store,
     options: Deserialized<K, V> & { readonly topic: string },
@@ -52,7 +52,7 @@ export class StreamsBuilder {
     return this;
   }
 
-  /** The topology of everything that was declared. Throws a `TopologyError` that names the operator with the fault. */
+  /** Builds the topology. Throws a `TopologyError` that names the invalid operator. */
   build(options: BuildOptions = {}): Topology {
     return this.#graph.build(options);
   }

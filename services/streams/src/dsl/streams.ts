@@ -36,9 +36,9 @@ import { aggregateRows, countRows, type RowAggregators, reduceRows, regrouped } 
 import { changesOf, derive, joinTables, tableOf } from './tables.ts';
 import { type EmitOptions, inWindows } from './windowed.ts';
 
-// These classes create each other, so they are in one file. What they do is in the files beside it.
+// These classes create each other, so they are in one file. Their implementation is in the neighbouring files.
 
-/** A stream of records: each stands for itself. Functions get the record; those on values get the value first. */
+/** A stream of independent records. Functions receive the record; functions on values receive the value first. */
 export class KStream<K, V> {
   readonly #origin: StreamOrigin<K, V>;
 
@@ -47,7 +47,7 @@ export class KStream<K, V> {
     this.#origin = origin;
   }
 
-  /** The records for which the condition holds. A type guard narrows their type. */
+  /** Keeps the records that match the predicate. A type guard narrows their type. */
   filter<V2 extends V>(
     predicate: (record: StreamRecord<K, V>) => record is StreamRecord<K, V2>,
     options?: Named,
@@ -57,38 +57,38 @@ export class KStream<K, V> {
     return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate), options));
   }
 
-  /** The records for which the condition does not hold. */
+  /** Drops the records that match the predicate. */
   filterNot(predicate: RecordMapper<K, V, boolean>, options: Concurrent = {}): KStream<K, V> {
     return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate, false), options));
   }
 
-  /** Makes another record from each. The new key decides the partition as soon as that matters. */
+  /** Transforms each record. The stream is repartitioned by the new key if a later operator requires it. */
   map<K2, V2>(mapper: RecordMapper<K, V, KeyValue<K2, V2>>, options: Concurrent = {}): KStream<K2, V2> {
     return new KStream(step(this.#origin, 'MAP', stateless.map(mapper), options));
   }
 
-  /** Makes any number of records from each. */
+  /** Transforms each record into zero or more records. */
   flatMap<K2, V2>(mapper: RecordMapper<K, V, Iterable<KeyValue<K2, V2>>>, options: Concurrent = {}): KStream<K2, V2> {
     return new KStream(step(this.#origin, 'FLATMAP', stateless.flatMap(mapper), options));
   }
 
-  /** Gives each record another value. */
+  /** Transforms the value of each record. */
   mapValues<R>(mapper: ValueMapper<K, V, Awaitable<R>>, options: Concurrent = {}): KStream<K, R> {
     return new KStream(step(this.#origin, 'MAPVALUES', stateless.mapValues(mapper), options));
   }
 
-  /** Makes any number of records with the same key from each. */
+  /** Transforms each record into zero or more records with the same key. */
   flatMapValues<R>(mapper: ValueMapper<K, V, Awaitable<Iterable<R>>>, options: Concurrent = {}): KStream<K, R> {
     return new KStream(step(this.#origin, 'FLATMAPVALUES', stateless.flatMapValues(mapper), options));
   }
 
-  /** Gives each record another key. */
+  /** Sets a new key for each record. */
   selectKey<K2>(selector: (record: StreamRecord<K, V>) => K2, options: Named = {}): KStream<K2, V> {
     const mapper = (record: StreamRecord<K, V>): KeyValue<K2, V> => ({ key: selector(record), value: record.value });
     return new KStream(step(this.#origin, 'KEY-SELECT', stateless.map(mapper), options));
   }
 
-  /** Calls a function for each record and goes on with the same records. */
+  /** Calls a function for each record, and forwards the record unchanged. */
   peek(action: RecordMapper<K, V, unknown>, options: Concurrent = {}): KStream<K, V> {
     return new KStream(step(this.#origin, 'PEEK', stateless.peek(action), options));
   }
@@ -105,41 +105,42 @@ export class KStream<K, V> {
   }
 
   /**
-   * Divides the stream: `branch({ large: ({ value }) => value > 9, small: 'otherwise' })` returns two streams with
-   * these names. A record goes to the first branch whose condition holds; without `'otherwise'`, the rest is dropped.
+   * Splits the stream. `branch({ large: ({ value }) => value > 9, small: 'otherwise' })` returns two streams with these
+   * names. A record goes to the first branch whose predicate matches. Without `'otherwise'`, records that match no
+   * branch are dropped.
    */
   branch<B extends Branches<K, V>>(branches: B, options: Named = {}): BranchStreams<B, KStream<K, V>> {
     const streams = branched(this.#origin, branches, options).map(([name, origin]) => [name, new KStream(origin)]);
     return Object.fromEntries(streams);
   }
 
-  /** The records of both streams, as they come. */
+  /** Merges two streams. Records are forwarded in the order in which they are processed. */
   merge(other: KStream<K, V>, options: Named = {}): KStream<K, V> {
     return new KStream(merged(this.#origin, other.#origin, options));
   }
 
-  /** Writes the records into a topic of the application's own and reads them back, partitioned by their key. */
+  /** Writes the records to an internal topic and reads them back, partitioned by key. */
   repartition(options: Repartitioned<K, V> = {}): KStream<K, V> {
     return new KStream(repartitioned(this.#origin, options));
   }
 
-  /** Writes the records to a topic that you have created, and reads that topic. */
+  /** Writes the records to an existing topic, and reads them back from that topic. */
   through(topic: string, options: Produced<K, V> = {}): KStream<K, V> {
     return new KStream(through(this.#origin, topic, options));
   }
 
-  /** The last value of each key as a table. */
+  /** Converts the stream to a table that holds the latest value of each key. */
   toTable(options: Stored<K, V> = {}): KTable<NonNullable<K>, NonNullable<V>> {
     return new KTable(tableOf(this.#origin, options));
   }
 
-  /** Groups the records by their key, to aggregate them. */
+  /** Groups the records by their current key for aggregation. */
   groupByKey({ name, key, value }: Named & Serdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
     const group = { ...withSerdes(this.#origin, { key, value }), name } as StreamGroup<NonNullable<K>, V>;
     return new KGroupedStream<NonNullable<K>, V>({ group, layout: byKey });
   }
 
-  /** Groups the records by another key, to aggregate them. */
+  /** Groups the records by a new key for aggregation. */
   groupBy<K2>(
     selector: (record: StreamRecord<K, V>) => K2,
     { name, key, value }: Named & Serdes<K2, V> = {},
@@ -148,9 +149,9 @@ export class KStream<K, V> {
   }
 
   /**
-   * Joins each record with the row that the table has for its key at that moment; without a row there is no result. Or
-   * joins the records of two streams that have the same key and are close in time. In a global table, the option
-   * `foreignKey` chooses the row.
+   * With a table, joins each record with the current row for its key; a record without a row produces no result. With a
+   * stream, joins records that have the same key and fall within the join window. With a global table, the option
+   * `foreignKey` selects the row.
    */
   join<R, Result>(
     table: KTable<NonNullable<K>, R>,
@@ -171,7 +172,7 @@ export class KStream<K, V> {
     return this.#join(other, joiner, 'none', options);
   }
 
-  /** The same, but a record without a partner is joined with null: among streams, when its time is over. */
+  /** Like `join`, but an unmatched record is joined with null. With a stream, this happens when its window closes. */
   leftJoin<R, Result>(
     table: KTable<NonNullable<K>, R>,
     joiner: Joiner<K, NonNullable<V>, R | null, Sync<Result>>,
@@ -191,7 +192,7 @@ export class KStream<K, V> {
     return this.#join(other, joiner, 'left', options);
   }
 
-  /** Joins two streams. On both sides, a record without a partner is joined with null when its time is over. */
+  /** Joins two streams. An unmatched record on either side is joined with null when its window closes. */
   outerJoin<R, Result>(
     stream: KStream<K, R>,
     joiner: Joiner<K, NonNullable<V> | null, NonNullable<R> | null, Sync<Result>>,
@@ -200,7 +201,7 @@ export class KStream<K, V> {
     return this.#join(stream, joiner, 'both', options);
   }
 
-  /** Passes the records to a processor of your own. `key` and `value` are the serdes of what it forwards. */
+  /** Passes the records to a custom processor. `key` and `value` are the serdes of the records that it forwards. */
   process<K2 = K, V2 = V, const Stores extends StoreList = readonly []>(
     supplier: ProcessorSupplier<K, V, K2, V2, ConnectedStores<Stores>>,
     options: Processed<K2, V2, Stores> = {},
@@ -208,7 +209,7 @@ export class KStream<K, V> {
     return new KStream(processed(this.#origin, supplier as ProcessorSupplier<K, V, K2, V2>, options));
   }
 
-  /** The same for a processor that keeps the keys, so that no repartition topic is needed after it. */
+  /** Like `process`, for a processor that does not change keys, so that no repartitioning is required after it. */
   processValues<R = V, const Stores extends StoreList = readonly []>(
     supplier: ProcessorSupplier<K, V, K, R, ConnectedStores<Stores>>,
     options: Processed<K, R, Stores> = {},
@@ -216,7 +217,7 @@ export class KStream<K, V> {
     return new KStream(processedValues(this.#origin, supplier as ProcessorSupplier<K, V, K, R>, options));
   }
 
-  /** Writes the records to a topic, or to the one that a function chooses for each. */
+  /** Writes the records to a topic. A function can choose the topic for each record. */
   to(topic: string | TopicOf<K, V>, options: Produced<K, V> = {}): void {
     writeTo(this.#origin, topic, options);
   }
@@ -233,7 +234,7 @@ export class KStream<K, V> {
   }
 }
 
-/** A table: the last value of each key. A record without a value deletes the row, so functions never get null. */
+/** A table that holds the latest value of each key. A null value deletes the row, so functions never receive null. */
 export class KTable<K, V> {
   /** @internal */
   readonly origin: TableOrigin<K, V>;
@@ -243,22 +244,22 @@ export class KTable<K, V> {
     this.origin = origin;
   }
 
-  /** The rows for which the condition holds. */
+  /** Keeps the rows that match the predicate. */
   filter(predicate: (row: KeyValue<K, V>) => boolean, options: Stored<K, V> = {}): KTable<K, V> {
     return new KTable(derive(this.origin, 'FILTER', (row) => (resultOf(predicate(row)) ? row.value : null), options));
   }
 
-  /** The rows for which the condition does not hold. */
+  /** Drops the rows that match the predicate. */
   filterNot(predicate: (row: KeyValue<K, V>) => boolean, options: Stored<K, V> = {}): KTable<K, V> {
     return this.filter((row) => !resultOf(predicate(row)), options);
   }
 
-  /** The same keys with other values. Where the function returns null, there is no row. */
+  /** Transforms the value of each row. If the function returns null, the result has no row for that key. */
   mapValues<R>(mapper: (value: V, row: KeyValue<K, V>) => Sync<R> | null, options: Stored<K, R> = {}): KTable<K, R> {
     return new KTable(derive<K, V, R>(this.origin, 'MAPVALUES', (row) => mapper(row.value, row), options));
   }
 
-  /** Gives the rows other keys and values, to aggregate them. A row whose new key or value is null is left out. */
+  /** Maps the rows to new keys and values for aggregation. A row whose new key or value is null is dropped. */
   groupBy<K2, V2>(
     selector: (row: KeyValue<K, V>) => KeyValue<K2, V2>,
     { name, key, value }: Named & Serdes<K2, V2> = {},
@@ -266,7 +267,7 @@ export class KTable<K, V> {
     return new KGroupedTable(regrouped(this.origin, selector, { name, key, value }));
   }
 
-  /** The rows that have a partner in the other table: the row with the same key, or with their `foreignKey`. */
+  /** Joins each row with the row of the other table that has the same key, or the key that `foreignKey` returns. */
   join<F, R, Result>(
     other: KTable<F, R>,
     joiner: Joiner<K, V, R, Sync<Result>>,
@@ -281,7 +282,7 @@ export class KTable<K, V> {
     return new KTable(joinTables(this.origin, other.origin, joiner as never, 'none', options));
   }
 
-  /** All rows of this table; the other value is null where the other table has no row. */
+  /** Like `join`, but keeps all rows of this table. The other value is null if the other table has no matching row. */
   leftJoin<F, R, Result>(
     other: KTable<F, R>,
     joiner: Joiner<K, V, R | null, Sync<Result>>,
@@ -296,7 +297,7 @@ export class KTable<K, V> {
     return new KTable(joinTables(this.origin, other.origin, joiner as never, 'left', options));
   }
 
-  /** The rows of both tables; a value is null where its table has no row. */
+  /** Joins all rows of both tables. A value is null if its table has no matching row. */
   outerJoin<R, Result>(
     other: KTable<K, R>,
     joiner: Joiner<K, V | null, R | null, Sync<Result>>,
@@ -305,18 +306,18 @@ export class KTable<K, V> {
     return new KTable<K, Result>(joinTables(this.origin, other.origin, joiner, 'both', options));
   }
 
-  /** Holds changes back, so that children get fewer of them, or only the last result of each window. */
+  /** Buffers updates to reduce their rate downstream, or to emit only the final result of each window. */
   suppress(options: SuppressOptions): KTable<K, V> {
     return new KTable(suppressed(this.origin, options));
   }
 
-  /** Every change of a row as a record. Its value is null when the row was deleted. */
+  /** Converts the table to a stream of its updates. A deleted row becomes a record with a null value. */
   toStream(options: Named = {}): KStream<K, V | null> {
     return new KStream(changesOf(this.origin, options));
   }
 }
 
-/** The records of a stream, grouped by key. Records without a key or without a value are left out. */
+/** A stream grouped by key. Records with a null key or a null value are dropped. */
 export class KGroupedStream<K, V> {
   readonly #grouping: Grouping<K, V, K>;
 
@@ -325,17 +326,17 @@ export class KGroupedStream<K, V> {
     this.#grouping = grouping;
   }
 
-  /** The number of records of each key. */
+  /** Counts the records of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
     return new KTable(counted(this.#grouping, options));
   }
 
-  /** Combines the values of each key into one of the same type; the first value is the first result. */
+  /** Combines the values of each key into a value of the same type. The first value is the initial result. */
   reduce(reducer: Reducer<V>, options: Stored<K, NonNullable<V>> = {}): KTable<K, NonNullable<V>> {
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
-  /** Combines the records of each key into something new. An aggregator that returns null deletes the row. */
+  /** Aggregates the records of each key into a value of any type. An aggregator that returns null deletes the row. */
   aggregate<A>(
     initial: () => A,
     aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>,
@@ -344,7 +345,7 @@ export class KGroupedStream<K, V> {
     return new KTable(aggregated(this.#grouping, { initial, add: aggregator }, options));
   }
 
-  /** Aggregates by time, too. Records without a value count in time windows and sessions. */
+  /** Groups the records by window as well. Time windows and sessions also include records with null values. */
   windowedBy(windows: SessionWindows, options?: EmitOptions): SessionWindowedKStream<K, V>;
   windowedBy(windows: TimeWindows | SlidingWindows, options?: EmitOptions): TimeWindowedKStream<K, V>;
   windowedBy(windows: SessionWindows | TimeWindows | SlidingWindows, options?: EmitOptions): unknown {
@@ -352,7 +353,7 @@ export class KGroupedStream<K, V> {
     return windows.kind === 'session' ? new SessionWindowedKStream(grouping) : new TimeWindowedKStream(grouping);
   }
 
-  /** Begins an aggregate of several streams: `a.cogroup(addA).cogroup(b, addB).aggregate(initial)`. */
+  /** Starts an aggregation of several streams: `a.cogroup(addA).cogroup(b, addB).aggregate(initial)`. */
   cogroup<A>(aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>): CogroupedKStream<K, A> {
     return new CogroupedKStream([this.memberWith(aggregator)]);
   }
@@ -372,17 +373,17 @@ export class TimeWindowedKStream<K, V> {
     this.#grouping = grouping;
   }
 
-  /** The number of records of each key and window. */
+  /** Counts the records of each key and window. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
     return new KTable(counted(this.#grouping, options));
   }
 
-  /** Combines the values of each key and window into one of the same type. */
+  /** Combines the values of each key and window into a value of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
-  /** Combines the records of each key and window into something new. */
+  /** Aggregates the records of each key and window into a value of any type. */
   aggregate<A>(
     initial: () => A,
     aggregator: Aggregator<A, StreamRecord<K, V>>,
@@ -392,7 +393,7 @@ export class TimeWindowedKStream<K, V> {
   }
 }
 
-/** A grouped stream in sessions. */
+/** A grouped stream in session windows. */
 export class SessionWindowedKStream<K, V> {
   readonly #grouping: Grouping<K, V, Windowed<K>>;
 
@@ -401,17 +402,17 @@ export class SessionWindowedKStream<K, V> {
     this.#grouping = grouping;
   }
 
-  /** The number of records of each key and session. */
+  /** Counts the records of each key and session. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
     return new KTable(counted(this.#grouping, options));
   }
 
-  /** Combines the values of each key and session into one of the same type. */
+  /** Combines the values of each key and session into a value of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
-  /** Combines the records of each key and session into something new. `merge` makes one aggregate from two sessions. */
+  /** Aggregates the records of each key and session into a value of any type. `merge` combines two sessions. */
   aggregate<A>(
     initial: () => A,
     { add, merge }: SessionAggregators<A, StreamRecord<K, V>>,
@@ -421,7 +422,7 @@ export class SessionWindowedKStream<K, V> {
   }
 }
 
-/** Grouped streams that are aggregated in one table. */
+/** Grouped streams that are aggregated into one table. */
 export class CogroupedKStream<K, A> {
   readonly #members: readonly Cogrouped<K, A>[];
 
@@ -430,7 +431,7 @@ export class CogroupedKStream<K, A> {
     this.#members = members;
   }
 
-  /** Adds a stream with the function that takes its records into the aggregate. */
+  /** Adds a stream and the aggregator for its records. */
   cogroup<V>(
     group: KGroupedStream<K, V>,
     aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>,
@@ -438,12 +439,12 @@ export class CogroupedKStream<K, A> {
     return new CogroupedKStream([...this.#members, group.memberWith(aggregator)]);
   }
 
-  /** Combines the records of each key. */
+  /** Aggregates the records of each key. */
   aggregate(initial: () => A, options: Stored<K, A> = {}): KTable<K, A> {
     return new KTable(aggregatedTogether<K, A, K>({ members: this.#members, layout: byKey }, initial, options));
   }
 
-  /** Aggregates by time, too. In time windows and sessions, the aggregators also get records without a value. */
+  /** Groups the records by window as well. In time windows and sessions, aggregators also receive null values. */
   windowedBy(windows: TimeWindows | SlidingWindows): WindowedCogroupedKStream<K, A>;
   windowedBy(windows: SessionWindows, options: SessionMerger<A>): WindowedCogroupedKStream<K, A>;
   windowedBy(windows: SessionWindows | TimeWindows | SlidingWindows, options?: SessionMerger<A>): unknown {
@@ -452,7 +453,7 @@ export class CogroupedKStream<K, A> {
   }
 }
 
-/** Grouped streams that are aggregated in one table of windows or sessions. */
+/** Grouped streams that are aggregated into one table of windows or sessions. */
 export class WindowedCogroupedKStream<K, A> {
   readonly #cogrouping: Cogrouping<K, A, Windowed<K>>;
 
@@ -461,13 +462,13 @@ export class WindowedCogroupedKStream<K, A> {
     this.#cogrouping = cogrouping;
   }
 
-  /** Combines the records of each key and window. */
+  /** Aggregates the records of each key and window. */
   aggregate(initial: () => A, options: StoredWindows<K, A> = {}): KTable<Windowed<K>, A> {
     return new KTable(aggregatedTogether(this.#cogrouping, initial, options));
   }
 }
 
-/** The rows of a table, grouped by other keys. */
+/** The rows of a table, grouped by a new key. */
 export class KGroupedTable<K, V> {
   readonly #group: GroupOrigin<K, V>;
 
@@ -476,17 +477,17 @@ export class KGroupedTable<K, V> {
     this.#group = group;
   }
 
-  /** The number of rows of each key. */
+  /** Counts the rows of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
     return new KTable(countRows(this.#group, options));
   }
 
-  /** Combines the values of each key into one of the same type. */
+  /** Combines the values of each key into a value of the same type. */
   reduce({ add, subtract }: RowAggregators<V, V>, options: Stored<K, V> = {}): KTable<K, V> {
     return new KTable(reduceRows(this.#group, { add, subtract }, options));
   }
 
-  /** Combines the values of each key into something new. */
+  /** Aggregates the values of each key into a value of any type. */
   aggregate<A>(initial: () => A, { add, subtract }: RowAggregators<A, V>, options: Stored<K, A> = {}): KTable<K, A> {
     const aggregation = { initial, add: add as Aggregator<A | null, V>, subtract };
     return new KTable(aggregateRows(this.#group, 'AGGREGATE', aggregation, options));

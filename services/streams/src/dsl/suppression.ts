@@ -10,17 +10,20 @@ import type { TableOrigin } from './origins.ts';
 
 /** Options of `suppress`. */
 export interface SuppressOptions extends Named, Logged {
-  /** `window-closes`: the result of each window, once. `{ after }`: so much later than the first change that waits. */
+  /**
+   * `window-closes` emits the final result of each window once. `{ after }` emits the latest update of a key this long
+   * after its first buffered update.
+   */
   readonly until: 'window-closes' | { readonly after: Duration };
-  /** How many rows may wait; default: any number. */
+  /** The maximum number of buffered rows. Default: unlimited. */
   readonly maxRecords?: number | undefined;
-  /** How much memory they may use; default: any amount. */
+  /** The maximum size of the buffer in bytes. Default: unlimited. */
   readonly maxBytes?: number | undefined;
-  /** When too much waits: pass on the oldest changes, or fail. Default, and all that `window-closes` allows: fail. */
+  /** Whether a full buffer emits its oldest updates or fails. Default: `fail`, which `window-closes` requires. */
   readonly whenFull?: 'emit' | 'fail' | undefined;
 }
 
-/** The same table, whose changes are passed on later. */
+/** Returns the same table with its updates delayed. */
 export function suppressed<K, V>(origin: TableOrigin<K, V>, options: SuppressOptions): TableOrigin<K, V> {
   const { graph, key, value, finalAfter } = origin;
   const suppression = suppressionOf<K>(options, finalAfter);

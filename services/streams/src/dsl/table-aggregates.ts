@@ -9,11 +9,11 @@ import { completeSerdes, follow } from './operators.ts';
 import type { Named, Serdes, Stored } from './options.ts';
 import type { GroupOrigin, KnownSerdes, TableOrigin } from './origins.ts';
 
-/** How an aggregate follows the rows of a table. */
+/** The functions that update an aggregate when the rows of a table change. */
 export interface RowAggregators<A, V> {
-  /** Adds a new row, and the new value of a changed one. */
+  /** Adds the value of a new row, or the new value of an updated row. */
   readonly add: Aggregator<A, V>;
-  /** Takes out a deleted row, and the old value of a changed one. */
+  /** Removes the value of a deleted row, or the old value of an updated row. */
   readonly subtract: Aggregator<A, V>;
 }
 
@@ -53,7 +53,7 @@ export function reduceRows<K, V>(
   >);
 }
 
-/** Aggregates the rows of a table by new keys. Their changes travel through a repartition topic. */
+/** Aggregates the rows of a table by new keys. The updates are sent through a repartition topic. */
 export function aggregateRows<K, V, A>(
   group: GroupOrigin<K, V>,
   kind: 'AGGREGATE' | 'REDUCE',

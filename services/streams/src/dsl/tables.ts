@@ -1,4 +1,4 @@
-// Operators that make a table from a stream or from other tables.
+// Operators that create a table from a stream or from other tables.
 import { TopologyError } from '../errors.ts';
 import { DerivedTable, toStream } from '../operators/derived-table.ts';
 import { JoinedTable, type Joiner } from '../operators/joins.ts';
@@ -13,7 +13,7 @@ import type { KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartition } from './repartitioning.ts';
 import type { OuterSides } from './stream-joins.ts';
 
-/** The last value of each key of a stream. */
+/** Creates a table of the latest value of each key in a stream. */
 export function tableOf<K, V>(
   origin: StreamOrigin<K, V>,
   options: Stored<K, V>,
@@ -38,7 +38,7 @@ export function changesOf<K, V>(origin: TableOrigin<K, V>, { name }: Named): Str
   return { graph, operator, key, value, isRekeyed: false };
 }
 
-/** A table whose rows are computed from those of `origin`; null: there is no row. */
+/** Creates a table whose rows are computed from the rows of `origin`. A null result means that there is no row. */
 export function derive<K, V, R>(
   origin: TableOrigin<K, V>,
   kind: 'FILTER' | 'MAPVALUES',
@@ -52,7 +52,7 @@ export function derive<K, V, R>(
   const value = options.value ?? (isFilter ? origin.value : undefined);
   const serdes = { key: options.key ?? origin.key, value } as KnownSerdes<K, R>;
   const stored = options.store === undefined ? undefined : storedTable(options.store, serdes, options);
-  // Below a versioned table every tombstone is a version, so a filter passes on all of them.
+  // Downstream of a versioned table, every tombstone is a version, so a filter forwards all tombstones.
   const table = new DerivedTable(parent, { compute, isFilter: isFilter && !origin.isVersioned, stored });
   const operator = follow(origin, name, table.processor(), { stores: () => stored?.stores() ?? [] });
   const hasVersions = isVersioned(options) || (stored === undefined && origin.isVersioned);

@@ -16,11 +16,11 @@ import type { KnownSerdes } from './origins.ts';
 
 /** Options of `windowedBy`. */
 export interface EmitOptions {
-  /** `window-closes`: only the last result of each window is passed on. Default: each change. */
+  /** `window-closes` emits only the final result of each window. By default, every update is emitted. */
   readonly emit?: 'changes' | 'window-closes' | undefined;
 }
 
-/** A row for each key and window, or for each key and session. */
+/** The layout with a row for each key and window, or for each key and session. */
 export function inWindows<K>(
   windows: TimeWindows | SlidingWindows | SessionWindows,
   { emit }: EmitOptions = {},

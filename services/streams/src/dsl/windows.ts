@@ -1,19 +1,19 @@
-// What aggregates and joins of streams can be limited to. None has a default for the grace period: it decides how long
-// results take and how much is kept.
+// Windows for aggregations and joins of streams. The grace period has no default, because it determines the latency of
+// final results and the size of the state.
 import { type Duration, milliseconds } from '../duration.ts';
 import type { JoinWindows, SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
 
-/** How long a window takes late records after its end. Its result is final after that. */
+/** How long a window accepts late records after its end. After this period, its result is final. */
 export interface Grace {
   readonly grace: Duration;
 }
 
-/** Windows that follow each other: each record is in one of them. */
+/** Fixed-size windows that do not overlap. Each record belongs to exactly one window. */
 export function tumbling({ size, grace }: Grace & { readonly size: Duration }): TimeWindows {
   return hopping({ size, advance: size, grace });
 }
 
-/** Windows that overlap: a new one begins every `advance`. */
+/** Fixed-size windows that overlap. A new window starts every `advance`. */
 export function hopping({
   size,
   advance,
@@ -30,12 +30,15 @@ export function sliding({ difference, grace }: Grace & { readonly difference: Du
   return { kind: 'sliding', difference: milliseconds(difference), grace: milliseconds(grace) };
 }
 
-/** Windows that last as long as records follow each other without a gap longer than `gap`. */
+/** Session windows, which end when no record arrives for longer than `gap`. */
 export function session({ gap, grace }: Grace & { readonly gap: Duration }): SessionWindows {
   return { kind: 'session', gap: milliseconds(gap), grace: milliseconds(grace) };
 }
 
-/** How far the records of two streams may be apart. `before` and `after` (of the right one) default to `difference`. */
+/**
+ * The maximum time difference between joined records. `before` and `after` limit how much earlier and later the right
+ * record may be, and default to `difference`.
+ */
 export function join({
   difference,
   before = difference,

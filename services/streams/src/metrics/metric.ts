@@ -1,7 +1,7 @@
 import { groupBy } from '@naru/runtime';
 import type { Sensor } from './sensor.ts';
 
-/** A figure of a running application. Groups, names and tags are those of Kafka Streams. */
+/** A metric of a running application. Groups, names and tags are the same as in Kafka Streams. */
 export interface Metric {
   readonly group: string;
   readonly name: string;
@@ -13,7 +13,7 @@ export function metricsOf(group: string, tags: Metric['tags'], values: Readonly<
   return Object.entries(values).map(([name, value]) => ({ group, name, tags, value }));
 }
 
-/** The four figures of something that takes time, such as `commit`. */
+/** Returns the four metrics of a timed operation, such as `commit`. */
 export function timings(name: string, sensor: Sensor): Record<string, number> {
   const { rate, avg, max } = sensor.read();
   return {
@@ -24,7 +24,7 @@ export function timings(name: string, sensor: Sensor): Record<string, number> {
   };
 }
 
-/** Metrics as Prometheus reads them: `kafka_stream_thread_process_total{thread_id="…"} 5`. */
+/** Formats metrics for Prometheus: `kafka_stream_thread_process_total{thread_id="…"} 5`. */
 export function prometheusText(metrics: readonly Metric[]): string {
   const identifier = (text: string): string => text.replace(/\W/g, '_');
   const quoted = (text: string): string => `"${text.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;

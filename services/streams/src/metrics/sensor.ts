@@ -1,4 +1,4 @@
-/** As in Kafka, rates, averages and maxima are those of the last two windows of 30 seconds. */
+/** As in Kafka, rates, averages and maxima cover the last two windows of 30 seconds. */
 const windowMs = 30_000;
 
 interface Sample {
@@ -8,7 +8,7 @@ interface Sample {
   max: number;
 }
 
-/** Counts events, and measures a value of each, such as its duration. */
+/** Counts events and records a value for each, such as its duration. */
 export class Sensor {
   total = 0;
   readonly #nowMs: () => number;
@@ -21,7 +21,7 @@ export class Sensor {
     this.#current = sampleFrom(nowMs());
   }
 
-  /** Notes `count` events that each have this value. */
+  /** Records `count` events that each have this value. */
   record(value: number, count = 1): void {
     this.#roll();
     this.total += count;
@@ -30,7 +30,7 @@ export class Sensor {
     this.#current.max = Math.max(this.#current.max, value);
   }
 
-  /** Events a second, and their values; 0 without events. */
+  /** Returns the rate per second, and the average and maximum value. All are 0 if there were no events. */
   read(): { readonly rate: number; readonly avg: number; readonly max: number } {
     this.#roll();
     const count = this.#earlier.count + this.#current.count;

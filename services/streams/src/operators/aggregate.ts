@@ -3,10 +3,10 @@ import type { ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';
 
-/** Takes a record or row into an aggregate. Returns the new aggregate; null deletes it. */
+/** Adds a record or row to an aggregate, and returns the new aggregate. Returning null deletes the aggregate. */
 export type Aggregator<A, R> = (aggregate: A, record: R) => A | null;
 
-/** How records or rows become an aggregate. Without an initial value the first one is the first aggregate. */
+/** Defines how records or rows are aggregated. Without an initial value, the first value is the initial aggregate. */
 export interface Aggregation<A, R> {
   readonly initial: () => A | null;
   readonly add: Aggregator<A | null, R>;
@@ -25,7 +25,7 @@ export function aggregateStream<K, V, A>(
         const { key, headers } = record;
         if (key === null || record.value === null) return context.drop();
         const row = store.row(key);
-        // As in Java, the old value of the first change is the initial one.
+        // As in Java, the old value of the first update is the initial value.
         const oldValue = row === undefined ? resultOf(initial()) : row.value;
         const newValue = resultOf(add(oldValue, record as StreamRecord<K, NonNullable<V>>));
         const timestamp = Math.max(record.timestamp, row?.timestamp ?? 0);
@@ -35,7 +35,7 @@ export function aggregateStream<K, V, A>(
   };
 }
 
-/** Aggregates the rows of a table by another key: the old row is taken out before the new one is added. */
+/** Aggregates the rows of a table by a new key. The old row is subtracted before the new row is added. */
 export function aggregateTable<K, V, A>(
   table: StoredTable<K, A>,
   { initial, add, subtract }: Aggregation<A, V> & { readonly subtract: Aggregator<A, V> },

@@ -5,17 +5,17 @@ import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
 import type { StoredTable, Table, TableReader } from './table.ts';
 
-/** How the rows of a table follow from those of another one. */
+/** Defines how the rows of a table are computed from the rows of another table. */
 export interface Derivation<K, V, R> {
-  /** Null: there is no row. */
+  /** Returns null if there is no row. */
   readonly compute: (row: KeyValue<K, V>) => R | null;
-  /** Leaves out a change of a row that was not there and is not there now, if that can be known without a new store. */
+  /** Drops an update if the row exists neither before nor after it, provided that no new store is needed to know. */
   readonly isFilter: boolean;
-  /** Keeps the rows; undefined: they are computed each time. */
+  /** Materializes the rows. If undefined, they are computed on each read. */
   readonly stored: StoredTable<K, R> | undefined;
 }
 
-/** A table whose rows are computed from those of another one. */
+/** A table whose rows are computed from the rows of another table. */
 export class DerivedTable<K, V, R> implements Table<K, R> {
   readonly #parent: Table<K, V>;
   readonly #derivation: Derivation<K, V, R>;
@@ -74,12 +74,12 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
   }
 }
 
-/** Passes on the value of a table's rows as records of a stream. */
+/** Forwards the new value of each updated row as a stream record. */
 export function toStream<K, V>(): ProcessorSupplier<K, Change<V>, K, V | null> {
   return ({ forward }) => ({ process: (record) => forward(withValue(record, record.value.newValue)) });
 }
 
-/** Gives the rows of a table new keys, to be aggregated by. `skipsOld`: only the latest versions count. */
+/** Maps the rows of a table to new keys for aggregation. With `skipsOld`, only the latest versions are forwarded. */
 export function regroup<K, V, K2, V2>(
   select: (row: KeyValue<K, V>) => KeyValue<K2 | null, V2 | null>,
   skipsOld = false,

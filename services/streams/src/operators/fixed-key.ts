@@ -1,12 +1,12 @@
 import { type StreamRecord, withValue } from '../record.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 
-/** A copy by `{ ...record }` keeps this mark, so records can be checked that are forwarded much later. */
+/** `{ ...record }` copies this property, so even records that are forwarded much later can be checked. */
 const receivedKey = Symbol('received key');
 
 type Marked<K, V> = StreamRecord<K, V> & { readonly [receivedKey]?: K };
 
-/** The same processor, which fails when it changes a key: the record would be in the wrong partition. */
+/** Wraps a processor so that it fails if it changes a key, which would leave the record in the wrong partition. */
 export function withFixedKeys<K, V, R>(supplier: ProcessorSupplier<K, V, K, R>): ProcessorSupplier<K, V, K, R> {
   return (context) => {
     let current: Marked<K, V> | undefined;

@@ -1,6 +1,7 @@
 // The two tables have different keys, so matching rows are in different tasks. A left row subscribes to its right row
-// through one topic, and gets each value of it through another. Answers from different partitions overtake each other:
-// each has the hash of the left value that asked, and counts only while the left row has that value.
+// through one topic, and receives each value of that row through another. Responses from different partitions can
+// arrive out of order. Each response therefore carries the hash of the left value that subscribed, and is valid only
+// while the left row has that value.
 
 import { type Change, withValue } from '../record.ts';
 import { toBytes } from '../serialization/bytes.ts';
@@ -33,12 +34,12 @@ export interface ForeignKeyJoin<K, L, F, R, Result> {
   readonly foreignKey: (row: KeyValue<K, L>) => F | null;
   readonly joiner: Joiner<K, L, R | null, Result>;
   readonly isLeft: boolean;
-  /** The topic of the subscriptions, without the application's id. */
+  /** The subscription topic, without the application id. */
   readonly topic: string;
   readonly subscriptions: StoreDefinition<string, KeyValueStore<Buffer, Subscription>>;
 }
 
-/** In the left task: turns the change of a row into subscriptions. */
+/** Runs in the left task. Turns the update of a row into subscriptions. */
 export function subscribe<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
 ): ProcessorSupplier<K, Change<L>, F | null, Subscription> {
@@ -65,7 +66,7 @@ export function subscribe<K, L, F, R, Result>(
   };
 }
 
-/** In the right task: keeps subscriptions for later changes of the right row. */
+/** Runs in the right task. Stores subscriptions for later updates of the right row. */
 export function keepSubscriptions<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
 ): ProcessorSupplier<F | null, Subscription, F | null, Subscription> {
@@ -83,7 +84,7 @@ export function keepSubscriptions<K, L, F, R, Result>(
   };
 }
 
-/** In the right task: answers a subscription with the row as it is now. */
+/** Runs in the right task. Responds to a subscription with the current row. */
 export function answerSubscription<F, R>(
   right: TableReader<F, R>,
 ): ProcessorSupplier<F | null, Subscription, Buffer, Answer<R>> {
@@ -105,7 +106,7 @@ export function answerSubscription<F, R>(
   };
 }
 
-/** In the right task: sends the change of a row to all its subscribers. */
+/** Runs in the right task. Sends the update of a row to all of its subscribers. */
 export function notifySubscribers<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
 ): ProcessorSupplier<F, Change<R>, Buffer, Answer<R>> {
@@ -129,10 +130,12 @@ export function notifySubscribers<K, L, F, R, Result>(
 }
 
 /**
- * In the left task: joins an answer with its row. `children` names the nodes that take results and subscriptions.
+ * Runs in the left task. Joins a response with its row. `children` names the nodes that receive results and
+ * subscriptions.
  *
- * An inner join gets no answer for a missing right row, unless the foreign key has just changed. So an outdated answer
- * may be the only sign that a result has ended. Java drops it and keeps the old result. Here the row asks again.
+ * An inner join receives no response for a missing right row, unless the foreign key has just changed. A stale response
+ * may therefore be the only sign that a result must be deleted. Java drops such a response and keeps the old result.
+ * Here, the row subscribes again.
  */
 export function resolveAnswers<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
@@ -156,7 +159,7 @@ export function resolveAnswers<K, L, F, R, Result>(
         const foreignKey = rows.foreignKey(key, left);
         if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);
         const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'answer' };
-        // A value that differs each time it is serialized would ask without end.
+        // A value whose bytes differ each time it is serialized would resubscribe forever.
         if (!value.hash?.equals(rows.hash((read(key) ?? row).value)))
           throw new TypeError('the left value of a foreign-key join must have the same bytes each time it is read');
         const timestamp = Math.max(record.timestamp, row.timestamp);
@@ -195,7 +198,9 @@ class RowCodec<K, L, F, R, Result> {
     return subscriptionKey(this.#bytes(this.#join.right.key, foreignKey, 'fk'), leftKey);
   }
 
-  /** Serdes with a schema registry need a topic for each type. The suffixes are Java's. */
+  /**
+   * Serdes that use a schema registry need a separate topic name for each type. The suffixes are the same as in Java.
+   */
   #bytes<T>(serde: SerdeOf<T>, content: T, suffix: 'pk' | 'fk' | 'vh'): Buffer {
     const part = suffix === 'vh' ? 'value' : 'key';
     return (
@@ -204,7 +209,7 @@ class RowCodec<K, L, F, R, Result> {
   }
 }
 
-/** The first key after all that begin with the prefix. It begins with a length, so not all of its bytes are 255. */
+/** Returns the first key after all keys with this prefix. The prefix starts with a length, so not all bytes are 255. */
 function afterPrefix(prefix: Buffer): Buffer {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
   return Buffer.concat([prefix.subarray(0, last), Buffer.of(prefix.readUInt8(last) + 1)]);

@@ -7,7 +7,7 @@ import { resultOf } from './result.ts';
 import { WaitingRecords } from './waiting-records.ts';
 import type { JoinWindows } from './windows.ts';
 
-/** Passes each record on, then keeps it for partners on the other side. */
+/** Forwards each record, and then stores it for later records of the other side. */
 export function keepForPartners<K, V>(
   store: StoreDefinition<string, PartnerStore<K, V>>,
 ): ProcessorSupplier<K | null, V | null, K | null, V | null> {
@@ -22,20 +22,20 @@ export function keepForPartners<K, V>(
   };
 }
 
-/** One side of a join of streams. */
+/** One side of a stream-stream join. */
 export interface StreamJoin<K, L, R, Result> {
   readonly side: Side;
   readonly windows: JoinWindows;
   readonly joiner: Joiner<K, L | null, R | null, Result>;
   /** The records of the other side. */
   readonly partners: StoreDefinition<string, PartnerStore<K, L | R>>;
-  /** Records without a partner, of both sides; undefined in an inner join. */
+  /** The unmatched records of both sides. Undefined in an inner join. */
   readonly lonely: StoreDefinition<string, LonelyStore<K, L, R>> | undefined;
-  /** A record of this side that has no partner is joined with null. */
+  /** True if an unmatched record of this side is joined with null. */
   readonly isOuter: boolean;
 }
 
-/** Joins the records of one side with those of the other one. */
+/** Joins the records of one side with the records of the other side. */
 export function joinStreams<K, L, R, Result>(
   join: StreamJoin<K, L, R, Result>,
 ): ProcessorSupplier<K | null, L | R | null, K | null, Result> {

@@ -11,15 +11,15 @@ export type Joiner<K, L, R, Result> = (left: L, right: R, key: K) => Result;
 /** A join of a stream with a table. */
 export interface LookupJoin<K, L, F, R, Result> {
   readonly reader: TableReader<F, R>;
-  /** The key of a record's row. */
+  /** Returns the key of the row to join a record with. */
   readonly keyOf: (record: StreamRecord<K, L>) => F | null;
   readonly joiner: Joiner<K, L, R | null, Result>;
   readonly isLeft: boolean;
-  /** Where records wait before they are joined. */
+  /** The store that buffers records during the grace period. */
   readonly buffer?: (() => StoreDefinition<string, GraceBuffer<K, L>>) | undefined;
 }
 
-/** Joins each record with its row as it is at that moment; in a versioned table, as it was at the record's time. */
+/** Joins each record with the current row, or for a versioned table, with the row as of the record's timestamp. */
 export function joinWithTable<K, L, F, R, Result>(
   plan: LookupJoin<K, L, F, R, Result>,
 ): ProcessorSupplier<K, L, K, Result> {
@@ -44,23 +44,23 @@ export function joinWithTable<K, L, F, R, Result>(
   };
 }
 
-/** The sides of a join of tables without which there is no result: both, only the left one, or neither. */
+/** The sides of a table join that must have a row to produce a result: both, only the left, or neither. */
 export interface RequiredSides {
   readonly left: boolean;
   readonly right: boolean;
 }
 
-/** What a join of tables consists of. */
+/** The definition of a table-table join. */
 export interface TableJoin<K, L, R, Result> {
   readonly left: Table<K, L>;
   readonly right: Table<K, R>;
   readonly required: RequiredSides;
   readonly joiner: Joiner<K, L | null, R | null, Result>;
-  /** Keeps the results; undefined: they are computed each time. */
+  /** Materializes the results. If undefined, they are computed on each read. */
   readonly stored: StoredTable<K, Result> | undefined;
 }
 
-/** The rows of two tables that have the same key. A change on either side changes the result. */
+/** Joins the rows of two tables by key. An update on either side updates the result. */
 export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
   readonly leftReader: TableReader<K, L>;
   readonly rightReader: TableReader<K, R>;
@@ -71,7 +71,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     this.#join = join;
     this.leftReader = join.left.reader();
     this.rightReader = join.right.reader();
-    // A result without a partner ends with its row, so it must be known whether there was one.
+    // An unmatched result is deleted together with its row, so the join must know whether the row existed.
     if (!join.required.right) join.left.sendOldValues(true);
     if (!join.required.left) join.right.sendOldValues(true);
   }
@@ -88,7 +88,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     return this.#side(this.leftReader, this.#join.required.left, (right, left, key) => this.#combine(left, right, key));
   }
 
-  /** Stores the results of both sides, if the table has a store, and passes them on. */
+  /** Forwards the results of both sides, and stores them if the table is materialized. */
   merger(): ProcessorSupplier<K, Change<Result>, K, Change<Result>> {
     return (context) => {
       const write = this.#join.stored?.writer(context) ?? context.forward;

@@ -1,8 +1,8 @@
 import type { ProcessorContext } from '../topology/processor.ts';
 
 /**
- * A time of an operator that only goes forward. It is committed with the offsets, so a restart or a move of the task
- * does not open closed windows again.
+ * A timestamp of an operator that never decreases. It is committed with the offsets, so a restart or migration of the
+ * task does not reopen closed windows.
  */
 export class KeptTime {
   readonly #context: ProcessorContext<never, never>;
@@ -14,13 +14,13 @@ export class KeptTime {
     this.#name = name;
   }
 
-  /** -1 in the beginning. Not to be read before the first record: the task may not have its offsets until then. */
+  /** Initially -1. Do not read it before the first record, because the task may not have its offsets yet. */
   get value(): number {
     this.#value ??= this.#context.metadata.get(this.#name) ?? -1;
     return this.#value;
   }
 
-  /** Returns the time afterwards. */
+  /** Returns the new value. */
   advance(time: number): number {
     if (time <= this.value) return this.value;
     this.#value = time;

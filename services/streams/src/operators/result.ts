@@ -1,5 +1,5 @@
 /**
- * Returns what the function of an application has returned. A promise would be written as a value, and a forgotten
+ * Validates the result of an application function. Otherwise a promise would be written as a value, and a missing
  * `return` would delete a row.
  */
 export function resultOf<T>(result: T): T {

@@ -5,7 +5,9 @@ import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
 import type { JoinWindows } from './windows.ts';
 
-/** An inner join of a stream with itself. One store serves both sides; it gets each record after this processor. */
+/**
+ * An inner join of a stream with itself. Both sides share one store, which receives each record after this processor.
+ */
 export function joinWithItself<K, V, Result>(
   store: StoreDefinition<string, PartnerStore<K, V>>,
   { before, after, grace }: JoinWindows,
@@ -28,7 +30,7 @@ export function joinWithItself<K, V, Result>(
         for (const right of partners.fetch(key, { from: Math.max(0, timestamp - before), to: timestamp + after }))
           emit(value, right.value, right.timestamp);
         const lefts = [...partners.fetch(key, { from: Math.max(0, timestamp - after), to: timestamp + before })];
-        // The record is its own partner, unless it is too old for the store.
+        // The record is joined with itself, unless it is too old for the store.
         if (timestamp > streamTime - (before + after + grace) + 1) lefts.push({ value, timestamp });
         for (const left of lefts.sort((a, b) => a.timestamp - b.timestamp)) emit(left.value, value, left.timestamp);
       },

@@ -5,21 +5,21 @@ import { hasKey, type WindowPlan, type WindowProcessor } from './window-aggregat
 import { WindowResults } from './window-results.ts';
 import type { SlidingWindows } from './windows.ts';
 
-/** A record on its way into the windows around it. */
+/** A record that is being added to the windows around it. */
 interface Arrival<K, A> {
   readonly store: WindowStore<K, A>;
   readonly key: K;
   readonly time: number;
   readonly difference: number;
-  /** Adds the record to a window. `row`: what the window has so far. */
+  /** Adds the record to a window. `row` is the window's current aggregate. */
   readonly add: (window: Window, row: Row<A> | undefined) => void;
-  /** Gives the window that begins just after the record what later records have made already. */
+  /** Initializes the window that starts just after the record with the aggregate of the later records. */
   readonly copy: (later: Row<A>) => void;
 }
 
 /**
- * Aggregates records in sliding windows. For each record there is a window that ends with it, and one that begins just
- * after it as soon as that has a record.
+ * Aggregates records in sliding windows. Each record has a window that ends at its timestamp. A second window starts
+ * just after it, and is created once it contains a record.
  */
 export function aggregateSlidingWindows<K, V, A>(
   plan: WindowPlan<K, V, A, WindowStore<K, A>, SlidingWindows>,
@@ -65,7 +65,7 @@ function addToWindows<K, A>({ store, key, time, difference, add, copy }: Arrival
     if (window.end >= time) add(window, row);
     if (window.end > time) after ??= row;
     else {
-      // There was a record at this time: it has made all windows.
+      // An earlier record with this timestamp has already created all windows.
       if (window.end === time && row.timestamp >= time) return;
       previousTime = row.timestamp;
       if (window.end === time) continue;
@@ -84,7 +84,7 @@ function addToWindows<K, A>({ store, key, time, difference, add, copy }: Arrival
   if (isMissing(after, time, starts)) copy(after);
 }
 
-/** For the first records of all: the window from 0 takes the place of those that would begin earlier. */
+/** Handles timestamps close to 0. The window that starts at 0 replaces the windows that would start earlier. */
 function addEarly<K, A>({ store, key, time, difference, add, copy }: Arrival<K, A>): void {
   const starts = new Set<number>();
   let [first, after]: (Row<A> | undefined)[] = [];
@@ -105,7 +105,7 @@ function addEarly<K, A>({ store, key, time, difference, add, copy }: Arrival<K, 
   add({ start: 0, end: difference }, first);
 }
 
-/** Whether there are later records, but not yet the window that begins just after `time`. */
+/** Whether later records exist but the window that starts just after `time` does not. */
 function isMissing<A>(later: Row<A> | undefined, time: number, starts: ReadonlySet<number>): later is Row<A> {
   return later !== undefined && later.timestamp > time && !starts.has(time + 1);
 }

@@ -1,4 +1,4 @@
-// The operators of streams that look at one record at a time.
+// The stream operators that process one record at a time.
 import { type StreamRecord, withValue } from '../record.ts';
 import { type Awaitable, isPromise, type ProcessorSupplier } from '../topology/processor.ts';
 import { resultOf } from './result.ts';
@@ -9,13 +9,13 @@ export interface KeyValue<K, V> {
   readonly value: V;
 }
 
-/** Whether a record belongs to what an operator selects. */
+/** Returns whether an operator selects a record. */
 export type Predicate<K, V> = (record: StreamRecord<K, V>) => boolean;
 
-/** Makes something new from a value. The rest of the record is there, too. */
+/** Transforms a value. The whole record is passed as the second argument. */
 export type ValueMapper<K, V, R> = (value: V, record: StreamRecord<K, V>) => R;
 
-/** An operator that calls a function with each record, and goes on with its result as soon as that is there. */
+/** Creates an operator that calls a function for each record, and continues as soon as the result is available. */
 function calling<K, V, R, K2, V2>(
   call: (record: StreamRecord<K, V>) => Awaitable<R>,
   goOn: (result: R, record: StreamRecord<K, V>, forward: (record: StreamRecord<K2, V2>) => void) => void,
@@ -29,7 +29,7 @@ function calling<K, V, R, K2, V2>(
   });
 }
 
-/** `wanted`: the answer of the predicate for the records that pass. */
+/** Forwards the records for which the predicate returns `wanted`. */
 export function filter<K, V>(
   predicate: (record: StreamRecord<K, V>) => Awaitable<boolean>,
   wanted = true,
@@ -71,7 +71,7 @@ export function flatMapValues<K, V, R>(
   );
 }
 
-/** Calls the action for each record, and passes the record on. */
+/** Calls the action for each record, and forwards the record. */
 export function peek<K, V>(action: (record: StreamRecord<K, V>) => unknown): ProcessorSupplier<K, V, K, V> {
   return calling(action, (_, record, forward) => forward(record));
 }
@@ -83,7 +83,7 @@ function withPair<K, V>(
   return { key: resultOf(key), value: resultOf(value), timestamp, headers };
 }
 
-/** Passes each record to the first child whose predicate holds; to `otherwise` if none does. */
+/** Forwards each record to the first child whose predicate matches, or to `otherwise` if none matches. */
 export function branch<K, V>(
   branches: readonly { readonly child: string; readonly predicate: Predicate<K, V> }[],
   otherwise: string | undefined,
@@ -97,7 +97,7 @@ export function branch<K, V>(
   });
 }
 
-/** Passes on what it gets: the node where streams come together. */
+/** Forwards every record unchanged. Used as the node at which streams are merged. */
 export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = ({ forward }) => ({
   process: (record) => forward(record),
 });

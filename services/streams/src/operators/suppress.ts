@@ -5,21 +5,21 @@ import type { ProcessorSupplier } from '../topology/processor.ts';
 import { KeptTime } from './kept-time.ts';
 import type { Table, TableReader } from './table.ts';
 
-/** Which changes of a table are held back, and how long. */
+/** Defines which updates of a table are suppressed, and for how long. */
 export interface Suppression<K> {
-  /** The time of a change, by which it waits. */
+  /** Returns the time from which the delay of an update is measured. */
   readonly timeOf: (key: K, timestamp: number) => number;
-  /** How much later than this time the stream time must be. */
+  /** The delay, in stream time. */
   readonly wait: number;
   readonly maxRecords: number;
   readonly maxBytes: number;
-  /** What happens when there is too much: the oldest changes are passed on, or the application fails. */
+  /** Whether a full buffer emits its oldest updates or fails the application. */
   readonly whenFull: 'emit' | 'fail';
-  /** Deleted rows are not passed on: in windows, they were never there. */
+  /** Drops tombstones, because no earlier result of their windows was emitted. */
   readonly dropsTombstones: boolean;
 }
 
-/** A table whose changes are passed on later, and only the last one of each row. */
+/** A table that delays its updates and forwards only the latest update of each row. */
 export class SuppressedTable<K, V> implements Table<K, V> {
   readonly #parent: Table<K, V>;
   readonly #define: () => StoreDefinition<string, SuppressionBuffer<K, V>>;
@@ -43,7 +43,7 @@ export class SuppressedTable<K, V> implements Table<K, V> {
     return this.#buffer;
   }
 
-  /** A row that is held back has its earlier value. */
+  /** A row with a suppressed update is read with its prior value. */
   reader(): TableReader<K, V> {
     const parent = this.#parent.reader();
     return {

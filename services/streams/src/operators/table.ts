@@ -6,17 +6,17 @@ import type { StoreDefinition } from '../stores/store-definition.ts';
 import { LoggedVersionedStore, latestVersion } from '../stores/versioned-store.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
 
-/** How other operators use a table. */
+/** The interface through which other operators use a table. */
 export interface Table<K, V> {
-  /** For operators that read rows. A table that has no store yet gets one. */
+  /** Returns a reader of the rows, and materializes the table if necessary. */
   reader(): TableReader<K, V>;
-  /** Asks for old values in changes. Returns false if that would take a store which only `force` creates. */
+  /** Requests old values in updates. Returns false if that requires a new store and `force` is not set. */
   sendOldValues(force: boolean): boolean;
 }
 
 /**
- * Operators that also get the changes of a table read its `forwarded` rows, without the updates in its cache. With the
- * `newest` ones they would count a row twice, or keep a result whose rows were both deleted before a flush.
+ * Operators that also receive the updates of a table read its `forwarded` rows, which exclude cached updates. With the
+ * `newest` rows they would count a row twice, or keep a result whose rows were both deleted before a flush.
  */
 export type TableView = 'newest' | 'forwarded';
 
@@ -24,13 +24,13 @@ export type TableView = 'newest' | 'forwarded';
 export interface TableReader<K, V> {
   /** The stores that the reading processor must be declared with. */
   stores(): readonly StoreDefinition[];
-  /** Only a versioned table heeds `asOf`. */
+  /** `asOf` applies only to a versioned table. */
   open(context: ProcessorContext, view: TableView): (key: K, asOf?: number) => Row<V> | undefined;
 }
 
 export type TableWriter<K, V> = (record: StreamRecord<K, Change<V>>) => void;
 
-/** A table with a store of its own; a source without readers does without. */
+/** A table with its own store. A source table without readers is not materialized. */
 export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>>
   implements Table<K, V>, TableReader<K, V>
 {
@@ -61,14 +61,14 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
     return store instanceof LoggedVersionedStore ? (key, asOf) => store.row(key, asOf) : (key) => store.row(key);
   }
 
-  /** The store for the table's own processor. */
+  /** Opens the store for the table's own processor. */
   openStore(context: ProcessorContext): Store | undefined {
     return this.isStored ? context.store(this.#store) : undefined;
   }
 
   /**
-   * For the table's own processor: a function that stores a change and forwards it. With a record cache it is forwarded
-   * at the next flush, merged with later changes of its key.
+   * Returns the function with which the table's own processor stores and forwards an update. With a record cache, the
+   * update is merged with later updates of its key and forwarded at the next flush.
    */
   writer(context: ProcessorContext<K, Change<V>>): TableWriter<K, V> {
     const store = this.openStore(context);
@@ -96,7 +96,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
     };
   }
 
-  /** Numbers the operators that write the table, from 0: a cogroup has several. */
+  /** Numbers the operators that write to the table, starting at 0. A cogroup has several. */
   nextOperator(): number {
     return this.#operators++;
   }
@@ -125,7 +125,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
   }
 }
 
-/** Makes the records of a topic the rows of a table. Unless it is versioned, the last record of a key wins. */
+/** Turns the records of a topic into the rows of a table. Unless it is versioned, the last record of a key wins. */
 export function tableSource<K, V>(table: StoredTable<K, V>): ProcessorSupplier<K | null, V | null, K, Change<V>> {
   return (context) => {
     const store = table.openStore(context);

@@ -3,11 +3,11 @@ import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { JoinWindows } from './windows.ts';
 
-/** In the place of the earliest time: no record waits. */
+/** The value of `earliest` when there is no unmatched record. */
 const never = Number.MAX_SAFE_INTEGER;
 
 /**
- * The records of a left or outer join that wait for a partner. Both sides share their times through the task's
+ * The records of a left or outer join that have no match yet. Both sides share their timestamps through the task's
  * metadata, which is committed with the offsets.
  */
 export class WaitingRecords<K, L, R> {
@@ -30,12 +30,12 @@ export class WaitingRecords<K, L, R> {
     this.#earliestName = `${store.name}:earliest`;
   }
 
-  /** The store is searched again when the window of this time has closed. As in Java, the last search sets it. */
+  /** The store is scanned again when the window of this timestamp has closed. As in Java, the last scan sets it. */
   get earliest(): number {
     return this.#context.metadata.get(this.#earliestName) ?? never;
   }
 
-  /** Takes note of a record's time. Returns the highest time of both sides. */
+  /** Records a timestamp, and returns the highest timestamp of both sides. */
   advance(timestamp: number): number {
     if (!this.#isChecked) this.#check();
     const known = this.#context.metadata.get(this.#timeName) ?? -1;
@@ -52,7 +52,7 @@ export class WaitingRecords<K, L, R> {
     this.#store.remove(key);
   }
 
-  /** Takes out the records whose windows have closed without a partner. */
+  /** Removes and returns the records whose windows have closed without a match. */
   *takeClosed(streamTime: number): Iterable<LonelyKey<K> & { readonly values: readonly (L | R)[] }> {
     const { before, after, grace } = this.#windows;
     const open = new Set<Side>();
@@ -65,7 +65,7 @@ export class WaitingRecords<K, L, R> {
     }
   }
 
-  /** The changelog may have records that the metadata does not know: Java's, or those written after the last commit. */
+  /** The changelog may contain records that the metadata does not reflect, written by Java or after the last commit. */
   #check(): void {
     this.#isChecked = true;
     const [first] = this.earliest === never ? this.#store.all() : [];

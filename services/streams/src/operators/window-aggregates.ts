@@ -7,7 +7,7 @@ import type { StoredTable } from './table.ts';
 import { type WindowedStore, WindowResults, type WindowRules } from './window-results.ts';
 import type { SessionWindows, TimeWindows } from './windows.ts';
 
-/** A table of windows and how it is computed. */
+/** A windowed table and the rules that compute it. */
 export interface WindowPlan<K, V, A, Store extends WindowedStore<K, A>, Windows> extends WindowRules<K, V, A> {
   readonly table: StoredTable<Windowed<K>, A, Store>;
   readonly windows: Windows;
@@ -43,7 +43,7 @@ export function aggregateTimeWindows<K, V, A>(
   };
 }
 
-/** Aggregates records in sessions. A record between two sessions makes them one. */
+/** Aggregates records in sessions. A record that connects two sessions merges them. */
 export function aggregateSessions<K, V, A>(
   plan: WindowPlan<K, V, A, SessionStore<K, A>, SessionWindows> & {
     readonly merge: (left: A | null, right: A) => A | null;
@@ -65,7 +65,7 @@ export function aggregateSessions<K, V, A>(
         const start = Math.min(timestamp, ...found.map((session) => session.key.window.start));
         const end = Math.max(timestamp, ...found.map((session) => session.key.window.end));
         if (end < closeTime) return context.drop();
-        // A session that only contains the very time of the record is not replaced.
+        // A session that consists only of the record's own timestamp is not replaced.
         for (const session of start === end ? [] : found) {
           const change = { newValue: null, oldValue: session.value };
           results.write({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });

@@ -9,39 +9,39 @@ import type { StoredTable, TableWriter } from './table.ts';
 
 export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
 
-/** How the results of windows are computed and passed on. */
+/** Defines how the results of windows are computed and forwarded. */
 export interface WindowRules<K, V, A> {
   readonly aggregation: Aggregation<A, StreamRecord<K, V>>;
   readonly table: StoredTable<Windowed<K>, A, WindowedStore<K, A>>;
-  /** Passes on only the last result of each window, when it has closed. */
+  /** Forwards only the final result of each window, after the window has closed. */
   readonly emitsFinal: boolean;
 }
 
-/** Stores the results of windows and passes them on. */
+/** Stores and forwards the results of windows. */
 export class WindowResults<K, V, A> {
   readonly #context: ProcessorContext<Windowed<K>, Change<A>>;
   readonly #rules: WindowRules<K, V, A>;
-  /** The highest time of all records. Windows close by it. */
+  /** The highest timestamp of all records, which determines when windows close. */
   readonly #streamTime: KeptTime;
   readonly #closedUntil: KeptTime;
   /**
-   * At least once, a crash leaves the store ahead of the records that are repeated. The windows that it has forgotten
-   * stay closed: they would begin at nothing and replace their results by smaller ones.
+   * With at-least-once processing, a crash leaves the store ahead of the records that are reprocessed. Expired windows
+   * must stay closed, or they would restart from an empty aggregate and overwrite their results with smaller ones.
    */
   readonly #forgottenUntil: number;
-  /** Stores a change and passes it on, unless only the last results are wanted. */
+  /** Stores an update, and forwards it unless only final results are emitted. */
   readonly write: TableWriter<Windowed<K>, A>;
 
-  /** `operator`: its number among those that write the table. */
+  /** `operator` is the index of this operator among those that write to the table. */
   constructor(context: ProcessorContext<Windowed<K>, Change<A>>, rules: WindowRules<K, V, A>, operator: number) {
     const { table, emitsFinal } = rules;
     const store = table.openStore(context)!;
     this.#context = context;
     this.#rules = rules;
-    // The streams of a cogroup have their own times, so their store is often ahead of one.
+    // Each stream of a cogroup has its own stream time, so the shared store is often ahead of one of them.
     this.#forgottenUntil = table.hasSeveralOperators ? -1 : store.forgottenUntil;
     this.#streamTime = new KeptTime(context, `${table.name}:time${operator || ''}`);
-    // Java keeps it under the same name, so no window is emitted twice after a change of language.
+    // Java uses the same name, so no window is emitted twice when an application switches between the languages.
     this.#closedUntil = new KeptTime(context, table.name);
     this.write = emitsFinal
       ? ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp)
@@ -49,9 +49,9 @@ export class WindowResults<K, V, A> {
   }
 
   /**
-   * Takes note of a record's time. Returns the time at which windows close now, and passes on those that have closed
-   * since the last record. `closedIn` finds windows that close after one time and not after another. All of that comes
-   * before the record is stored: a store forgets old windows when it gets new ones.
+   * Records a timestamp, emits the windows that have closed since the previous record, and returns the current window
+   * close time. `closedIn` finds the windows that close after one time and not after another. Call this before the
+   * record is stored, because a store expires old windows when it receives new ones.
    */
   advance(
     { timestamp, headers }: StreamRecord<unknown, unknown>,
@@ -66,7 +66,7 @@ export class WindowResults<K, V, A> {
     return this.#closedUntil.advance(closeTime);
   }
 
-  /** Adds a record to a window. `row`: what the window has so far. */
+  /** Adds a record to a window. `row` is the window's current aggregate. */
   add(record: StreamRecord<K, V>, window: Window, row: Row<A> | undefined): void {
     const { initial, add } = this.#rules.aggregation;
     const oldValue = row === undefined ? resultOf(initial()) : row.value;

@@ -1,10 +1,10 @@
-/** Windows of the same length. They overlap if `advance` is smaller than `size`. All times are in milliseconds. */
+/** Fixed-size windows. They overlap if `advance` is smaller than `size`. All times are in milliseconds. */
 export interface TimeWindows {
   readonly kind: 'time';
   readonly size: number;
-  /** From the start of a window to that of the next one. */
+  /** The interval between the starts of consecutive windows. */
   readonly advance: number;
-  /** So long after its end a window takes late records. */
+  /** How long a window accepts late records after its end. */
   readonly grace: number;
 }
 
@@ -15,18 +15,18 @@ export interface SlidingWindows {
   readonly grace: number;
 }
 
-/** A window for records between which there are no longer gaps. */
+/** Windows of activity that are separated by gaps of inactivity. */
 export interface SessionWindows {
   readonly kind: 'session';
   readonly gap: number;
   readonly grace: number;
 }
 
-/** How far the records of two streams may be apart to be joined. */
+/** The maximum time difference between the records of a stream-stream join. */
 export interface JoinWindows {
-  /** How much earlier than the left record the right one may be. */
+  /** The maximum time by which the right record may precede the left record. */
   readonly before: number;
-  /** How much later than the left record the right one may be. */
+  /** The maximum time by which the right record may follow the left record. */
   readonly after: number;
   readonly grace: number;
 }

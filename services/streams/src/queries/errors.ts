@@ -1,11 +1,11 @@
 import type { StoreLocation } from './options.ts';
 
-/** A query cannot be answered. */
+/** A query has failed. */
 export class QueryError extends Error {
   override readonly name: string = 'QueryError';
 }
 
-/** The topology has no store of this name that can be queried. */
+/** The topology has no queryable store with this name. */
 export class UnknownStoreError extends QueryError {
   override readonly name = 'UnknownStoreError';
 
@@ -16,12 +16,12 @@ export class UnknownStoreError extends QueryError {
   }
 }
 
-/** The query does not fit the store, or has a wrong argument. */
+/** The store does not support the query, or an argument is invalid. */
 export class InvalidQueryError extends QueryError {
   override readonly name = 'InvalidQueryError';
 }
 
-/** The application is not running, or the store is moving or being restored. Try again. */
+/** The application is not running, or the store is migrating or being restored. Retry the query. */
 export class StoreNotReadyError extends QueryError {
   override readonly name = 'StoreNotReadyError';
 
@@ -30,10 +30,10 @@ export class StoreNotReadyError extends QueryError {
   }
 }
 
-/** Another instance has the key or partition. */
+/** Another instance hosts the key or partition. */
 export class StoreElsewhereError extends QueryError {
   override readonly name = 'StoreElsewhereError';
-  /** The instances to ask. */
+  /** The instances that host the partition. */
   readonly location: StoreLocation;
 
   constructor(store: string, location: StoreLocation) {

@@ -7,17 +7,17 @@ import type { QuerySource } from './query-source.ts';
 
 /** Options of `queryHandler`. They must be the same on all instances. */
 export interface QueryHandlerOptions {
-  /** The path at which the handler answers. Default: `/stores`. */
+  /** The base path that the handler serves. Default: `/stores`. */
   readonly path?: string | undefined;
-  /** The stores that it serves. Default: all. */
+  /** The stores that the handler serves. Default: all. */
   readonly stores?: readonly string[] | undefined;
-  /** For redirects to other instances. Default: `http`. */
+  /** The protocol of redirects to other instances. Default: `http`. */
   readonly protocol?: 'http' | 'https' | undefined;
-  /** Gets the errors behind status 500, for example of a serde. Clients are not told their text. */
+  /** Receives the errors that cause status 500, such as serde errors. Their messages are not sent to clients. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
-/** A listener for `createServer` of `node:http`. It checks no credentials. */
+/** A request listener for `createServer` of `node:http`. It does not authenticate requests. */
 export type QueryHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 interface Answer {
@@ -82,10 +82,10 @@ function failure(
   if (error instanceof InvalidQueryError) return answer(400);
   if (error instanceof UnknownStoreError) return answer(404);
   if (error instanceof StoreElsewhereError) {
-    // The cursor of a range over several partitions, of which one has moved: no instance can go on with it.
+    // The cursor covers several partitions and one of them has migrated, so no instance can continue the range.
     if (!parameters.has('key') && !parameters.has('partition')) return answer(409);
     const { active = '' } = error.location;
-    // Only once: during a rebalance two instances may each name the other.
+    // Redirect only once, because two instances may redirect to each other during a rebalance.
     if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(active) && !parameters.has('redirected'))
       return { ...answer(307), headers: { location: `${protocol}://${active}${path}?${parameters}&redirected` } };
   }

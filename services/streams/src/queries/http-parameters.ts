@@ -9,7 +9,7 @@ const numbers = ['timeFrom', 'timeTo', 'asOf', 'limit', 'partition'];
 const flags = ['reverse', 'uncommitted', 'stale'];
 const known = [...keys, 'keyFormat', ...numbers, ...flags, 'after'];
 
-/** Reads the parameters of a URL. An unknown one is refused: a misspelled `key` would return the whole store. */
+/** Parses the parameters of a URL. Rejects unknown ones, because a misspelled `key` would return the whole store. */
 export function readParameters(parameters: URLSearchParams, store: QueriedStore<unknown, unknown>): HttpQuery {
   const query: Record<string, unknown> = { after: parameters.get('after') ?? undefined };
   for (const [name, text] of parameters) {
@@ -50,7 +50,7 @@ function takesText(store: QueriedStore<unknown, unknown>, text: string): boolean
   }
 }
 
-/** A long keeps all its digits. */
+/** Preserves all digits of a long. */
 function readJson(text: string): unknown {
   return /^-?\d{16,19}$/.test(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : JSON.parse(text);
 }

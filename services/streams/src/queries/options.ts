@@ -2,83 +2,83 @@ import type { Window } from '../record.ts';
 import type { KeyedRow } from '../stores/key-value-store.ts';
 import type { Range } from '../stores/rows.ts';
 
-/** Which instances have a partition of a store. They are named by their `applicationServer`, as `host:port`. */
+/** The instances that host a partition of a store, each identified by its `applicationServer` (`host:port`). */
 export interface StoreLocation {
   /** The partition. */
   readonly partition: number;
-  /** The instance that processes it; undefined if that is not known or has no `applicationServer`. */
+  /** The instance with the active task. Undefined if it is unknown or has no `applicationServer`. */
   readonly active: string | undefined;
-  /** The instances that keep copies. */
+  /** The instances with standby replicas. */
   readonly standbys: readonly string[];
-  /** What this instance has of it. */
+  /** The role of this instance for the partition, if any. */
   readonly local: 'active' | 'standby' | undefined;
 }
 
-/** Which state a query reads. */
+/** Options that select the state that a query reads. */
 export interface QueryOptions {
-  /** Reads the newest state, which a crash can take back. Default: true, but false with `exactly_once_v2`. */
+  /** Includes uncommitted updates, which a crash can roll back. Default: true, or false with `exactly_once_v2`. */
   readonly uncommitted?: boolean | undefined;
-  /** Lets standbys and restoring tasks answer, which may be behind. */
+  /** Allows reads from standby and restoring tasks, which may return stale data. */
   readonly stale?: boolean | undefined;
-  /** Reads only this partition. Needed for keys that the default partitioner has not placed. */
+  /** Reads only this partition. Required for keys that were not placed by the default partitioner. */
   readonly partition?: number | undefined;
 }
 
-/** Selects windows that start between two times, or sessions that overlap them. Both times are included. */
+/** Selects the windows that start in a time range, or the sessions that overlap it. Both bounds are inclusive. */
 export interface TimeRange {
   /** Default: 0. */
   readonly timeFrom?: number | undefined;
   /** Default: no bound. */
   readonly timeTo?: number | undefined;
-  /** The last row comes first. */
+  /** Returns the rows in reverse order. */
   readonly reverse?: boolean | undefined;
 }
 
-/** Which rows a page has. Default: all. */
+/** Selects the rows of a page. Default: all rows. */
 export interface PageRequest<K> extends Range<K>, TimeRange {
-  /** Only this key. */
+  /** Selects only this key. */
   readonly key?: K | undefined;
-  /** With `key`, in a versioned store: the version that was valid at this time. */
+  /** Selects the version that was valid at this time. Requires `key` and a versioned store. */
   readonly asOf?: number | undefined;
-  /** The number of rows, up to 10,000. Default: 1,000. */
+  /** The maximum number of rows, up to 10,000. Default: 1,000. */
   readonly limit?: number | undefined;
-  /** `next` of the page before. */
+  /** The `next` cursor of the previous page. */
   readonly after?: string | undefined;
 }
 
-/** A row that a query has found. */
+/** A row returned by a query. */
 export interface QueriedRow<K, V> extends KeyedRow<K, V> {
-  /** In stores of windows and sessions. */
+  /** Set for window and session stores. */
   readonly window?: Window | undefined;
-  /** In a versioned store: the time of the next version, if there is one. */
+  /** For a versioned store, the timestamp of the next version, if there is one. */
   readonly validTo?: number | undefined;
 }
 
-/** Some rows of a store. */
+/** One page of the result of a query. */
 export interface Page<K, V> {
-  /** There may be fewer than asked for, even none, although more follow. */
+  /** A page may have fewer rows than the limit, or none, even if more rows follow. */
   readonly rows: readonly QueriedRow<K, V>[];
-  /** Pass it as `after` for the next page. Undefined: this is the last one. */
+  /** The cursor to pass as `after` for the next page. Undefined on the last page. */
   readonly next: string | undefined;
   /** The partitions that were read. */
   readonly partitions: readonly number[];
 }
 
-/** Reads a store from outside its topology. Ranges cover the partitions of this instance. */
+/** A read-only view of a store for interactive queries. Ranges cover the partitions of this instance. */
 export interface StoreView<K, V> {
-  /** The value of a key; in a versioned store optionally as of a time. Undefined if there is none. */
+  /** Returns the value of a key, or undefined if there is none. For a versioned store, `asOf` selects a version. */
   get(key: K, asOf?: number): Promise<V | undefined>;
-  /** The same with its timestamp. */
+  /** Like `get`, but also returns the timestamp. */
   row(key: K, asOf?: number): Promise<QueriedRow<K, V> | undefined>;
-  /** The rows between two keys, in the order of their bytes. They are read page by page. */
+  /** Iterates over the rows between two keys, ordered by their serialized keys. Rows are read page by page. */
   range(range: Range<K>): AsyncIterable<QueriedRow<K, V>>;
-  /** All rows; of windows and sessions optionally those of some times. */
+  /** Iterates over all rows. For window and session stores, `times` restricts the time range. */
   all(times?: TimeRange): AsyncIterable<QueriedRow<K, V>>;
-  /** The windows or sessions of a key, the earliest first. */
+  /** Iterates over the windows or sessions of a key, earliest first. */
   fetch(
     key: K,
     times?: TimeRange,
   ): AsyncIterable<QueriedRow<K, V> & { /** Its start and end. */ readonly window: Window }>;
-  /** One page of rows, for callers that keep the cursor themselves. */
+  /** Returns one page of rows, for callers that manage the cursor themselves. */
   page(request?: PageRequest<K>): Promise<Page<K, V>>;
 }

@@ -7,12 +7,12 @@ import type { Page, PageRequest, QueriedRow, QueryOptions, StoreLocation } from 
 import { asBuffer, mergeResults, type PlacedRow, type Query, scannedRowsMax } from './query.ts';
 import type { QuerySource } from './query-source.ts';
 
-/** The names of the stores that answer queries. */
+/** Returns the names of the queryable stores. */
 export function queryableStores(source: QuerySource): string[] {
   return [...source.stores].flatMap(([name, { definition }]) => (definition.queryable === undefined ? [] : name));
 }
 
-/** Checks queries of a store, sends them to its partitions, and deserializes the answers. */
+/** Validates the queries of a store, sends them to its partitions, and deserializes the results. */
 export class QueriedStore<K, V> {
   readonly name: string;
   readonly kind: StoreKind;
@@ -112,7 +112,7 @@ export class QueriedStore<K, V> {
   }
 }
 
-/** A cursor names its partitions: if one moves between two pages, that is an error and not a gap in the rows. */
+/** A cursor lists its partitions, so that a migration between two pages causes an error rather than missing rows. */
 function writeCursor(partitions: readonly number[], place: Uint8Array): string {
   return `${partitions.join('-')}.${asBuffer(place).toString('base64url')}`;
 }

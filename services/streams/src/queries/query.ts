@@ -1,7 +1,7 @@
 import type { FoundRow, ScannableStore } from '../stores/scan.ts';
 import type { TaskState } from '../stores/task-state.ts';
 
-/** A question to one store of one task. It survives a structured clone, and so does the answer. */
+/** A query of one store in one task. The query and its result can be copied by structured clone. */
 export interface Query {
   readonly store: string;
   readonly key?: Uint8Array | undefined;
@@ -11,27 +11,27 @@ export interface Query {
   readonly timeTo?: number | undefined;
   readonly asOf?: number | undefined;
   readonly reverse?: boolean | undefined;
-  /** `next` of the page before. */
+  /** The `next` cursor of the previous page. */
   readonly after?: Uint8Array | undefined;
   readonly limit: number;
-  /** Also read what is not committed. */
+  /** Includes uncommitted updates. */
   readonly uncommitted?: boolean | undefined;
-  /** A standby, or a task that is still restoring, may answer. */
+  /** Allows reads from standby and restoring tasks. */
   readonly stale?: boolean | undefined;
 }
 
-/** A row with its place in the order of the store. */
+/** A row with its position in the order of the store. */
 export interface PlacedRow extends FoundRow {
   readonly place: Uint8Array;
 }
 
 export interface QueryResult {
   readonly rows: readonly PlacedRow[];
-  /** The last place that was looked at, if more may follow. */
+  /** The last position that was scanned, if more rows may follow. */
   readonly next: Uint8Array | undefined;
 }
 
-/** A query runs on the thread of its task and holds up its records, so a page ends at these limits. */
+/** A query runs on the thread of its task and blocks processing, so a page ends at these limits. */
 export const scannedRowsMax = 10_000;
 const pageBytesMax = 1024 * 1024;
 
@@ -56,14 +56,14 @@ export function runQuery(state: TaskState, query: Query): QueryResult {
   return { rows, next: undefined };
 }
 
-/** The first page of the results of several partitions together. */
+/** Merges the results of several partitions into one page. */
 export function mergeResults(results: readonly QueryResult[], { limit, reverse }: Query): QueryResult {
   const order = (a: Uint8Array, b: Uint8Array): number =>
     reverse === true ? Buffer.compare(b, a) : Buffer.compare(a, b);
   const all = results.flatMap(({ rows }) => rows).sort((a, b) => order(a.place, b.place));
   const ends = results.flatMap(({ next }) => (next === undefined ? [] : [next]));
   if (all.length > limit) ends.push(all[limit - 1]!.place);
-  // Beyond the earliest end, a partition may have rows that it has not told yet.
+  // Beyond the earliest end, a partition may have rows that it has not returned yet.
   const [next] = ends.sort(order);
   return { rows: next === undefined ? all : all.filter(({ place }) => order(place, next) <= 0), next };
 }

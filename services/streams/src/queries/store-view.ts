@@ -3,7 +3,7 @@ import type { PageRequest, QueriedRow, QueryOptions, StoreLocation, StoreView } 
 import { QueriedStore } from './queried-store.ts';
 import type { QuerySource } from './query-source.ts';
 
-/** A view stays valid over rebalances: each call looks up where the partitions are. */
+/** A view remains valid across rebalances, because each call looks up the locations of the partitions. */
 export function storeView<K, V>(source: QuerySource, name: string, options: QueryOptions = {}): StoreView<K, V> {
   const store = new QueriedStore<K, V>(source, name);
   const check = (key: K, wantsWindows: boolean): void => {
@@ -36,7 +36,7 @@ export function storeView<K, V>(source: QuerySource, name: string, options: Quer
   };
 }
 
-/** The partition of a key by the default partitioner, and the instances that have it. */
+/** Returns the partition of a key under the default partitioner, and the instances that host it. */
 export function metadataForKey(source: QuerySource, store: string, key: unknown): StoreLocation {
   return new QueriedStore(source, store).locationOf(key);
 }

@@ -2,12 +2,12 @@ import type { Serde } from '@naru/client';
 import type { Change } from '../record.ts';
 import { fromBytes, toBytes } from './bytes.ts';
 
-/** Java's formats of a change, by the last byte. */
+/** Java's formats of a change, identified by the last byte. */
 const onlyOld = 0;
 const onlyNew = 1;
 const both = 2;
 
-/** Changes of a table on their way through a repartition topic. The bytes are Java's. */
+/** Serializes table updates for a repartition topic, in Java's format. */
 export function changeSerde<V>(inner: Serde<V>): Serde<Change<V>> {
   return {
     serialize: ({ newValue, oldValue }, context) => {
@@ -31,7 +31,7 @@ export function changeSerde<V>(inner: Serde<V>): Serde<Change<V>> {
   };
 }
 
-/** A length as Kafka's signed variable-length integer. */
+/** Encodes a length as Kafka's signed variable-length integer. */
 function zigzag(length: number): Buffer {
   const bytes: number[] = [];
   let rest = length * 2;
@@ -42,7 +42,7 @@ function zigzag(length: number): Buffer {
   return Buffer.of(...bytes, rest);
 }
 
-/** Where the value after a length begins and ends. */
+/** Returns the start and end of a length-prefixed value. */
 function lengthPrefixed(bytes: Buffer): { readonly start: number; readonly end: number } {
   let [value, factor, start] = [0, 1, 0];
   for (;;) {

@@ -1,4 +1,4 @@
-/** Whole numbers from 0 to 2^53 as Java writes a long. */
+/** Encodes integers from 0 to 2^53 as Java longs. */
 export function int64(...values: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(values.length * 8);
   values.forEach((value, i) => {

@@ -1,6 +1,6 @@
 import type { Serde } from '@naru/client';
 
-/** The same serde for a stream that also has records without this key or value: its functions then expect null. */
+/** Wraps a serde for keys or values that may be null, so that the types of the stream's functions include null. */
 export function nullable<T>(serde: Serde<T>): Serde<T | null> {
   return serde as Serde<T | null>;
 }

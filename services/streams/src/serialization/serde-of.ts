@@ -1,4 +1,4 @@
 import type { Deserializer, Serializer } from '@naru/client';
 
-/** A serde, whose type is that of the values it reads: some, such as `serdes.long()`, also write others. */
+/** A serde typed by the values that it deserializes. Some serdes, such as `serdes.long()`, also accept other types. */
 export type SerdeOf<T> = Deserializer<T> & Serializer<never>;

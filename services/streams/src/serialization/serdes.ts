@@ -2,13 +2,13 @@ import { serdes as clientSerdes } from '@naru/client';
 import { nullable } from './nullable.ts';
 import { sessionWindowed, timeWindowed } from './windowed-serdes.ts';
 
-/** The serdes of the SDK, those of keys in windows, and `nullable`. */
+/** The serdes of the SDK, the serdes for windowed keys, and `nullable`. */
 export const serdes = {
   ...clientSerdes,
-  /** For records that may have no key or value: functions then expect null, too. */
+  /** Wraps a serde for keys or values that may be null. */
   nullable,
-  /** Keys in windows of a fixed size, with Java's bytes. */
+  /** Keys of fixed-size windows, in Java's format. */
   timeWindowed,
-  /** Keys in sessions, with Java's bytes. */
+  /** Keys of session windows, in Java's format. */
   sessionWindowed,
 };

@@ -1,28 +1,28 @@
-// The messages of foreign-key joins. The bytes are Java's.
+// The messages of foreign-key joins, in Java's format.
 import type { Serde } from '@naru/client';
 import { toBytes } from './bytes.ts';
 
-/** In the order of their numbers. */
+/** Ordered by their numeric codes. */
 export const instructions = ['unsubscribe', 'unsubscribe-and-answer', 'answer', 'answer-if-present'] as const;
 
 export type Instruction = (typeof instructions)[number];
 
-/** What a left row asks of the task that has the right row. */
+/** A request from a left row to the task that has the right row. */
 export interface Subscription {
   readonly instruction: Instruction;
-  /** Of the left value; null: the row was deleted. */
+  /** The hash of the left value, or null if the row was deleted. */
   readonly hash: Buffer | null;
   readonly leftKey: Buffer;
-  /** Where the left row is. Version 0 of the format does not have it. */
+  /** The partition of the left row. Version 0 of the format omits it. */
   readonly partition: number | undefined;
 }
 
-/** The right value, on its way to a left row. */
+/** The response to a subscription, which carries the right value to a left row. */
 export interface Answer<R> {
-  /** As in the subscription. */
+  /** The hash from the subscription. */
   readonly hash: Buffer | null;
   readonly right: R | null;
-  /** Where the answer goes. It is not among the bytes. */
+  /** The destination partition. It is not serialized. */
   readonly partition?: number | undefined;
 }
 
@@ -49,7 +49,7 @@ export const subscriptionSerde: Serde<Subscription> = {
   },
 };
 
-/** Version, hash, right value. The format cannot tell a value of no bytes from a missing row. */
+/** Version, hash, right value. The format cannot distinguish an empty value from a missing row. */
 export function answerSerde<R>(inner: Serde<R>): Serde<Answer<R>> {
   return {
     serialize: ({ hash, right }, context) =>
@@ -65,7 +65,10 @@ export function answerSerde<R>(inner: Serde<R>): Serde<Answer<R>> {
   };
 }
 
-/** The key of a stored subscription. Without a left key: what all subscriptions of the foreign key begin with. */
+/**
+ * Returns the key of a stored subscription. Without a left key, returns the prefix shared by all subscriptions of the
+ * foreign key.
+ */
 export function subscriptionKey(foreignKey: Buffer, leftKey: Buffer = empty): Buffer {
   return Buffer.concat([int32(foreignKey.length), foreignKey, leftKey]);
 }

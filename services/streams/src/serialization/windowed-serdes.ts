@@ -4,7 +4,9 @@ import { toBytes } from './bytes.ts';
 import { int64, readInt64 } from './int64.ts';
 import type { SerdeOf } from './serde-of.ts';
 
-/** Keys of tumbling, hopping and sliding windows. Their bytes have no end: readers must know how long windows are. */
+/**
+ * A serde for keys of tumbling, hopping and sliding windows. The window end is not serialized, so `size` is required.
+ */
 export function timeWindowed<K>(key: SerdeOf<K>, size: Duration): SerdeOf<Windowed<K>> {
   const length = milliseconds(size);
   return endingWithWindow(8, {
@@ -17,7 +19,7 @@ export function timeWindowed<K>(key: SerdeOf<K>, size: Duration): SerdeOf<Window
   });
 }
 
-/** Keys of sessions. */
+/** A serde for keys of session windows. */
 export function sessionWindowed<K>(key: SerdeOf<K>): SerdeOf<Windowed<K>> {
   return endingWithWindow(16, {
     serialize: ({ key: inner, window: { start, end } }: Windowed<K>, context) =>
@@ -37,7 +39,7 @@ function endingWithWindow<K>(bytes: number, serde: SerdeOf<Windowed<K>>): SerdeO
   return serde;
 }
 
-/** For a serde of windowed keys: a function that cuts the window off a serialized key. */
+/** For a serde of windowed keys, returns a function that removes the window from a serialized key. */
 export function withoutWindow(serde: object): ((key: Buffer) => Buffer) | undefined {
   const bytes = windowBytes.get(serde);
   return bytes === undefined ? undefined : (key) => key.subarray(0, -bytes);

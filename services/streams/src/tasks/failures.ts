@@ -2,30 +2,30 @@ import type { ProcessingError } from '../errors.ts';
 import type { StreamRecord } from '../record.ts';
 import type { SourceRecord } from './record-queue.ts';
 
-/** A record that cannot be read, processed or written. */
+/** A failure to read, process or write a record. */
 export interface Failure {
-  /** Its `cause` is what was thrown. */
+  /** Its `cause` is the original error. */
   readonly error: ProcessingError;
   /** Name of the operator, as in `describe()`. */
   readonly operator: string;
   readonly taskId: string;
-  /** The record as it was read. Undefined for a scheduled function; without key and value after a cache. */
+  /** The source record. Undefined in a scheduled function. Downstream of a cache, it has no key or value. */
   readonly source: SourceRecord | undefined;
-  /** The record as the operator got it; undefined if it exists only as bytes. */
+  /** The record that the operator received. Undefined if the record exists only in serialized form. */
   readonly record: StreamRecord<unknown, unknown> | undefined;
 }
 
-/** What to do about a failure, or a function that decides it for each. */
+/** The action to take on a failure, or a function that chooses the action for each failure. */
 export type FailurePolicy<Action extends string = 'skip' | 'fail'> = Action | ((failure: Failure) => Action);
 
-/** What happens to records that fail. Default: `fail`, or `skip` if there is a `deadLetter` topic. */
+/** The handling of records that fail. Default: `fail`, or `skip` if a `deadLetter` topic is set. */
 export interface ErrorHandlers {
-  /** A record cannot be deserialized, or has no valid time. */
+  /** Applies when a record cannot be deserialized or has an invalid timestamp. */
   readonly onDeserializationError?: FailurePolicy | undefined;
-  /** A function throws, or its promise rejects. */
+  /** Applies when a function throws or its promise rejects. */
   readonly onProcessingError?: FailurePolicy | undefined;
-  /** A result cannot be serialized or is refused. `retry` repeats the work since the last commit. */
+  /** Applies when a result cannot be serialized or is rejected. `retry` reprocesses from the last commit. */
   readonly onProductionError?: FailurePolicy<'skip' | 'fail' | 'retry'> | undefined;
-  /** A topic for the skipped records, as they were read, with headers that name the error. */
+  /** The dead-letter topic. It receives the skipped source records, with headers that describe the error. */
   readonly deadLetter?: string | undefined;
 }

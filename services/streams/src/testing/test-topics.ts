@@ -22,7 +22,7 @@ interface TopicWriter {
 const textOrBytes: Serializer<never> = { serialize: (value: Uint8Array | string) => Buffer.from(value as string) };
 const bytes: Deserializer<never> = { deserialize: (read) => read as never };
 
-/** A topic from which the topology under test reads. */
+/** An input topic of the topology under test. */
 export class TestInputTopic<K, V> {
   readonly #topic: string;
   readonly #key: Serializer<K>;
@@ -41,7 +41,7 @@ export class TestInputTopic<K, V> {
     this.#writer = writer;
   }
 
-  /** Writes records and processes them, one after the other. Throws what an operator throws. */
+  /** Writes and processes records one at a time. Rethrows any error of an operator. */
   pipeInput(...records: readonly TestRecord<K, V>[]): void {
     const topic = this.#topic;
     for (const { key = null, value = null, timestamp = this.#writer.now(), headers: given = [] } of records) {
@@ -57,7 +57,7 @@ export class TestInputTopic<K, V> {
   }
 }
 
-/** A topic that the topology under test writes. */
+/** An output topic of the topology under test. */
 export class TestOutputTopic<K, V> {
   readonly #topic: string;
   readonly #key: Deserializer<K>;
@@ -76,7 +76,7 @@ export class TestOutputTopic<K, V> {
     this.#written = written;
   }
 
-  /** The number of records that were not read yet. */
+  /** The number of unread records. */
   get size(): number {
     return this.#written().length;
   }
@@ -97,7 +97,7 @@ export class TestOutputTopic<K, V> {
     };
   }
 
-  /** Returns all records that were not read yet. */
+  /** Returns all unread records. */
   readRecords(): StreamRecord<K | null, V | null>[] {
     return Array.from({ length: this.size }, () => this.readRecord());
   }

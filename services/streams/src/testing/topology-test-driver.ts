@@ -14,17 +14,18 @@ import { TestInputTopic, TestOutputTopic } from './test-topics.ts';
 
 /** Options of `TopologyTestDriver`. */
 export interface TestDriverOptions extends ErrorHandlers {
-  /** The names of internal topics begin with it; default: `test`. */
+  /** The prefix of the names of internal topics. Default: `test`. */
   readonly applicationId?: string | undefined;
-  /** The wall clock at the beginning, in milliseconds since the epoch; default: 0. */
+  /** The initial wall-clock time, in milliseconds since the epoch. Default: 0. */
   readonly wallClockTime?: number | undefined;
-  /** Above 0, tables merge the updates that one record causes; default: 0. */
+  /** If positive, tables merge the updates that a single input record causes. Default: 0. */
   readonly cacheMaxBytes?: number | undefined;
 }
 
 /**
- * Runs a topology without a cluster: what a test pipes in has gone through all operators and internal topics when the
- * call returns. With asynchronous functions, `await driver.settled()` first. Every topic has one partition.
+ * Runs a topology without a cluster. When `pipeInput` returns, its records have passed through all operators and
+ * internal topics. With asynchronous functions, call `await driver.settled()` before reading results. Every topic has
+ * one partition.
  */
 export class TopologyTestDriver {
   readonly #task: StreamTask;
@@ -33,11 +34,11 @@ export class TopologyTestDriver {
   readonly #globalState: TaskState;
   /** Topic → records that were written and not read yet. */
   readonly #written = new Map<string, ProducedRecord[]>();
-  /** What the last step has written, in order. */
+  /** The records that the last step wrote, in order. */
   #outbox: ProducedRecord[] = [];
   readonly #offsets = new Map<string, bigint>();
   #wallClockTime: number;
-  /** What the test has done while a promise held up the task. */
+  /** The test's actions that are deferred while the task waits for a promise. */
   readonly #inputs = new Fifo<() => void>();
   #wake = (): void => {};
 
@@ -63,7 +64,7 @@ export class TopologyTestDriver {
     this.#task = new StreamTask({ topology, nodes, state: this.#state, host });
   }
 
-  /** A topic that the topology reads. Without serializers, keys and values are text or bytes. */
+  /** Returns a handle for writing to an input topic. Without serializers, keys and values are strings or bytes. */
   createInputTopic<K = Uint8Array | string, V = Uint8Array | string>(
     topic: string,
     serializers: { readonly key?: Serializer<K>; readonly value?: Serializer<V> } = {},
@@ -78,7 +79,7 @@ export class TopologyTestDriver {
     });
   }
 
-  /** A topic that the topology writes, also an internal one. Without deserializers, keys and values are bytes. */
+  /** Returns a handle for reading an output or internal topic. Without deserializers, keys and values are bytes. */
   createOutputTopic<K = Buffer, V = Buffer>(
     topic: string,
     deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
@@ -91,12 +92,12 @@ export class TopologyTestDriver {
     return [...this.#written.keys()];
   }
 
-  /** Records that operators have left out so far, for example because they had no key. */
+  /** The number of records that operators have dropped so far, for example because their key was null. */
   get droppedRecords(): number {
     return this.#task.droppedRecords + this.#global.droppedRecords;
   }
 
-  /** Lets the wall clock go on. Stream time goes on with records only. */
+  /** Advances the wall clock. Stream time advances only when records arrive. */
   advanceWallClockTime(by: Duration): void {
     this.#wallClockTime += milliseconds(by);
     const now = this.#wallClockTime;
@@ -108,7 +109,7 @@ export class TopologyTestDriver {
     this.#processAll();
   }
 
-  /** Resolves when all records have gone through the asynchronous functions. Throws what one of them throws. */
+  /** Resolves when the asynchronous functions have processed all records. Rejects if one of the functions throws. */
   async settled(): Promise<void> {
     for (this.#processAll(); this.#task.isBusy; this.#processAll()) {
       await new Promise<void>((resolve) => {
@@ -117,7 +118,7 @@ export class TopologyTestDriver {
     }
   }
 
-  /** The store with this name or definition. */
+  /** Returns the store with this name or definition. */
   getStore<Store>(store: string | StoreDefinition<string, Store>): Store {
     const name = typeof store === 'string' ? store : store.name;
     const opened = this.#state.store(name) ?? this.#globalState.store(name);
@@ -149,7 +150,7 @@ export class TopologyTestDriver {
     else this.#task.add(record);
   }
 
-  /** Processes what waits, and what follows from it through topics. */
+  /** Processes the buffered records, and the records that they produce to topics that the topology reads. */
   #processAll(): void {
     while (this.#task.flush()) {
       this.#collect();
@@ -160,7 +161,7 @@ export class TopologyTestDriver {
     }
   }
 
-  /** Keeps what the last step has written for the test, and for the sources that read it. */
+  /** Passes the output of the last step to the test and to the sources that read it. */
   #collect(): void {
     const written = this.#outbox;
     this.#outbox = [];

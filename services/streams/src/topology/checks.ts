@@ -1,14 +1,14 @@
-// Mistakes in a declaration that would otherwise show only in a running application.
+// Detects errors in a declaration that would otherwise appear only at run time.
 import { TopologyError } from '../errors.ts';
 import type { SourceNode } from './node.ts';
 
-/** Throws unless the option is absent or a whole number from 1 on. */
+/** Throws unless the option is absent or a positive integer. */
 export function checkCount(what: string, count: number | undefined): void {
   if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count < 2 ** 31))
     throw new TopologyError(`${what} must be a whole number of at least 1, not ${count}`);
 }
 
-/** Throws for text that cannot be the name of a topic, or a part of one. */
+/** Throws if a string is not valid as a topic name or as part of one. */
 export function checkTopicName(what: string, name: string): void {
   if (typeof name !== 'string' || !/^[\w.-]{1,249}$/.test(name))
     throw new TopologyError(

@@ -1,11 +1,11 @@
-// The texts are Java's, since people search for them. A line of help follows each.
+// The messages are the same as in Java, because users search for them. Each is followed by a hint.
 import { TopologyError } from '../errors.ts';
 import { namedTopics, type Topology } from './topology.ts';
 
 /** Topics with their numbers of partitions. */
 export type Counts = readonly (readonly [topic: string, partitions: number])[];
 
-/** Throws if repartition topics that are joined ask for different numbers of partitions. This needs no cluster. */
+/** Throws if joined repartition topics are configured with different partition counts. Needs no cluster. */
 export function checkFixedPartitions({ copartitioned, fixedPartitions }: Topology): void {
   for (const sources of copartitioned) {
     const topics = [...sources].flatMap(namedTopics);
@@ -19,8 +19,8 @@ export function checkFixedPartitions({ copartitioned, fixedPartitions }: Topolog
 }
 
 /**
- * The number of partitions of topics that are joined; undefined if none of them decides it. Throws if they disagree.
- * `inputs` exist already, `fixed` are repartition topics with the option `partitions`.
+ * Returns the partition count of joined topics, or undefined if none of them determines it. Throws if they differ.
+ * `inputs` are existing topics, and `fixed` are repartition topics with the option `partitions`.
  */
 export function commonPartitions(inputs: Counts, fixed: Counts, clientId: string | undefined): number | undefined {
   const prefix = `Invalid topology: ${clientId === undefined ? '' : `stream-thread [${clientId}] `}`;

@@ -5,13 +5,13 @@ import type { SubTopology } from './sub-topologies.ts';
 /** A node while its sub-topology is described. */
 interface Described {
   readonly node: TopologyNode;
-  /** The nodes that follow it, counted once for each way to them, and itself. */
+  /** The node itself plus its descendants, each counted once for each path to it. */
   size: number;
   readonly parents: Described[];
   readonly children: Described[];
 }
 
-/** Java's text, character by character, because tools read it. */
+/** Produces exactly the same text as Java, because tools parse it. */
 export function describeTopology(parts: readonly SubTopology[]): string {
   const texts = parts.map(({ id, nodes, global }) =>
     global === undefined
@@ -25,7 +25,7 @@ function describePart(part: readonly TopologyNode[]): string {
   const shown = part.filter((node) => node.kind !== 'sink' || node.isDescribed !== false);
   const inOrder = inHashOrder(shown, ({ name }) => name, false);
   const all = new Map(inOrder.map((node) => [node.name, { node, size: 1, parents: [], children: [] } as Described]));
-  // Java sorts relatives while it still counts sizes, so the order of this loop can be seen in the text.
+  // Java sorts related nodes while it is still computing sizes, so the order of this loop affects the text.
   for (const described of all.values()) {
     for (const name of described.node.parents) {
       const parent = all.get(name) as Described;

@@ -1,6 +1,6 @@
 /**
- * The items in the order in which Java's HashSet returns their names. Java's descriptions of topologies have this order
- * in some places. `isCopy`: the set was made from another collection, which gives it its size at once.
+ * Sorts items in the order in which Java's HashSet iterates over their names. Parts of Java's topology descriptions
+ * have this order. `isCopy` means that the set was copied from a collection, which determines its initial capacity.
  */
 export function inHashOrder<T>(items: readonly T[], nameOf: (item: T) => string, isCopy: boolean): T[] {
   let capacity = 16;

@@ -2,10 +2,10 @@ import type { Deserializer, Serializer } from '@naru/client';
 import type { StreamRecord } from '../record.ts';
 import type { ProcessorSupplier } from './processor.ts';
 
-/** Returns the time of a record. `partitionTime` is the highest time in its partition so far, or -1. */
+/** Returns the timestamp of a record. `partitionTime` is the highest timestamp in its partition so far, or -1. */
 export type TimestampExtractor<K, V> = (record: StreamRecord<K, V>, partitionTime: number) => number;
 
-/** Chooses the partition of a record. Undefined: the hash of the key decides. */
+/** Chooses the partition of a record. If it returns undefined, the hash of the key is used. */
 export type StreamPartitioner<K, V> = (record: StreamRecord<K, V>, sink: SinkTopic) => number | undefined;
 
 /** The topic that a record is written to. */
@@ -32,10 +32,10 @@ export interface ProcessorNode {
   readonly kind: 'processor';
   readonly name: string;
   readonly parents: readonly string[];
-  /** Names of the stores that it uses. */
+  /** The names of the stores that the processor uses. */
   readonly stores: Set<string>;
   readonly supplier: ProcessorSupplier<unknown, unknown, unknown, unknown>;
-  /** How many asynchronous calls may run at once. */
+  /** The maximum number of concurrent asynchronous calls. */
   readonly concurrency?: number | undefined;
 }
 
@@ -51,15 +51,15 @@ export interface SinkNode {
   readonly key: Serializer<unknown>;
   readonly value: Serializer<unknown>;
   readonly partitioner?: StreamPartitioner<unknown, unknown> | undefined;
-  /** The part of a serialized key that is hashed, if not all of it: the windows of a key share a partition. */
+  /** Returns the part of a serialized key that is hashed, so that all windows of a key share a partition. */
   readonly partitionKey?: ((key: Buffer) => Buffer) | undefined;
-  /** False: `describe()` leaves it out. */
+  /** If false, `describe()` omits the node. */
   readonly isDescribed?: boolean | undefined;
 }
 
 export type TopologyNode = SourceNode | ProcessorNode | SinkNode;
 
-/** A store that every instance fills from all partitions of a topic. */
+/** A store that every instance populates from all partitions of a topic. */
 export interface GlobalStore {
   readonly store: string;
   readonly topic: string;

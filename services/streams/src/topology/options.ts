@@ -2,36 +2,36 @@ import type { Deserializer, Serializer } from '@naru/client';
 import type { OpenedStores, StoreDefinition } from '../stores/store-definition.ts';
 import type { StreamPartitioner, TimestampExtractor, TopicOf } from './node.ts';
 
-/** Where a source starts, and what time its records have. */
+/** Options for the start offset of a source and the timestamps of its records. */
 export interface ReadOptions<K, V> {
-  /** Default: the timestamp of the record. A record with a negative result is dropped. */
+  /** Extracts the timestamp. A record with a negative result is dropped. Default: the record's own timestamp. */
   readonly timestamp?: TimestampExtractor<K, V> | undefined;
-  /** Where to start in a partition without a committed offset; default: as the application does. */
+  /** Where to start in a partition without a committed offset. Default: the application's setting. */
   readonly offsetReset?: 'earliest' | 'latest' | undefined;
 }
 
 /** Options of `addSource`. */
 export interface SourceOptions<K, V> extends ReadOptions<K, V> {
-  /** Names of topics, or a pattern that whole names have to match. */
+  /** The topic names, or a pattern that must match the whole name. */
   readonly topics: readonly string[] | RegExp;
   readonly key: Deserializer<K>;
   readonly value: Deserializer<V>;
 }
 
-/** Stores by their definitions, or by their names after `addStateStore`. */
+/** A list of store definitions, or of the names of stores added with `addStateStore`. */
 export type StoreList = readonly (StoreDefinition | string)[];
 
-/** The stores of a list, by name. Only definitions bring a type along. */
+/** The stores of a list, by name. Only stores listed by definition are typed. */
 export type ConnectedStores<Stores extends StoreList> = OpenedStores<Extract<Stores[number], StoreDefinition>[]> &
   Record<Extract<Stores[number], string>, unknown>;
 
-/** Lets the compiler follow the types of a source along a chain of calls. */
+/** Lets the compiler track the types of a source along a chain of calls. */
 export interface TypedSource<Name extends string, K, V> {
   /** Never set. */
   readonly '~sources'?: Record<Name, { readonly key: K; readonly value: V }>;
 }
 
-/** The type of a processor's keys or values: as it declares them, or else as in the sources that are its parents. */
+/** The key or value type of a processor. If it is not declared, it is inferred from the parent sources. */
 export type InputType<Declared, Chain, Parent extends string, Part extends 'key' | 'value'> = unknown extends Declared
   ? string extends Parent
     ? Declared
@@ -42,11 +42,11 @@ export type InputType<Declared, Chain, Parent extends string, Part extends 'key'
 
 /** Options of `addProcessor`. */
 export interface ProcessorOptions<Stores extends StoreList = readonly [], Parent extends string = string> {
-  /** Names of the nodes whose records it gets. */
+  /** The names of the nodes from which the processor receives records. */
   readonly parents: readonly Parent[];
   /** Nodes that use the same store are in the same task. */
   readonly stores?: Stores | undefined;
-  /** How many asynchronous calls of `process` may run at once; default: 1. Results keep the order of the input. */
+  /** The maximum number of concurrent calls of `process`. Results keep the order of the input. Default: 1. */
   readonly concurrency?: number | undefined;
 }
 
@@ -59,7 +59,7 @@ export interface SinkOptions<K, V> {
   readonly value: Serializer<V>;
   /** Default: the hash of the key, without its window. */
   readonly partitioner?: StreamPartitioner<K, V> | undefined;
-  /** False: Java has no such node, so `describe()` leaves it out. @internal */
+  /** False if Java has no such node, so that `describe()` omits it. @internal */
   readonly isDescribed?: boolean | undefined;
 }
 
@@ -72,6 +72,6 @@ export interface GlobalStoreOptions<K, V> {
   readonly name?: string | undefined;
   /** Name of the source. */
   readonly source?: string | undefined;
-  /** The processor stores the records as they are. @internal */
+  /** True if the processor stores the records unchanged. @internal */
   readonly isTable?: boolean | undefined;
 }

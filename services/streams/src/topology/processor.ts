@@ -5,56 +5,57 @@ import type { StoreDefinition } from '../stores/store-definition.ts';
 /** A result, or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
 
-/** The place from which a record was read. */
+/** The topic, partition and offset from which a record was read. */
 export interface RecordOrigin {
   readonly topic: string;
   readonly partition: number;
   readonly offset: bigint;
 }
 
-/** Handles the records of one node of a topology. Each task has its own. */
+/** Processes the records of one node of a topology. Each task has its own instance. */
 export interface Processor<K, V> {
-  /** May be `async`: then the task waits for its promise. Otherwise the next record follows at once. */
+  /** Processes a record. If it is `async`, the task waits for its promise. */
   process(record: StreamRecord<K, V>): void;
   /** Called when the task is closed. */
   close?(): void;
 }
 
-/** What a processor can reach. `forward` may be taken out of it: `({ forward }) => …`. */
+/** The interface between a processor and its task. `forward` may be destructured: `({ forward }) => …`. */
 export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<never, never>> {
   readonly applicationId: string;
   /** The sub-topology and the partition: `0_3`. */
   readonly taskId: string;
-  /** Aborts when the task is closed, for example because another instance takes it. */
+  /** Aborted when the task is closed, for example because it migrates to another instance. */
   readonly signal: AbortSignal;
   /** Numbers that are committed with the offsets. @internal */
   readonly metadata: Map<string, number>;
-  /** Passes a record to all children, or to the one with this name. */
+  /** Forwards a record to all children, or to the named child. */
   forward(record: StreamRecord<K, V>, child?: string): void;
-  /** A store that the processor was declared with, by its name or definition. */
+  /** Returns a store that is connected to the processor, by name or definition. */
   store<Name extends keyof Stores>(name: Name): Stores[Name];
-  /** A store by its definition. */
+  /** Returns a store by its definition. */
   store<Store>(definition: StoreDefinition<string, Store>): Store;
   /**
-   * Calls a function again and again with the time of a clock. The `stream-time` only goes on with records, and its
-   * first call comes with the first one; that of the `wall-clock` comes after one interval.
+   * Schedules a periodic function (a punctuation), which receives the current time of the clock. With `stream-time`,
+   * which advances only when records arrive, the first call follows the first record. With `wall-clock`, the first call
+   * occurs after one interval.
    */
   schedule(interval: Duration, clock: 'stream-time' | 'wall-clock', call: (time: number) => void): Schedule;
-  /** Counts a record that is left out on purpose. */
+  /** Counts a record as dropped. */
   drop(): void;
-  /** Where the record that is being processed was read; undefined in a scheduled function. */
+  /** Returns the origin of the current record, or undefined in a scheduled function. */
   origin(): RecordOrigin | undefined;
-  /** The highest time of the task's records so far; -1 before the first one. */
+  /** Returns the highest timestamp of the task's records so far, or -1 before the first record. */
   streamTime(): number;
-  /** Milliseconds since the epoch. In a test, the time of the driver. */
+  /** Returns the time in milliseconds since the epoch. In a test, this is the driver's time. */
   wallClockTime(): number;
-  /** Asks for a commit soon after this record. */
+  /** Requests a commit soon after the current record. */
   commit(): void;
 }
 
-/** A function that is called again and again. */
+/** A handle to a scheduled function. */
 export interface Schedule {
-  /** Ends the calls. */
+  /** Cancels all further calls. */
   cancel(): void;
 }
 

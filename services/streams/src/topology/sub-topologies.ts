@@ -5,16 +5,16 @@ import type { GlobalStore, TopologyNode } from './node.ts';
 export interface SubTopology {
   readonly id: number;
   readonly nodes: readonly TopologyNode[];
-  /** The global store that the part fills, if any. */
+  /** The global store that the sub-topology populates, if any. */
   readonly global: GlobalStore | undefined;
 }
 
 /**
- * The parts of a topology that only topics connect. Nodes belong together when one follows the other or when they use
- * the same store. A part is a task for each of its partitions.
+ * Splits a topology into parts that are connected only through topics. Two nodes are in the same sub-topology if one is
+ * a child of the other or if they share a store. A sub-topology has one task for each partition.
  */
 export function subTopologies(nodes: readonly TopologyNode[]): readonly (readonly TopologyNode[])[] {
-  /** Node or store → another of the same part; to itself at the end of the chain. */
+  /** A union-find structure that links each node or store to another in its sub-topology. A root links to itself. */
   const links = new Map<string, string>();
   const representative = (id: string): string => {
     const next = links.get(id) ?? id;

@@ -18,8 +18,8 @@ import type { ProcessorSupplier } from './processor.ts';
 import { type SubTopology, subTopologies } from './sub-topologies.ts';
 
 /**
- * What an application does: sources read topics, processors follow them, sinks write. `StreamsBuilder` makes one from
- * streams and tables.
+ * The processing graph of an application, which consists of sources, processors and sinks. `StreamsBuilder` builds a
+ * topology from streams and tables.
  */
 export class Topology {
   readonly #nodes = new Map<string, TopologyNode>();
@@ -66,13 +66,13 @@ export class Topology {
   addSink<K, V>(name: string, options: SinkOptions<K, V>): this {
     const { topic, parents, key, value, partitioner, isDescribed } = options as SinkOptions<unknown, unknown>;
     if (typeof topic !== 'function') checkTopicName(`The topic of ${name}`, topic);
-    // Java hashes the whole key on the way into a repartition topic.
+    // Java hashes the whole key when it writes to a repartition topic.
     const repartitions = typeof topic === 'string' && topic.endsWith('-repartition') && this.#internalTopics.has(topic);
     const partitionKey: SinkNode['partitionKey'] = repartitions ? undefined : withoutWindow(key);
     return this.#add({ kind: 'sink', name, parents, topic, key, value, partitioner, partitionKey, isDescribed });
   }
 
-  /** Adds a store for these processors. Those that are added later can list it by its name. */
+  /** Adds a store and connects it to these processors. Processors that are added later can refer to it by name. */
   addStateStore(store: StoreDefinition, ...processors: readonly string[]): this {
     checkTopicName('The name of a store', store.name);
     const known = this.#stores.get(store.name);
@@ -83,7 +83,7 @@ export class Topology {
     return this;
   }
 
-  /** Lets a processor use stores. */
+  /** Connects stores to a processor. */
   connectProcessorAndStateStores(processor: string, ...stores: StoreList): this {
     const node = this.#nodes.get(processor);
     if (node?.kind !== 'processor') throw new TopologyError(`Processor ${processor} is not added yet.`);
@@ -92,13 +92,13 @@ export class Topology {
       const name = typeof store === 'string' ? store : store.name;
       if (!this.#stores.has(name))
         throw new TopologyError(`StateStore ${name} is not added yet: call addStateStore before ${processor} uses it.`);
-      // A global store belongs to no task, so it does not tie its readers together.
+      // A global store belongs to no task, so it does not put its readers in the same sub-topology.
       if (!this.#isGlobal(name)) node.stores.add(name);
     }
     return this;
   }
 
-  /** Adds a store that every instance fills from a whole topic, through the processor. All processors can read it. */
+  /** Adds a store that every instance populates from a whole topic, using the processor. All processors can read it. */
   addGlobalStore<K, V, const Store extends StoreDefinition>(
     store: Store,
     options: GlobalStoreOptions<K, V>,
@@ -116,8 +116,8 @@ export class Topology {
   }
 
   /**
-   * Declares that the records of these nodes meet by key. The topics that they come from must then have the same number
-   * of partitions, which is checked at the start. Joins do this themselves.
+   * Declares that the source topics of these nodes must be co-partitioned. Their partition counts are checked at
+   * startup. Joins declare this automatically.
    */
   copartition(...nodes: readonly string[]): this {
     const upstream = new Set(nodes.map((name) => this.#node(name)));
@@ -129,17 +129,17 @@ export class Topology {
     return this;
   }
 
-  /** The topology as text, the same as in Java: tools that draw it can read it. */
+  /** Returns a description of the topology in Java's format, which visualization tools can read. */
   describe(): string {
     return describeTopology(this.#parts());
   }
 
-  /** All nodes but those of global stores; each comes after its parents. */
+  /** All nodes except those of global stores, in topological order. */
   get nodes(): readonly TopologyNode[] {
     return [...this.#nodes.values()].filter((node) => this.#globalOf(node) === undefined);
   }
 
-  /** The parts that become tasks. Their ids have gaps where global stores are, as in Java. @internal */
+  /** The sub-topologies that become tasks. As in Java, global stores leave gaps in the ids. @internal */
   get subTopologies(): readonly SubTopology[] {
     return this.#parts().filter(({ global }) => global === undefined);
   }
@@ -149,12 +149,12 @@ export class Topology {
     return this.#globals;
   }
 
-  /** Groups of sources whose topics need the same number of partitions. No source is in two. @internal */
+  /** Disjoint groups of sources whose topics must have the same number of partitions. @internal */
   get copartitioned(): readonly ReadonlySet<SourceNode>[] {
     return this.#copartitioned;
   }
 
-  /** Internal topic → the number of partitions that the application has asked for. @internal */
+  /** Maps internal topics to their configured partition counts. @internal */
   get fixedPartitions(): ReadonlyMap<string, number> {
     return this.#fixedPartitions;
   }
@@ -164,7 +164,7 @@ export class Topology {
     return this.#stores;
   }
 
-  /** Topics of the application's own, whose names get its id as a prefix. @internal */
+  /** The internal topics, whose names are prefixed with the application id. @internal */
   get internalTopics(): ReadonlySet<string> {
     return this.#internalTopics;
   }
@@ -177,15 +177,15 @@ export class Topology {
     return this;
   }
 
-  /** Restores a store from the topic that it is filled from. @internal */
+  /** Uses the source topic of a store as its changelog. @internal */
   useSourceAsChangelog(store: string, topic: string): this {
     this.#sourceChangelogs.set(store, topic);
     return this;
   }
 
   /**
-   * The topic that a store is restored from; undefined if it is not logged. `isSource`: it is an input topic, which the
-   * application must not write or create. @internal
+   * Returns the topic that a store is restored from, or undefined if logging is disabled. `isSource` marks an input
+   * topic, which the application must not write or create. @internal
    */
   changelogOf(
     store: string,
@@ -234,7 +234,7 @@ export class Topology {
   }
 
   #refuseReadTopics(added: SourceNode): void {
-    // Patterns never match the application's own topics.
+    // Patterns never match internal topics.
     const shared = (one: SourceNode, other: SourceNode): string | undefined =>
       namedTopics(one).find(
         (topic) => readsTopic(other, topic) && !(other.topics instanceof RegExp && this.#internalTopics.has(topic)),
