@@ -33,12 +33,14 @@ const slow = [
 ];
 
 const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';
+/** It runs `openssl`, and `npm test` must not need a system package. */
+const withOpenssl = 'packages/runtime/src/certificates/trust.test.ts';
 
 export const tiers: Readonly<Record<string, Tier>> = {
   quick: {
     script: 'test',
     include: ['{packages,services,scripts,tests/harness,tests/fuzz}/**/*.test.ts', 'tests/*.test.ts', ...smoke],
-    exclude: [simulationsBesideCode],
+    exclude: [simulationsBesideCode, withOpenssl],
   },
   simulation: {
     script: 'test:simulation',
@@ -47,7 +49,7 @@ export const tiers: Readonly<Record<string, Tier>> = {
   },
   'end-to-end': {
     script: 'test:end-to-end',
-    include: ['tests/{processes,console,package,manual,chaos,conformance,deploy}/**/*.test.ts'],
+    include: ['tests/{processes,console,package,manual,chaos,conformance,deploy}/**/*.test.ts', withOpenssl],
     exclude: [...smoke, ...slow],
   },
   // The script selects the whole folder, so it also repeats the short test of the data formats.

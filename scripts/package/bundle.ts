@@ -8,8 +8,8 @@ import { bundleName, type Manifest, readManifest, root } from './manifest.ts';
 /** The oldest Node version that the published packages support. */
 const target = 'node20';
 
-/** A bundle contains the workspace packages, and small JavaScript packages that have no dependencies. */
-const bundledPackages = ['@naru', '@bufbuild/protobuf', 'fzstd', 'jose'];
+/** Besides the workspace packages, a bundle contains these small JavaScript packages without dependencies. */
+export const bundledPackages = ['@bufbuild/protobuf', 'fzstd', 'jose'];
 
 export interface Bundling {
   /** The service's folder. */
@@ -75,7 +75,7 @@ function versionOnly(commit: string | undefined): Plugin {
 
 function isExternal(id: string): boolean {
   if (id.startsWith('.') || id.startsWith('/') || id.startsWith('\0')) return false;
-  return isBuiltin(id) || !bundledPackages.some((name) => id.startsWith(`${name}/`) || id === name);
+  return isBuiltin(id) || !['@naru', ...bundledPackages].some((name) => id.startsWith(`${name}/`) || id === name);
 }
 
 /**

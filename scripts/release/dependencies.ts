@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundledPackages, lockedVersion, writeProject } from './project.ts';
+import { bundledPackages } from '../package/bundle.ts';
+import { lockedVersion, writeProject } from './project.ts';
 import { ReleaseError, run } from './run.ts';
 import type { Processor } from './target.ts';
 

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { bundledPackages } from '../package/bundle.ts';
 import { root } from '../package/manifest.ts';
 import { ReleaseError } from './run.ts';
 import type { Processor } from './target.ts';
@@ -14,9 +15,6 @@ interface Locked {
   readonly libc?: readonly string[];
 }
 
-/** The packages inside the bundle. They belong in the bill of materials, but not in `node_modules`. */
-export const bundledPackages = ['@bufbuild/protobuf', 'fzstd'];
-
 /**
  * Writes a package.json and a package-lock.json with only the production dependencies, in the versions that the
  * repository pins. With `processors`, the files list only the native modules for Linux with glibc on those processors.
@@ -24,6 +22,7 @@ export const bundledPackages = ['@bufbuild/protobuf', 'fzstd'];
  */
 export function writeProject(directory: string, processors?: readonly Processor[]): void {
   const { version, license, dependencies, optionalDependencies } = readJson(join(root, 'package.json'));
+  // The bundled packages belong in the bill of materials, but not in `node_modules`.
   const bundled = Object.fromEntries(bundledPackages.map((name) => [name, lockedVersion(name)]));
   const manifest = {
     name: 'naru',

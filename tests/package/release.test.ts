@@ -53,8 +53,8 @@ describe('the release', () => {
     const { packages } = JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8'));
     const { components } = JSON.parse(await readFile(join(release, 'sbom.cdx.json'), 'utf8'));
     const listed = (components as Component[]).map(({ name, version }) => `${name}@${version}`);
-    // These two are in the bundle.
-    const installed = [...(await installedPackages()), '@bufbuild/protobuf', 'fzstd'];
+    // These packages are in the bundle.
+    const installed = [...(await installedPackages()), '@bufbuild/protobuf', 'fzstd', 'jose'];
     expect(listed.sort()).toEqual(
       installed.map((name) => `${name}@${packages[`node_modules/${name}`].version}`).sort(),
     );
