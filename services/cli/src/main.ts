@@ -19,6 +19,10 @@ const commands: Readonly<Record<string, { summary: string; load: () => Promise<{
     summary: 'Show and change the settings of topics, brokers and groups',
     load: () => import('./commands/configs.ts'),
   },
+  certificates: {
+    summary: 'Create, renew and check the certificates of nodes',
+    load: () => import('./commands/certificates.ts'),
+  },
   'add-user': { summary: 'Add the first user, before brokers serve', load: () => import('./commands/add-user.ts') },
   acls: { summary: 'Show and change which clients may do what', load: () => import('./commands/acls.ts') },
   'console-producer': {

@@ -1,129 +1,151 @@
-import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { createHash, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
-import { tags, writeDer, writeOid } from './der.ts';
+import type { Extension, Name } from '@peculiar/x509';
 
-const dayMs = 86_400_000;
-const ecdsaWithSha256 = writeDer(tags.sequence, writeOid('1.2.840.10045.4.3.2'));
-const attributes: Readonly<Record<string, string>> = { CN: '2.5.4.3', OU: '2.5.4.11', O: '2.5.4.10' };
+/** The signature algorithm for each type of key. EdDSA has no separate digest. */
+const algorithms: Readonly<Record<string, { algorithm: string; parameters?: null; digest?: string }>> = {
+  ec: { algorithm: '1.2.840.10045.4.3.2', digest: 'sha256' },
+  rsa: { algorithm: '1.2.840.113549.1.1.11', parameters: null, digest: 'sha256' },
+  ed25519: { algorithm: '1.3.101.112' },
+  ed448: { algorithm: '1.3.101.113' },
+};
 
-/** A certificate and its key, PEM. */
+/** A certificate and its private key, in PEM format. */
 export interface KeyPair {
   readonly certificate: string;
   readonly key: string;
 }
 
 export interface CertificateOptions {
-  /** From the general to the particular, such as `[['O', 'Example'], ['CN', 'alice']]`. */
-  readonly subject: readonly (readonly [type: keyof typeof attributes | string, value: string])[];
+  /** The most general attribute comes first, as in `[['O', 'Example'], ['CN', 'alice']]`. */
+  readonly subject: readonly (readonly [type: string, value: string])[];
   /** Host names and IP addresses. */
   readonly names?: readonly string[] | undefined;
-  /** Default: an hour ago, because clocks differ. */
+  /** Default: an hour ago, to allow for clock skew. */
   readonly fromMs?: number;
-  /** Default: after 30 days. */
+  /** Default: in 30 days. */
   readonly untilMs?: number;
 }
 
-interface Keys {
-  readonly publicKey: KeyObject;
-  readonly privateKey: KeyObject;
+export interface AuthorityOptions extends Pick<CertificateOptions, 'fromMs' | 'untilMs'> {
+  /** The private key of the CA. Default: a new key that exists only in memory. */
+  readonly key?: KeyObject | undefined;
 }
 
-/** Signs certificates for a cluster that exists for tests. Its key is only in memory. */
-export class TestAuthority {
-  /** The authority's own certificate, PEM: what others must trust. */
+/**
+ * Issues certificates for TLS servers and clients. The libraries encode a certificate and Node signs it: the generator
+ * of `@peculiar/x509` is asynchronous, so the simulation could not use it deterministically.
+ */
+export class CertificateAuthority {
+  /** The certificate that peers must trust, in PEM format. */
   readonly certificate: string;
-  readonly #name: Buffer;
-  readonly #keys: Keys;
+  readonly #key: KeyObject;
+  readonly #name: Name;
+  readonly #keyId: string;
 
-  /** `dates`: as for the certificates that it signs. */
-  constructor(name = 'Test authority', dates: Pick<CertificateOptions, 'fromMs' | 'untilMs'> = {}) {
-    this.#keys = newKeys();
-    this.#name = nameOf([['CN', name]]);
-    const usage = extension('2.5.29.15', writeDer(tags.bitString, Buffer.from([1, 0x06])), true);
-    const constraints = writeDer(tags.sequence, writeDer(tags.boolean, Buffer.from([0xff])));
-    const extensions = [extension('2.5.29.19', constraints, true), usage];
-    this.certificate = this.#sign({ ...dates, subject: [['CN', name]] }, this.#keys.publicKey, extensions);
-  }
-
-  /** A certificate that has signed itself: no authority vouches for it. */
-  static selfSigned(name: string, options: Omit<CertificateOptions, 'subject'> = {}): KeyPair {
-    const self = new TestAuthority(name);
-    return self.#issueFor(self.#keys, { ...options, subject: [['CN', name]] });
-  }
-
-  issue(options: CertificateOptions): KeyPair {
-    return this.#issueFor(newKeys(), options);
-  }
-
-  #issueFor({ publicKey, privateKey }: Keys, options: CertificateOptions): KeyPair {
-    const extensions = [extension('2.5.29.15', writeDer(tags.bitString, Buffer.from([7, 0x80])), true)];
-    if (options.names !== undefined && options.names.length > 0) {
-      extensions.push(extension('2.5.29.17', writeDer(tags.sequence, ...options.names.map(alternativeName))));
+  /** Creates a root CA with the given common name, or opens an existing CA from its certificate and `options.key`. */
+  constructor(source: string | { readonly certificate: string } = 'Test CA', options: AuthorityOptions = {}) {
+    const { x509 } = libraries();
+    this.#key = options.key ?? newPrivateKey();
+    if (typeof source !== 'string') {
+      const existing = new x509.X509Certificate(source.certificate);
+      this.#name = existing.subjectName;
+      this.#keyId = existing.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId ?? keyIdOf(this.#key);
+      this.certificate = source.certificate;
+      return;
     }
-    const key = privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
-    return { certificate: this.#sign(options, publicKey, extensions), key };
+    this.#name = nameOf([['CN', source]]);
+    this.#keyId = keyIdOf(this.#key);
+    this.certificate = this.#sign({ ...options, subject: [['CN', source]] }, this.#key, [
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
+    ]);
   }
 
-  #sign(options: CertificateOptions, publicKey: KeyObject, extensions: readonly Buffer[]): string {
-    const { fromMs = Date.now() - 3_600_000, untilMs = Date.now() + 30 * dayMs } = options;
-    const identifiers = [
-      extension('2.5.29.14', writeDer(tags.octetString, fingerprint(publicKey))),
-      extension('2.5.29.35', writeDer(tags.sequence, writeDer(0x80, fingerprint(this.#keys.publicKey)))),
-    ];
-    const body = writeDer(
-      tags.sequence,
-      writeDer(tags.context, writeDer(tags.integer, Buffer.from([2]))),
-      writeDer(tags.integer, Buffer.from([1]), randomBytes(15)),
-      ecdsaWithSha256,
-      this.#name,
-      writeDer(tags.sequence, timeOf(fromMs), timeOf(untilMs)),
-      nameOf(options.subject),
-      publicKey.export({ type: 'spki', format: 'der' }),
-      writeDer(tags.context + 3, writeDer(tags.sequence, ...extensions, ...identifiers)),
+  /** Returns a certificate that is signed with its own key rather than by a CA. */
+  static selfSigned(name: string, options: Omit<CertificateOptions, 'subject'> = {}): KeyPair {
+    const key = newPrivateKey();
+    return new CertificateAuthority(name, { key }).issue({ ...options, subject: [['CN', name]] }, key);
+  }
+
+  issue(options: CertificateOptions, key: KeyObject = newPrivateKey()): KeyPair {
+    const { x509 } = libraries();
+    const names = (options.names ?? []).map(
+      (value) => ({ type: isIP(value) === 0 ? x509.DNS : x509.IP, value }) as const,
     );
-    const signature = sign('sha256', body, this.#keys.privateKey);
-    const bits = writeDer(tags.bitString, Buffer.from([0]), signature);
-    const lines =
-      writeDer(tags.sequence, body, ecdsaWithSha256, bits)
-        .toString('base64')
-        .match(/.{1,64}/g) ?? [];
-    return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
+    const certificate = this.#sign(options, key, [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+      ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+    ]);
+    return { certificate, key: key.export({ type: 'pkcs8', format: 'pem' }) as string };
+  }
+
+  #sign(options: CertificateOptions, key: KeyObject, extensions: readonly Extension[]): string {
+    const { x509, asn, AsnConvert } = libraries();
+    const { fromMs = Date.now() - 3_600_000, untilMs = Date.now() + 30 * 86_400_000 } = options;
+    const type = this.#key.asymmetricKeyType as string;
+    if (algorithms[type] === undefined) throw new RangeError(`the CA has a ${type} key; use an EC, RSA or EdDSA key`);
+    const { digest, ...identifier } = algorithms[type];
+    const signatureAlgorithm = new asn.AlgorithmIdentifier(identifier);
+    const keyIds = [
+      new x509.SubjectKeyIdentifierExtension(keyIdOf(key)),
+      new x509.AuthorityKeyIdentifierExtension(this.#keyId),
+    ];
+    const tbsCertificate = new asn.TBSCertificate({
+      version: asn.Version.v3,
+      // The first byte keeps the number positive.
+      serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
+      signature: signatureAlgorithm,
+      issuer: AsnConvert.parse(this.#name.toArrayBuffer(), asn.Name),
+      validity: new asn.Validity({ notBefore: new Date(fromMs), notAfter: new Date(untilMs) }),
+      subject: AsnConvert.parse(nameOf(options.subject).toArrayBuffer(), asn.Name),
+      subjectPublicKeyInfo: publicKeyOf(key),
+      extensions: new asn.Extensions(
+        [...extensions, ...keyIds].map(({ rawData }) => AsnConvert.parse(rawData, asn.Extension)),
+      ),
+    });
+    const signature = sign(digest, Buffer.from(AsnConvert.serialize(tbsCertificate)), this.#key);
+    const signatureValue = Uint8Array.from(signature).buffer;
+    const certificate = new asn.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
+    return `${x509.PemConverter.encode(AsnConvert.serialize(certificate), 'CERTIFICATE')}\n`;
   }
 }
 
-function newKeys(): Keys {
-  return generateKeyPairSync('ec', { namedCurve: 'P-256' });
+export function newPrivateKey(): KeyObject {
+  return generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 }
 
-function fingerprint(key: KeyObject): Buffer {
-  return createHash('sha256')
-    .update(key.export({ type: 'spki', format: 'der' }))
-    .digest()
-    .subarray(0, 20);
+interface Libraries {
+  readonly x509: typeof import('@peculiar/x509');
+  readonly asn: typeof import('@peculiar/asn1-x509');
+  readonly AsnConvert: typeof import('@peculiar/asn1-schema').AsnConvert;
 }
 
-function extension(oid: string, value: Buffer, isCritical = false): Buffer {
-  const critical = isCritical ? [writeDer(tags.boolean, Buffer.from([0xff]))] : [];
-  return writeDer(tags.sequence, writeOid(oid), ...critical, writeDer(tags.octetString, value));
+/** Loads the libraries on first use, because nodes and clients import this package but never issue certificates. */
+function libraries(): Libraries {
+  const load = createRequire(import.meta.url);
+  // `@peculiar/x509` requires this polyfill.
+  load('reflect-metadata');
+  const { AsnConvert } = load('@peculiar/asn1-schema');
+  return { x509: load('@peculiar/x509'), asn: load('@peculiar/asn1-x509'), AsnConvert };
 }
 
-function nameOf(subject: CertificateOptions['subject']): Buffer {
-  const parts = subject.map(([type, value]) => {
-    const text = writeDer(tags.utf8, Buffer.from(value));
-    return writeDer(tags.set, writeDer(tags.sequence, writeOid(attributes[type] ?? type), text));
-  });
-  return writeDer(tags.sequence, ...parts);
+function nameOf(subject: CertificateOptions['subject']): Name {
+  const { x509 } = libraries();
+  return new x509.Name(subject.map(([type, utf8String]) => ({ [type]: [{ utf8String }] })));
 }
 
-function alternativeName(name: string): Buffer {
-  if (isIP(name) === 0) return writeDer(0x82, Buffer.from(name));
-  if (isIP(name) === 4) return writeDer(0x87, Buffer.from(name.split('.').map(Number)));
-  const [head = '', tail = ''] = name.split('::').map((half) => half.split(':').filter((group) => group !== ''));
-  const groups = [...head, ...Array(8 - head.length - tail.length).fill('0'), ...tail];
-  return writeDer(0x87, Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex'));
+function publicKeyOf(key: KeyObject): import('@peculiar/asn1-x509').SubjectPublicKeyInfo {
+  const { asn, AsnConvert } = libraries();
+  return AsnConvert.parse(createPublicKey(key).export({ type: 'spki', format: 'der' }), asn.SubjectPublicKeyInfo);
 }
 
-/** `20261220150000Z`: in this form for every year, which all known programs read. */
-function timeOf(ms: number): Buffer {
-  return writeDer(tags.time, Buffer.from(new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '')));
+/** The identifier of RFC 5280, section 4.2.1.2. OpenSSL uses it too, so a renewed CA keeps its identifier. */
+function keyIdOf(key: KeyObject): string {
+  return createHash('sha1')
+    .update(Buffer.from(publicKeyOf(key).subjectPublicKey))
+    .digest('hex');
 }

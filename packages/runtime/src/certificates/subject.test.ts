@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { TestAuthority } from './authority.ts';
+import { CertificateAuthority } from './authority.ts';
 import { readOid } from './der.ts';
 import { subjectOf } from './subject.ts';
 
@@ -9,7 +9,7 @@ const twoInOne =
   'MIIB9jCCAZ2gAwIBAgIUWB/fiFA8uycCi9kefJ3p5ug5Os0wCgYIKoZIzj0EAwIwUTELMAkGA1UEBhMCREUxCzAJBgNVBAgMAkJ5MQwwCgYDVQQHDANNw7wxDzANBgNVBAoMBkEsIEluYzEWMAgGA1UECwwBeDAKBgNVBAMMA2EgYjAeFw0yNjEyMjAxNTEyMTRaFw0yNjEyMjMxNTEyMTRaMFExCzAJBgNVBAYTAkRFMQswCQYDVQQIDAJCeTEMMAoGA1UEBwwDTcO8MQ8wDQYDVQQKDAZBLCBJbmMxFjAIBgNVBAsMAXgwCgYDVQQDDANhIGIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAAQWeAyqhyMsdiLfP8fueo+1Smbhtoci+5wl0tcAs/Sa9BJ4Gm71EkUdfCw1WksX2o8iSTumC0SyVT1uhS/bUHH3o1MwUTAdBgNVHQ4EFgQUVdPbWtA0NFTlk8BtqngkG1CuZ7wwHwYDVR0jBBgwFoAUVdPbWtA0NFTlk8BtqngkG1CuZ7wwDwYDVR0TAQH/BAUwAwEB/zAKBggqhkjOPQQDAgNHADBEAiA/eF1Upa0RvqLwqI/vnnATU/KhM0L+7F3xqZjyuQpGewIgHpb3ibWo760tF6WBY5nqNLa3WRZswliVHG5mf8doFLk=';
 
 describe("the subject of a certificate, as Java 17's X500Principal.getName() writes it", () => {
-  const authority = new TestAuthority();
+  const authority = new CertificateAuthority();
 
   test.each([
     [

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from 'vitest';
-import { TestAuthority } from '../certificates/index.ts';
+import { CertificateAuthority } from '../certificates/index.ts';
 import {
   connectionContract,
   diskContract,
@@ -15,10 +15,10 @@ import {
 import type { TlsSettings } from '../tls.ts';
 import { createNodeRuntime } from './index.ts';
 
-const authorities = new Map<string, TestAuthority>();
+const authorities = new Map<string, CertificateAuthority>();
 
-function authority(name: string): TestAuthority {
-  const known = authorities.get(name) ?? new TestAuthority(name);
+function authority(name: string): CertificateAuthority {
+  const known = authorities.get(name) ?? new CertificateAuthority(name);
   authorities.set(name, known);
   return known;
 }

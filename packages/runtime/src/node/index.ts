@@ -25,3 +25,4 @@ export function createNodeRuntime(): Runtime {
     network: nodeNetwork,
   };
 }
+export { chainErrors } from './tls/chain-errors.ts';

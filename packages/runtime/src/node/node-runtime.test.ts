@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { TestAuthority } from '../certificates/index.ts';
+import { CertificateAuthority } from '../certificates/index.ts';
 import type { Connection } from '../network.ts';
 import type { TlsSettings } from '../tls.ts';
 import { createNodeRuntime, type NodeConnection } from './index.ts';
@@ -145,7 +145,7 @@ describe('the network of the Node runtime', () => {
   });
 
   test('while the settings of TLS cannot be used, connections are refused; then the listener works again', async () => {
-    const authority = new TestAuthority();
+    const authority = new CertificateAuthority();
     const good = authority.issue({ subject: [['CN', 'node']], names: ['127.0.0.1'] });
     let settings: TlsSettings = good;
     const reasons: (string | undefined)[] = [];

@@ -1,0 +1,38 @@
+import { createPrivateKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
+import { linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readPem } from '@naru/runtime/certificates';
+
+/** Returns the certificates in a file, or an empty list if the file is missing or invalid. */
+export function readCertificates(file: string): X509Certificate[] {
+  try {
+    return readPem(readFileSync(file, 'utf8')).certificates.map((text) => new X509Certificate(text));
+  } catch {
+    return [];
+  }
+}
+
+/** Returns the private key in a file, or undefined if the file has no key that can be read without a password. */
+export function readKey(file: string): KeyObject | undefined {
+  try {
+    return createPrivateKey({ key: readFileSync(file), passphrase: '' });
+  } catch {
+    return undefined;
+  }
+}
+
+export function expiresBefore(certificate: X509Certificate, ms: number): boolean {
+  return Date.parse(certificate.validTo) <= ms;
+}
+
+/** Writes a file atomically. With `keepsExisting`, the first of several concurrent writers wins. */
+export function writeAtomically(file: string, content: string, { keepsExisting = false } = {}): void {
+  const temporary = `${file}.${randomUUID()}.new`;
+  try {
+    writeFileSync(temporary, content, { mode: 0o600, flush: true });
+    (keepsExisting ? linkSync : renameSync)(temporary, file);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+}
