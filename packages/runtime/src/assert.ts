@@ -1,9 +1,12 @@
-/** A broken invariant: a bug in Naru, never an expected outcome. The process must stop. */
+/** A violated invariant. It indicates a bug in Naru and is never an expected outcome, so the process must stop. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
-/** Also active in production: a node whose invariants are broken must not continue to answer requests. */
+/**
+ * Assertions are also enabled in production, because a node with a violated invariant must not continue to serve
+ * requests.
+ */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }

@@ -11,8 +11,8 @@ interface Waiting {
 const groupOperationsMax = 16_384;
 
 /**
- * Group commit for a store. One write runs at a time; batches that arrive meanwhile form the next one, in order and
- * with one sync. A failure is final, because the state of the failed write on the disk is unknown.
+ * Group commit for a store. One write runs at a time. Batches that arrive during a write form the next write, in order
+ * and with one sync. A failure is permanent, because the state of the failed write on disk is unknown.
  */
 export class BatchQueue {
   readonly #write: (operations: StoreOperation[], sync: boolean) => Promise<void>;

@@ -1,11 +1,11 @@
 /** The clocks of a process: one for durations and one for timestamps. */
 export interface Clock {
   /**
-   * Milliseconds since an arbitrary start, with a fraction; never decreases. For all durations: timeouts, session
-   * deadlines, retries.
+   * Milliseconds since an arbitrary origin, with a fractional part. The value never decreases. Use it for all
+   * durations, such as timeouts, session deadlines and retries.
    */
   monotonicMs(): number;
-  /** Milliseconds since 1970-01-01 UTC; may jump. Only for timestamps in records and messages. */
+  /** Milliseconds since 1970-01-01 UTC. The value may jump, so use it only for timestamps in records and messages. */
   wallMs(): number;
 }
 
@@ -15,8 +15,8 @@ export interface Timer {
 }
 
 /**
- * Schedules callbacks; the only way to do something later. Callbacks run on the event loop, never inside the call that
- * scheduled them.
+ * Schedules callbacks. All deferred work must use this interface. Callbacks run on the event loop, never inside the
+ * call that scheduled them.
  */
 export interface Timers {
   /** Runs `callback` once, after at least `delayMs` milliseconds. A pending timer keeps the process alive. */

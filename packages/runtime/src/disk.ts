@@ -6,15 +6,14 @@
  * - `DiskFile.sync` makes the content and size of that file durable, and nothing else;
  * - a created, renamed or removed name is durable after `syncDirectory` of its directory;
  * - after a power loss each unsynced write may be complete, missing or torn, in any combination;
- * - a failed sync is final: the kernel may have dropped the dirty pages (ATC '20), so the caller must not retry it and
+ * - a failed sync is permanent: the kernel may have dropped the dirty pages (ATC '20), so the caller must not retry it and
  *   treat the data as safe.
  */
 export interface Disk {
   /** Opens a file for reading and writing. Fails with `not-found` if it is missing and `create` is not set. */
   open(path: string, options?: { readonly create?: boolean }): Promise<DiskFile>;
   /**
-   * Like `open`, but synchronous: while a log starts its next segment in the middle of an append, no other append may
-   * run.
+   * Like `open`, but synchronous, because no other append may run while a log rolls to a new segment during an append.
    */
   openNow(path: string, options?: { readonly create?: boolean }): DiskFile;
   /** Creates the directory and its missing parents, and makes their names durable. */
@@ -40,8 +39,8 @@ export interface Disk {
   totalBytes(path: string): Promise<number>;
   /**
    * Locks an existing directory against other processes and other owners in this process. Fails with `locked` while
-   * another owner holds it. The lock ends with the process in any case, so that stale locks never have to be removed by
-   * hand.
+   * another owner holds the lock. The lock is always released when the process exits, so stale locks never need to be
+   * removed manually.
    */
   lock(directory: string): Promise<DiskLock>;
 }
@@ -49,7 +48,7 @@ export interface Disk {
 /** Name of the lock in a directory, as in Kafka. `lock` does not remove it, so callers of `list` must skip it. */
 export const lockName = '.lock';
 
-/** A lock that is held until `release` or the end of the process. */
+/** A lock that is held until `release` is called or the process exits. */
 export interface DiskLock {
   release(): Promise<void>;
 }
@@ -68,8 +67,8 @@ export interface DiskFile {
   /** Size in bytes, including all writes through this handle. */
   readonly size: number;
   /**
-   * Writes the chunks to the end of the file, synchronously into the page cache: this takes 5 µs for 16 KiB, an
-   * asynchronous call 28 µs. Throws `DiskError`; the size is then unchanged.
+   * Appends the chunks synchronously to the page cache. This takes 5 µs for 16 KiB, whereas an asynchronous call takes
+   * 28 µs. If the call throws `DiskError`, the size is unchanged.
    */
   append(chunks: readonly Uint8Array[]): void;
   /** Overwrites bytes in place, synchronously. May extend the file. */
@@ -80,12 +79,15 @@ export interface DiskFile {
   readNow(position: number, length: number): Uint8Array;
   /** Truncates the file, or extends it with zeros, to `size` bytes. Durable after `sync`. */
   truncate(size: number): void;
-  /** fdatasync: resolves when everything written before the call is durable. A failure is final, see `Disk`. */
+  /**
+   * Calls fdatasync, and resolves when everything written before the call is durable. A failure is permanent (see
+   * `Disk`).
+   */
   sync(): Promise<void>;
   close(): Promise<void>;
   /** Like `close`, but the descriptor is free when the call returns. No read or sync may be in progress. */
   closeNow?(): void;
-  /** Equal for two handles of the same file, whatever its name is. */
+  /** Equal for two handles of the same file, regardless of the file's name. */
   readonly identity?: unknown;
 }
 

@@ -2,10 +2,13 @@ import { type Address, formatAddress, type Network, NetworkError } from './netwo
 import type { Runtime } from './runtime.ts';
 import type { PeerCertificate, TlsSource } from './tls.ts';
 
-/** Why the other end is not the expected one although its certificate is valid; undefined if it is. */
+/**
+ * Returns the reason to reject a server whose certificate is valid but is not the expected certificate. Returns
+ * undefined to accept the server.
+ */
 export type RefuseServer = (peer: PeerCertificate | undefined, address: Address) => string | undefined;
 
-/** The same runtime, but all connections that are opened with it use TLS. */
+/** Wraps a runtime so that all connections that it opens use TLS. */
 export function encryptedRuntime(runtime: Runtime, tls: TlsSource, refuse: RefuseServer = () => undefined): Runtime {
   const { network } = runtime;
   const encrypted: Network = {
@@ -20,6 +23,6 @@ export function encryptedRuntime(runtime: Runtime, tls: TlsSource, refuse: Refus
       throw new NetworkError('tls', `cannot connect to ${formatAddress(address)}: ${reason}`);
     },
   };
-  // Not a copy, which would read all properties: the runtime of a tool has no disk.
+  // Copying the runtime would read all of its properties, and the runtime of a tool has no disk.
   return Object.create(runtime, { network: { value: encrypted, enumerable: true } }) as Runtime;
 }

@@ -8,11 +8,11 @@ import type { PeerCertificate, TlsSource } from './tls.ts';
 export interface Network {
   /** `node`: sockets of this machine. `simulated`: a seeded network inside the process. */
   readonly kind: 'node' | 'simulated';
-  /** Name under which other machines may reach this one. */
+  /** The name at which other machines may be able to reach this machine. */
   readonly hostName: string;
   /**
-   * Fails with `NetworkError` `address-in-use` or `not-permitted`. Port 0 selects a free port, an empty host all
-   * addresses of the machine. With `tls`, `onConnection` gets a connection after its handshake.
+   * Fails with `NetworkError` `address-in-use` or `not-permitted`. Port 0 selects a free port, and an empty host
+   * selects all addresses of the machine. With `tls`, `onConnection` receives a connection after its handshake.
    */
   listen(
     address: Address,
@@ -21,7 +21,7 @@ export interface Network {
   ): Promise<Listener>;
   /**
    * Fails with `NetworkError` `refused`, `unreachable`, `tls` or `timeout` (after `timeoutMs`, default 10 s). A
-   * listener that does not accept this end's certificate may close the connection only after this.
+   * listener that rejects the client's certificate may close the connection only after this call has resolved.
    */
   connect(address: Address, options?: NetworkConnectOptions): Promise<Connection>;
 }
@@ -29,14 +29,15 @@ export interface Network {
 export interface NetworkListenOptions {
   /** Every connection of the listener uses TLS. Fails with `NetworkError` `tls` if these settings cannot be used. */
   readonly tls?: TlsSource | undefined;
-  /** With `tls`: connections without it are accepted as well. They have no `peer`. */
+  /** With `tls`, also accepts plaintext connections. These connections have no `peer`. */
   readonly allowsPlaintext?: boolean | undefined;
   /**
-   * Called when a TLS handshake begins. Returns what is called when it is over, with the error if it failed; or
-   * undefined to close the connection at once. With a promise, the handshake waits for it.
+   * Called when a TLS handshake begins. Returns a callback for the end of the handshake, which receives the error if
+   * the handshake failed. Returning undefined closes the connection immediately. If a promise is returned, the
+   * handshake waits for it.
    */
   readonly onHandshake?: OnHandshake | undefined;
-  /** Asked for each accepted socket, before anything is read from it. The simulated network has no sockets. */
+  /** Called for each accepted socket before any data is read from it. The simulated network has no sockets. */
   readonly admit?: AdmitConnection | undefined;
 }
 
@@ -57,15 +58,15 @@ export interface Address {
 export interface Listener {
   /** The bound address, with the actual port if port 0 was requested. */
   readonly address: Address;
-  /** Stops accepting connections. Open ones stay open. */
+  /** Stops accepting connections. Existing connections stay open. */
   close(): Promise<void>;
 }
 
 export const connectTimeoutMsDefault = 10_000;
 
 /**
- * Unsent bytes, beyond the buffers of the system, above which `write` returns false. Large enough that a sender that
- * fills it once per turn of the event loop keeps a loopback connection busy.
+ * The number of unsent bytes, in addition to the system's buffers, above which `write` returns false. It is large
+ * enough that a sender that reaches it once per turn of the event loop keeps a loopback connection busy.
  */
 export const connectionHighWaterMarkBytes = 262_144;
 
@@ -75,11 +76,11 @@ export const connectionHighWaterMarkBytes = 262_144;
  */
 export interface Connection {
   readonly remote: Address;
-  /** The certificate of the other end; undefined without TLS, or if it has shown none. */
+  /** The certificate of the peer. Undefined without TLS, or if the peer presented no certificate. */
   readonly peer?: PeerCertificate | undefined;
   /**
-   * May be called again: further events are delivered to the new handler (for a port that two protocols share, after
-   * its first bytes were inspected).
+   * May be called again to deliver further events to a new handler. A port that two protocols share does this after it
+   * has inspected the first bytes.
    */
   handle(handler: ConnectionHandler): void;
   /**
@@ -89,14 +90,17 @@ export interface Connection {
   write(chunks: readonly Uint8Array[]): boolean;
   /** Bytes accepted by `write` that are not sent yet. */
   readonly pendingBytes: number;
-  /** Stops `onData`. The other side is blocked once the buffers between are full. */
+  /** Stops `onData`. The peer is blocked once the intermediate buffers are full. */
   pause(): void;
   resume(): void;
-  /** Sends all pending bytes, then closes. If the other side ends first, this end flushes and closes by itself. */
+  /**
+   * Sends all pending bytes and then closes the connection. If the peer closes first, this end flushes and closes
+   * automatically.
+   */
   end(): void;
   /**
-   * Closes at once. Pending bytes may be lost, and the other side sees a reset. Does nothing if the connection is
-   * closed already.
+   * Closes the connection immediately. Pending bytes may be lost, and the peer sees a reset. Has no effect if the
+   * connection is already closed.
    */
   destroy(): void;
 }
@@ -105,8 +109,8 @@ export interface ConnectionHandler {
   onData(bytes: Uint8Array): void;
   onDrain?(): void;
   /**
-   * Called exactly once. `error` is undefined after a clean end by either side, and `closed` after a `destroy` by this
-   * side.
+   * Called exactly once. `error` is undefined after a clean close by either side, and `closed` after a `destroy` by
+   * this side.
    */
   onClose(error: NetworkError | undefined): void;
 }

@@ -6,9 +6,9 @@ import type { Random } from './random.ts';
 import type { StoreFactory } from './store.ts';
 
 /**
- * Everything a node uses from its environment, passed to `createBroker(runtime, config)` and
- * `createCoordinator(runtime, config)`. `main.ts` passes the real one (`@naru/runtime/node`), simulations a seeded one
- * (`@naru/runtime/simulated`); the code that uses it is the same.
+ * Everything that a node uses from its environment. It is passed to `createBroker(runtime, config)` and
+ * `createCoordinator(runtime, config)`. `main.ts` passes the real runtime (`@naru/runtime/node`), and simulations pass
+ * a seeded runtime (`@naru/runtime/simulated`) to the same code.
  */
 export interface Runtime {
   readonly clock: Clock;

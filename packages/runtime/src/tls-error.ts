@@ -5,7 +5,7 @@ const refused = "the other side does not accept this side's certificate";
 const plaintext = 'the other side does not speak TLS';
 const noCommonProtocol = 'both sides have no TLS version or cipher suite in common';
 
-/** Codes of Node and OpenSSL, without the part that differs by TLS version. */
+/** The error codes of Node and OpenSSL, without the part that depends on the TLS version. */
 const causes: readonly (readonly [code: RegExp, text: string])[] = [
   [/^UNABLE_TO_GET_ISSUER_CERT$/, 'the trusted CA is not a root CA; a truststore may hold one from Node 20.18 on'],
   [/SELF_SIGNED_CERT|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE|INVALID_CA/, untrusted],
@@ -20,12 +20,12 @@ const causes: readonly (readonly [code: RegExp, text: string])[] = [
     noCommonProtocol,
   ],
   [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, 'no TLS handshake in time'],
-  // Node does not say which of both it was.
+  // Node does not distinguish these two causes.
   [/^CLOSED_OR_REFUSED$/, 'the client has closed the connection, or has a certificate that is not accepted'],
   [/^ECONNRESET$/, 'the other side closed the connection in the TLS handshake'],
 ];
 
-/** The cause of an error that a TLS socket has reported, in plain words where it is known. */
+/** Returns the cause of an error that a TLS socket has reported, with a readable description for known errors. */
 export function tlsCauseOf(error: unknown): string {
   const { code = '', message = String(error) } = error as { readonly code?: string; readonly message?: string };
   const known = causes.find(([pattern]) => pattern.test(code))?.[1];

@@ -1,37 +1,40 @@
-/** What one end of a TLS connection shows, and whom it trusts. Texts are PEM. */
+/** The identity that one TLS endpoint presents, and the CAs that it trusts. Certificates and keys are in PEM format. */
 export interface TlsSettings {
-  /** The own certificate, followed by those of the authorities between it and the root. */
+  /** The local certificate, followed by the certificates of the intermediate CAs. */
   readonly certificate?: string | undefined;
   readonly key?: string | undefined;
-  /** Of the key. */
+  /** The password of the key. */
   readonly password?: string | undefined;
   /** The trust anchors, which need not be root CAs. Default: the public CAs that Node trusts. */
   readonly authorities?: string | undefined;
-  /** For listeners: whether clients show a certificate. Default `none`. */
+  /** For listeners: whether clients present a certificate. Default `none`. */
   readonly clientCertificate?: 'none' | 'requested' | 'required' | undefined;
-  /** For clients: whether the certificate must have the name or address that was connected to. Default true. */
+  /**
+   * For clients: whether the server's certificate must contain the host name or address of the connection. Default
+   * true.
+   */
   readonly checksName?: boolean | undefined;
   readonly protocolMin?: TlsProtocol | undefined;
   readonly protocolMax?: TlsProtocol | undefined;
-  /** Names of OpenSSL, separated by colons. Default: Node's. */
+  /** OpenSSL cipher names, separated by colons. Default: Node's ciphers. */
   readonly ciphers?: string | undefined;
 }
 
 export type TlsProtocol = 'TLSv1.2' | 'TLSv1.3';
 
 /**
- * Asked at each new connection, so that certificates can be renewed while running. Returns the same object as long as
- * nothing has changed. Connections that exist keep their settings.
+ * Called for each new connection, so that certificates can be renewed without a restart. Returns the same object as
+ * long as nothing has changed. Existing connections keep their settings.
  */
 export type TlsSource = () => TlsSettings;
 
-/** A certificate whose key the other end has, and that an accepted authority has signed. */
+/** A certificate that a trusted CA has signed and whose private key the peer holds. */
 export interface PeerCertificate {
-  /** As in RFC 2253 and as Java writes it: `CN=alice,OU=payments,O=Example`. */
+  /** The subject in the format of RFC 2253, as Java writes it: `CN=alice,OU=payments,O=Example`. */
   readonly subject: string;
   /** Host names and addresses of the subject's alternative names, as in the certificate. */
   readonly names: readonly string[];
 }
 
-/** Milliseconds that a client has for its TLS handshake. */
+/** The time limit for a client's TLS handshake, in milliseconds. */
 export const handshakeTimeoutMs = 10_000;

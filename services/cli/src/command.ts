@@ -10,7 +10,7 @@ export interface Command<T extends Flags = Flags> {
   /** The command parses its arguments itself, including `--help`. */
   readonly isPassedThrough?: boolean;
   readonly positionalMax?: number;
-  /** Returns the exit status. A thrown error is printed as one line and ends with status 1. */
+  /** Returns the exit status. A thrown error is printed as one line and results in status 1. */
   run(argv: readonly string[]): Promise<number>;
 }
 

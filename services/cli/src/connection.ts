@@ -13,7 +13,9 @@ export const bootstrapFlags = {
 /** Shorter than Kafka's 60 s, so that an unreachable cluster is reported soon at a terminal. */
 const apiTimeoutMs = 15_000;
 
-/** Help text of a flag that sets `name` of the producer: what the setting does, and its default. */
+/**
+ * Returns the help text of a flag for the producer setting `name`, with the description and the default of the setting.
+ */
 export function producerSettingDoc(name: keyof typeof clientSettings.producer): string {
   const { doc, default: value }: { readonly doc: string; readonly default?: unknown } = clientSettings.producer[name];
   return `${doc} (${name}, default: ${value})`;
@@ -49,8 +51,8 @@ export async function withClient<T>(
 }
 
 /**
- * Those of a producer's or consumer's settings that say how to connect. The admin calls of the same command need them
- * as well, but not the others.
+ * Returns the connection settings among the settings of a producer or consumer. The admin calls of the same command
+ * need only these settings.
  */
 export function connectionSettings(settings: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
@@ -58,14 +60,16 @@ export function connectionSettings(settings: Readonly<Record<string, string>>): 
   );
 }
 
-/** The settings of a client in a properties file, with the values of its `config.providers`; none without a file. */
+/**
+ * Reads client settings from a properties file and resolves its `config.providers`. Returns no settings without a file.
+ */
 export function readClientSettings(file: string | undefined): Record<string, string> {
   const settings = readPropertiesFile(file);
   for (const remark of remarksOnReferences(settings)) process.stderr.write(`${file}: ${remark}\n`);
   return withProviders(settings);
 }
 
-/** The contents of a properties file as they are; none without a file. */
+/** Reads a properties file without resolving references. Returns no settings without a file. */
 export function readPropertiesFile(file: string | undefined): Record<string, string> {
   if (file === undefined) return {};
   const { values, remarks } = readProperties(readBytes(file));

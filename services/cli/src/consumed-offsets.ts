@@ -12,7 +12,10 @@ export class ConsumedOffsets {
     this.#next.set(partitionName({ topic, partition }), { topic, partition, offset: offset + 1n, leaderEpoch });
   }
 
-  /** Commits partitions that are still assigned. The offsets of revoked ones were committed in the rebalance. */
+  /**
+   * Commits the partitions that are still assigned. The offsets of revoked partitions were committed during the
+   * rebalance.
+   */
   async commit(consumer: Consumer): Promise<void> {
     const assigned = new Set(consumer.assignment().map(partitionName));
     await consumer.commitSync([...this.#next].filter(([key]) => assigned.has(key)).map(([, offset]) => offset));

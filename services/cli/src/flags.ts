@@ -11,7 +11,7 @@ export interface Flag {
    * - `words`: takes every word up to the next flag (`--producer-props a=b c=d`).
    */
   readonly kind: 'switch' | 'value' | 'optional' | 'list' | 'words';
-  /** Placeholder of the value in the help: what it is, or its unit. */
+  /** The placeholder for the value in the help, which names its meaning or its unit. */
   readonly value?: string;
   readonly doc: string;
   readonly default?: string;
@@ -107,7 +107,10 @@ function resolveName(flags: Flags, written: string): string {
   throw new UsageError(`unknown flag --${written}${suggestion === undefined ? '' : `; did you mean --${suggestion}?`}`);
 }
 
-/** Parses a whole number. Throws a `UsageError` that names the flag if it is none or out of bounds. */
+/**
+ * Parses a whole number. Throws a `UsageError` that names the flag if the text is not a whole number or is out of
+ * bounds.
+ */
 export function wholeNumber(name: string, text: string, min: number, max = Number.MAX_SAFE_INTEGER): number {
   const number = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(number) || number < min || number > max) {
@@ -117,7 +120,7 @@ export function wholeNumber(name: string, text: string, min: number, max = Numbe
   return number;
 }
 
-/** Parses `key=value` pairs. Throws a `UsageError` that names the flag if one has another form. */
+/** Parses `key=value` pairs. Throws a `UsageError` that names the flag if a pair is malformed. */
 export function keyValues(name: string, pairs: readonly string[]): Record<string, string> {
   const result: Record<string, string> = {};
   for (const pair of pairs) {

@@ -160,7 +160,8 @@ function fail(message: string): number {
 // shuts down as with Ctrl-C: it leaves its group and sends the records in flight.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (isOutputClosed) return;
-  // The nodes of a local cluster end with this process, and a full disk under its output is no reason for that.
+  // The nodes of a local cluster stop when this process exits, so the process must not exit because its output is on a
+  // full disk.
   if (error.code !== 'EPIPE' && process.argv[2] === 'cluster' && process.argv[3] === 'start') return;
   if (error.code !== 'EPIPE') process.exit(1);
   isOutputClosed = true;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { UsageError, wholeNumber } from './flags.ts';
 
-/** What stands in the brackets of `SCRAM-SHA-256=[iterations=8192,password=pw]`. */
+/** The fields in the brackets of `SCRAM-SHA-256=[iterations=8192,password=pw]`. */
 export interface ScramText {
   readonly name: string | undefined;
   readonly password: string;
@@ -9,12 +9,12 @@ export interface ScramText {
 }
 
 /**
- * Reads the value of a SCRAM setting. Without a password in it, the password is the first line of standard input: what
- * stands on a command line can be read by all users of the machine.
+ * Parses the value of a SCRAM setting. If the value has no password, the password is read from the first line of
+ * standard input, because all users of the machine can read a command line.
  */
 export function scramText(mechanism: string, text: string): ScramText {
   const form = `${mechanism} must be of the form ${mechanism}=[iterations=8192,password=…]`;
-  // A password may contain commas: it reaches up to the end, or to the next setting.
+  // A password may contain commas. It extends to the next setting or to the end of the text.
   const fields = new Map<string, string>();
   for (const part of text.trim().split(/,(?=(?:name|iterations|password)=)/)) {
     const [, key, value] = /^\s*(name|iterations|password)=(.*)$/s.exec(part) ?? [];

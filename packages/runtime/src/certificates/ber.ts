@@ -1,11 +1,11 @@
 /**
- * A value of ASN.1 in BER (X.690). Unlike DER, which certificates use, BER allows values without a length and strings
- * in pieces. Bouncy Castle and NSS write PKCS #12 files that way.
+ * An ASN.1 value in BER (X.690). Unlike DER, which certificates use, BER allows indefinite lengths and fragmented
+ * strings. Bouncy Castle and NSS use both in PKCS #12 files.
  */
 export interface BerValue {
   readonly tag: number;
   readonly content: Buffer;
-  /** With tag and length. */
+  /** The encoded value, including its tag and length. */
   readonly bytes: Buffer;
   /** The values inside a constructed value. */
   readonly fields: readonly BerValue[];
@@ -28,7 +28,7 @@ export function readBer(bytes: Buffer, depth = 0): BerValue {
   const fields: BerValue[] = [];
   if ((tag & constructed) !== 0) {
     let at = start;
-    // Two zero bytes end a value without a length.
+    // Two zero bytes terminate a value of indefinite length.
     while (isOpen ? bytes.readUInt16BE(at) !== 0 : at < end) {
       const field = readBer(bytes.subarray(at, end), depth + 1);
       fields.push(field);
@@ -48,7 +48,7 @@ export function fieldOf(value: BerValue, ...path: readonly number[]): BerValue {
   }, value);
 }
 
-/** The bytes of a string, which may consist of pieces. */
+/** Returns the bytes of a string, which may be fragmented. */
 export function octetsOf(value: BerValue): Buffer {
   return (value.tag & constructed) === 0 ? value.content : Buffer.concat(value.fields.map(octetsOf));
 }

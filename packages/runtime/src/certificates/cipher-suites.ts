@@ -4,8 +4,8 @@ const suite =
   /^(?:TLS|SSL)_(?:(ECDHE|DHE)_(RSA|ECDSA)|RSA)_WITH_(?:AES_(128|256)_(GCM|CBC)_SHA(256|384)?|(CHACHA20_POLY1305)_SHA256)$/;
 
 /**
- * OpenSSL's name of a cipher suite that is given by the name that Java and IANA use. Undefined if this Node does not
- * have it.
+ * Translates the Java and IANA name of a cipher suite to its OpenSSL name. Returns undefined if this version of Node
+ * does not support the suite.
  */
 export function opensslName(name: string): string | undefined {
   const known = getCiphers();

@@ -23,11 +23,11 @@ export const tags = {
 export interface DerValue {
   readonly tag: number;
   readonly content: Buffer;
-  /** With tag and length. */
+  /** The encoded value, including its tag and length. */
   readonly bytes: Buffer;
 }
 
-/** The values that follow one another in `bytes`. Throws a `RangeError` if one is cut off. */
+/** Reads the consecutive values in `bytes`. Throws a `RangeError` if a value is truncated. */
 export function readDer(bytes: Buffer): DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -54,10 +54,13 @@ export function writeDer(tag: number, ...content: readonly Uint8Array[]): Buffer
   return Buffer.concat([Buffer.from(head), ...content]);
 }
 
-/** Longer than any identifier in use; those made of a UUID have 20 bytes. */
+/** Longer than any object identifier in use. Identifiers that are based on a UUID have 20 bytes. */
 const oidBytesMax = 128;
 
-/** `2.5.4.3` and the like. Exact, or two identifiers could become the same. */
+/**
+ * Returns the dotted form, such as `2.5.4.3`. The arithmetic is exact, because rounding could make two identifiers
+ * equal.
+ */
 export function readOid(content: Buffer): string {
   if (content.length > oidBytesMax) throw new RangeError('not DER: an identifier is too long');
   const numbers: bigint[] = [];

@@ -7,21 +7,24 @@ import type { TlsSettings } from '../tls.ts';
 import { loadError, SslError, type SslValues } from './stores.ts';
 import { subjectOf } from './subject.ts';
 
-/** The own certificate of one end. */
+/** The certificate that the local endpoint presents. */
 export interface OwnCertificate {
-  /** As in RFC 2253. */
+  /** The subject in the format of RFC 2253. */
   readonly subject: string;
-  /** The alternative names, as Node writes them: `DNS:example.com`. */
+  /** The subject alternative names in Node's format, such as `DNS:example.com`. */
   readonly names: readonly string[];
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The authority above the last certificate, if neither the own trusted nor the public ones include it. */
+  /** The issuer of the last certificate in the chain, if that CA is neither in the truststore nor a public CA. */
   readonly missingAuthority: string | undefined;
   /** Whether a client that connects to this host or address accepts the certificate. */
   isFor(host: string): boolean;
 }
 
-/** Reads the own certificate and its key; undefined if there is none. Throws `SslError` if they cannot be used. */
+/**
+ * Reads the local certificate and its key. Returns undefined if there is no certificate, and throws `SslError` if the
+ * certificate or the key cannot be used.
+ */
 export function inspectTls(settings: TlsSettings, values: SslValues): OwnCertificate | undefined {
   const location = values['ssl.keystore.location'] || undefined;
   try {
@@ -38,7 +41,7 @@ export function inspectTls(settings: TlsSettings, values: SslValues): OwnCertifi
   }
 }
 
-/** Each certificate must be followed by the one of its authority: Java's clients accept no other order. */
+/** Each certificate must be followed by the certificate of its issuer, because Java clients accept no other order. */
 function checkOrder({ certificate }: TlsSettings): void {
   const chain = chainOf(certificate ?? '');
   for (const [i, issued] of chain.entries()) {

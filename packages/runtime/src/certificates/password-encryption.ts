@@ -50,7 +50,7 @@ export function decrypt(algorithm: BerValue, encrypted: Buffer, password: string
   try {
     return decryptWith(Buffer.from(`${password}\0`, 'utf16le').swap16());
   } catch (error) {
-    // Programs disagree about whether the empty password has a terminator.
+    // Implementations differ in whether the empty password has a terminator.
     if (password !== '') throw error;
     return decryptWith(Buffer.alloc(0));
   }

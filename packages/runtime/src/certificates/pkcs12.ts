@@ -15,11 +15,11 @@ const oids = {
 } as const;
 
 /**
- * Returns the first private key of a PKCS #12 file (RFC 7292) and its certificate chain, as PEM. Throws if the file
- * cannot be used.
+ * Returns the first private key of a PKCS #12 file (RFC 7292) and its certificate chain, in PEM format. Throws if the
+ * file cannot be used.
  *
- * Node can load such a file itself, but then it also trusts every CA in the file. A keystore only says who its owner
- * is; whom the owner trusts is decided by the truststore alone.
+ * Node can load such a file directly, but it then also trusts every CA in the file. A keystore must only identify its
+ * owner. Only the truststore determines which CAs are trusted.
  */
 export function readPkcs12(bytes: Uint8Array, password: string): KeyPair {
   // OpenSSL verifies the password and the integrity of the file. This context is never used for a connection.
@@ -63,7 +63,10 @@ function keyIn(bag: BerValue, password: string): KeyObject | undefined {
   return createPrivateKey({ key: bytes, format: 'der', type: 'pkcs8' });
 }
 
-/** The file has no order, and it may contain unrelated certificates, or a CA together with its renewed certificate. */
+/**
+ * The certificates in the file are unordered. The file may also contain unrelated certificates, or both the old and the
+ * renewed certificate of a CA.
+ */
 function chainFrom(own: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
   const latestFirst = [...certificates].sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   const chain = [own];

@@ -3,13 +3,13 @@ import type { TlsSettings, TlsSource } from '../tls.ts';
 import { inspectTls, type OwnCertificate } from './inspect.ts';
 import { type ReadStore, readSslValues, type SslValues } from './stores.ts';
 
-/** Interval at which the files of certificates are compared with those that are in use, milliseconds. */
+/** The interval at which certificate files are checked for changes, in milliseconds. */
 export const renewalIntervalMs = 10_000;
 
 /** Throws `SslError` if the new certificate cannot replace the current one. */
 export type CheckCertificate = (next: OwnCertificate | undefined, current: OwnCertificate | undefined) => void;
 
-/** One end's TLS settings, read again when their files have changed. */
+/** The TLS settings of one endpoint. They are reloaded when their files change. */
 export class RenewableTls {
   /** For `listen` and `connect`. */
   readonly source: TlsSource;
@@ -30,14 +30,14 @@ export class RenewableTls {
     this.source = () => this.#settings;
   }
 
-  /** The own certificate in use. */
+  /** The local certificate that is currently in use. */
   get certificate(): OwnCertificate | undefined {
     return this.#certificate;
   }
 
   /**
-   * Reads the stores again if a file has changed since the last attempt. Returns whether new connections use other
-   * settings now. Throws `SslError` if the new ones cannot be used: then nothing changes.
+   * Reloads the stores if a file has changed since the last attempt. Returns whether new connections now use different
+   * settings. If the new stores cannot be used, throws `SslError` and keeps the current settings.
    */
   refresh(): boolean {
     const stamp = stampOf(this.#values);
@@ -62,7 +62,10 @@ export class RenewableTls {
 
 const readStoreFile: ReadStore = (path) => readFileSync(path);
 
-/** Changes with the files. Tools that renew certificates replace a file or the link to it: its number changes. */
+/**
+ * Returns a value that changes whenever the files change. Renewal tools replace a file or the link to it, which changes
+ * the inode number.
+ */
 function stampOf(values: SslValues): string {
   const paths = [values['ssl.keystore.location'], values['ssl.truststore.location']];
   const stamps = paths.map((path) => {

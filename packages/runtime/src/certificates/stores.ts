@@ -3,7 +3,7 @@ import { opensslName } from './cipher-suites.ts';
 import { readPem } from './pem.ts';
 import { readPkcs12 } from './pkcs12.ts';
 
-/** Kafka's settings of one end of TLS, under their names there. An empty text is the same as none. */
+/** The TLS settings of one endpoint, under their Kafka names. An empty string is equivalent to an unset value. */
 export interface SslValues {
   readonly 'ssl.keystore.type'?: string | undefined;
   readonly 'ssl.keystore.location'?: string | undefined;
@@ -23,7 +23,7 @@ export interface SslValues {
 
 export type SslKey = keyof SslValues;
 
-/** A setting of TLS that cannot be used. The message names the cause and the cure. */
+/** A TLS setting cannot be used. The message names the cause and the fix. */
 export class SslError extends Error {
   override readonly name = 'SslError';
   readonly key: SslKey;
@@ -34,7 +34,7 @@ export class SslError extends Error {
   }
 }
 
-/** The errors of OpenSSL for keys and PKCS #12 files, and the setting that each concerns. */
+/** OpenSSL's errors for keys and PKCS #12 files, each with the setting that it concerns. */
 const loadProblems: readonly (readonly [pattern: RegExp, key: SslKey, text: string])[] = [
   [/mac verify failure/, 'ssl.keystore.password', 'is not the password of the keystore'],
   [/KEY_VALUES_MISMATCH/, 'ssl.keystore.location', 'has a key that does not belong to its first certificate'],
@@ -160,7 +160,10 @@ type Store =
   | { readonly kind: 'pkcs12'; readonly bytes: Uint8Array }
   | { readonly kind: 'jks' };
 
-/** The content decides, not the setting of the type: Java reads some types under the name of others, too. */
+/**
+ * The format is detected from the content rather than from the type setting, because Java also reads some formats under
+ * the name of another type.
+ */
 function readStore(key: SslKey, path: string, read: ReadStore): Store {
   let bytes: Uint8Array;
   try {

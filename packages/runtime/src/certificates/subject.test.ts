@@ -4,7 +4,7 @@ import { CertificateAuthority } from './authority.ts';
 import { readOid } from './der.ts';
 import { subjectOf } from './subject.ts';
 
-/** With two attributes in one part of the name, as OpenSSL makes them. Only its name is read. */
+/** A certificate from OpenSSL with two attributes in one relative distinguished name. Only its subject is read. */
 const twoInOne =
   'MIIB9jCCAZ2gAwIBAgIUWB/fiFA8uycCi9kefJ3p5ug5Os0wCgYIKoZIzj0EAwIwUTELMAkGA1UEBhMCREUxCzAJBgNVBAgMAkJ5MQwwCgYDVQQHDANNw7wxDzANBgNVBAoMBkEsIEluYzEWMAgGA1UECwwBeDAKBgNVBAMMA2EgYjAeFw0yNjEyMjAxNTEyMTRaFw0yNjEyMjMxNTEyMTRaMFExCzAJBgNVBAYTAkRFMQswCQYDVQQIDAJCeTEMMAoGA1UEBwwDTcO8MQ8wDQYDVQQKDAZBLCBJbmMxFjAIBgNVBAsMAXgwCgYDVQQDDANhIGIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAAQWeAyqhyMsdiLfP8fueo+1Smbhtoci+5wl0tcAs/Sa9BJ4Gm71EkUdfCw1WksX2o8iSTumC0SyVT1uhS/bUHH3o1MwUTAdBgNVHQ4EFgQUVdPbWtA0NFTlk8BtqngkG1CuZ7wwHwYDVR0jBBgwFoAUVdPbWtA0NFTlk8BtqngkG1CuZ7wwDwYDVR0TAQH/BAUwAwEB/zAKBggqhkjOPQQDAgNHADBEAiA/eF1Upa0RvqLwqI/vnnATU/KhM0L+7F3xqZjyuQpGewIgHpb3ibWo760tF6WBY5nqNLa3WRZswliVHG5mf8doFLk=';
 

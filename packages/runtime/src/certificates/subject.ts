@@ -1,6 +1,9 @@
 import { type DerValue, readDer, readOid, tags } from './der.ts';
 
-/** The attributes that RFC 2253 §2.3 writes by name. All others appear by number, with their value in hexadecimal. */
+/**
+ * The attributes that RFC 2253 §2.3 writes by name. Any other attribute is written as its object identifier, with a
+ * hexadecimal value.
+ */
 const keywords: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
   '2.5.4.6': 'C',
@@ -24,8 +27,8 @@ const textTags: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * The subject of a certificate in DER, as Java's `X500Principal.getName()` writes it. Rules that map subjects to users,
- * and the users themselves, are written for this form.
+ * Returns the subject of a DER certificate in the format of Java's `X500Principal.getName()`. Principal mapping rules
+ * and principal names are written for this format.
  */
 export function subjectOf(certificate: Buffer): string {
   const fields = contentOf(contentOf(readDer(certificate)[0])[0]);
@@ -51,7 +54,7 @@ function attributeText(attribute: DerValue): string {
   return `${keyword ?? oid}=${text === undefined ? `#${value.bytes.toString('hex')}` : escapeText(text)}`;
 }
 
-/** Java reads the bytes of every kind of text as UTF-8, and so the names in rules and ACLs are written. */
+/** Java decodes every string type as UTF-8, and the names in mapping rules and ACLs are written accordingly. */
 function textOf({ tag, content }: DerValue): string | undefined {
   return textTags.has(tag) ? content.toString('utf8') : undefined;
 }

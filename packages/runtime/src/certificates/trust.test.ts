@@ -1,4 +1,4 @@
-// Who is trusted, with certificates and keystores that `openssl` has written.
+// Tests of trust decisions, with certificates and keystores that `openssl` creates.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -28,7 +28,7 @@ function issue(name: string, issuer: string | undefined, isCa: boolean): void {
   openssl(`req -x509 ${key} -subj /CN=${name} ${extensions} -out ${name}.crt${signer}`);
 }
 
-/** The keystore of `node`, with its CAs in the wrong order and one that has nothing to do with it. */
+/** The keystore of `node`, with its CAs in the wrong order and one unrelated CA. */
 function pkcs12(password = 'secret', options = ''): SslValues {
   const command = `pkcs12 -export -inkey node.key -passout pass:${password} -out node.p12 ${options}`;
   openssl(command.trim(), textOf('node.crt', 'root.crt', 'other.crt', 'issuing.crt'));

@@ -5,7 +5,7 @@ import type { TlsSettings } from '../tls.ts';
 import { inWorld } from './in-world.ts';
 import type { MakeWorld, World } from './world.ts';
 
-/** A listener that answers every message with the subject and the names that it has seen. */
+/** A listener that responds to every message with the subject and the names in the client's certificate. */
 class Door {
   readonly listener: Listener;
   readonly handshakes: string[];
@@ -34,7 +34,7 @@ class Door {
     return new Door(listener, handshakes);
   }
 
-  /** The answer to a message; or why there was none. */
+  /** Returns the response to a message, or the reason why there was no response. */
   async ask(world: World, tls: TlsSettings | undefined): Promise<string> {
     const { network } = world.runtime;
     const options = { timeoutMs: 2_000, ...(tls && { tls: () => tls }) };
@@ -62,7 +62,7 @@ const unnamed = { authority: 'ours', trusts: 'ours' };
 const alice = { ...unnamed, name: 'alice', hosts: ['alice.example', '10.0.0.1'] };
 const aliceAsSeen = JSON.stringify({ subject: 'CN=alice,O=Test', names: ['alice.example', '10.0.0.1'] });
 
-/** TLS: who the other end is, and who is turned away. */
+/** The behaviour of TLS: how peers are identified, and which peers are rejected. */
 export function tlsContract(make: MakeWorld): void {
   certificateContract(make);
   refusalContract(make);

@@ -2,8 +2,8 @@ import type { Runtime } from '../runtime.ts';
 import type { TlsSettings } from '../tls.ts';
 
 /**
- * The environment of a contract test, new for each test. The real one waits in real time, the simulated one advances
- * virtual time; the tests do not depend on which one it is.
+ * The environment of a contract test, created for each test. The real environment waits in real time, and the simulated
+ * environment advances virtual time. The same tests run in both.
  */
 export interface World {
   readonly runtime: Runtime;
@@ -15,15 +15,15 @@ export interface World {
   settle<Value>(promise: Promise<Value>): Promise<Value>;
   /** Lets this many milliseconds pass. */
   pass(durationMs: number): Promise<void>;
-  /** Settings with a certificate that is made for the test. */
+  /** Returns settings with a certificate that is issued for the test. */
   tls(identity: TestIdentity): TlsSettings;
   dispose(): Promise<void>;
 }
 
 export interface TestIdentity {
-  /** Name of the authority that signs the certificate. */
+  /** The name of the CA that signs the certificate. */
   readonly authority: string;
-  /** Name of the authority that this end trusts. */
+  /** The name of the CA that this endpoint trusts. */
   readonly trusts: string;
   /** The subject is `CN=<name>,O=Test`. Without a name there is no certificate. */
   readonly name?: string;

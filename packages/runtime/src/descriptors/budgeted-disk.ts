@@ -3,7 +3,7 @@ import type { Disk, DiskFile } from '../disk.ts';
 import type { FileShare } from './file-share.ts';
 import { type FileHome, ReopeningFile } from './reopening-file.ts';
 
-/** The same disk, but any number of open files and concurrent calls use only the descriptors of the share. */
+/** Wraps a disk so that any number of open files and concurrent calls use only the descriptors of the share. */
 export function budgetedDisk(disk: Disk, share: FileShare): Disk {
   const files = new OpenFiles();
   const home: FileHome = { disk, share, onClosed: (file) => files.delete(file) };
@@ -42,7 +42,7 @@ export function budgetedDisk(disk: Disk, share: FileShare): Disk {
   };
 }
 
-/** Finds open files by their names and by each directory above them, and follows their renames. */
+/** Indexes open files by path and by each ancestor directory, and tracks their renames. */
 class OpenFiles {
   readonly #byPath = new Map<string, Set<ReopeningFile>>();
   readonly #all = new Set<ReopeningFile>();

@@ -6,30 +6,30 @@ export interface Occupant {
 }
 
 /**
- * Counts a new connection and returns the function to call when it has closed. If there is no descriptor for it, closes
- * it and returns undefined.
+ * Counts a new connection and returns the function to call when the connection has closed. If no descriptor is
+ * available, closes the connection and returns undefined.
  */
 export type AdmitConnection = (newcomer: Occupant) => (() => void) | undefined;
 
-/** Connections that are examined for one newcomer. The search for the next one continues behind them. */
+/** The number of connections that are examined for one new connection. The next search continues after them. */
 const examinedMax = 256;
 /**
- * Connections that each port accepts even if other ports have used up the share. Coordinators must reach each other
- * however many clients they have.
+ * The number of connections that each port accepts even if other ports have exhausted the share. Coordinators must be
+ * able to reach each other regardless of how many clients they have.
  */
 const connectionsPerPortMin = 8;
 
 /**
- * The descriptors for the accepted connections of one or more ports. When they are used up, a new connection replaces
- * an idle one, so that connections that do nothing cannot lock out those that work.
+ * The descriptors for the accepted connections of one or more ports. When the descriptors are exhausted, a new
+ * connection replaces an idle connection, so that idle connections cannot lock out active clients.
  */
 export class ConnectionShare {
   readonly #max: () => number;
   readonly #onShortage: () => void;
-  /** The oldest first, each with the function that stops counting it. */
+  /** Ordered from oldest to newest. Each value is the function that stops counting the connection. */
   readonly #occupants = new Map<Occupant, () => void>();
 
-  /** `onShortage` is called for each connection that is refused or replaced. */
+  /** `onShortage` is called for each connection that is rejected or replaced. */
   constructor(max: () => number, onShortage: () => void) {
     this.#max = max;
     this.#onShortage = onShortage;
@@ -39,7 +39,7 @@ export class ConnectionShare {
     return this.#occupants.size;
   }
 
-  /** Returns the admission of one more port. */
+  /** Returns the admission function for an additional port. */
   addPort(): AdmitConnection {
     let ofPort = 0;
     return (newcomer) => {

@@ -2,13 +2,15 @@ import type { Clock, Timers } from '../clock.ts';
 import { ConnectionShare } from './connection-share.ts';
 import { FileShare } from './file-share.ts';
 
-/** How a limit of open files is divided. The rest is the reserve: Node itself, LevelDB, outgoing connections. */
+/**
+ * The division of the open file limit. The remainder is a reserve for Node itself, LevelDB and outgoing connections.
+ */
 export interface DescriptorShares {
   /** Segments, checkpoints and other files. */
   readonly files: number;
   /** Connections of clients. */
   readonly clients: number;
-  /** Further accepted connections, which a broker keeps for other brokers. */
+  /** Additional accepted connections, which a broker reserves for other brokers. */
   readonly peers: number;
   /** Connections of the HTTP port. */
   readonly http: number;
@@ -26,7 +28,9 @@ export function sharesOf(limit: number): DescriptorShares {
   return { files, peers, http, clients: Math.max(4, limit - reserve - files - peers - http) };
 }
 
-/** The file descriptors of one process. Each use has a share of its own, so that no use can starve another. */
+/**
+ * The file descriptors of one process. Each purpose has a separate share, so that one purpose cannot starve another.
+ */
 export class DescriptorBudget {
   readonly files: FileShare;
   /** Connections of clients and of other nodes. */
@@ -72,12 +76,12 @@ export class DescriptorBudget {
     return this.#shares;
   }
 
-  /** Connections that were refused or closed for lack of descriptors. */
+  /** The number of connections that were rejected or closed for lack of descriptors. */
   get refusedCount(): number {
     return this.#refusedCount;
   }
 
-  /** Cause and fix of a current shortage; undefined if there is none. */
+  /** The cause of the current shortage and its fix, or undefined if there is no shortage. */
   get trouble(): string | undefined {
     const shortage = this.#shortage;
     if (shortage === undefined || this.#clock.monotonicMs() - shortage.atMs >= shortageMs) return undefined;
@@ -85,7 +89,7 @@ export class DescriptorBudget {
     return `${shortage.text}; the limit of open files is ${this.#limit}: ${fix}`;
   }
 
-  /** Counts a connection that is refused or closed for lack of descriptors. */
+  /** Counts a connection that is rejected or closed for lack of descriptors. */
   noteRefusal(cause = 'clients have used up their share of the file descriptors'): void {
     this.#refusedCount++;
     this.#noteShortage(`connections are refused: ${cause}`);

@@ -2,23 +2,23 @@ import { sleep, type Timers } from '../clock.ts';
 import { isDiskError } from '../disk.ts';
 import { Fifo } from '../fifo.ts';
 
-/** A file that holds a descriptor of the share and can do without it. */
+/** A file that holds a descriptor of the share and can release it. */
 export interface Holder {
-  /** Closes the descriptor of an idle file at once. */
+  /** Closes the descriptor of an idle file immediately. */
   closeIdle(): void;
-  /** Closes the descriptor after its writes are synced and its calls have ended. Never rejects. */
+  /** Closes the descriptor after its writes are synced and its calls have completed. Never rejects. */
   closeWhenSynced(): Promise<void>;
 }
 
-/** Pause before a call is repeated for which the operating system had no descriptor, milliseconds. */
+/** The delay before a call is retried after the operating system had no descriptor for it, in milliseconds. */
 const retryMs = 50;
 
 /**
- * The descriptors for files. When they are used up, the file that has been idle for the longest time is closed. If no
- * file is idle, callers wait in the order of their arrival while other files are synced and closed.
+ * The descriptors for files. When they are exhausted, the file that has been idle longest is closed. If no file is
+ * idle, callers wait in arrival order while other files are synced and closed.
  */
 export class FileShare {
-  /** How often a file was opened again after its descriptor had been taken away. */
+  /** The number of times that a file was reopened after its descriptor had been reclaimed. */
   reopenedCount = 0;
   /** Size of the writes that files without a descriptor keep in memory. */
   keptBytes = 0;
@@ -55,8 +55,8 @@ export class FileShare {
   }
 
   /**
-   * Calls `use` with a descriptor of the share, which `use` must release unless it fails. While the operating system
-   * has no descriptor, the call is repeated: the caller sees a slow disk, not a failed one.
+   * Calls `use` with a descriptor of the share, which `use` must release unless it fails. The call is retried while the
+   * operating system has no free descriptor, so the caller sees a slow disk rather than a failed disk.
    */
   async take<Result>(use: () => Result | Promise<Result>): Promise<Result> {
     for (;;) {
@@ -77,7 +77,10 @@ export class FileShare {
     }
   }
 
-  /** Runs a synchronous call that opens a file. If the operating system refuses, idle files make room for it. */
+  /**
+   * Runs a synchronous call that opens a file. If the operating system has no free descriptor, idle files are closed
+   * first.
+   */
   openNow<Result>(open: () => Result): Result {
     for (;;) {
       try {
@@ -94,12 +97,14 @@ export class FileShare {
     (isIdle ? this.#idle : this.#busy).add(holder);
   }
 
-  /** The descriptor of this holder will not be taken away. */
+  /** Excludes the descriptor of this holder from being reclaimed. */
   forget(holder: Holder): void {
     if (!this.#idle.delete(holder)) this.#busy.delete(holder);
   }
 
-  /** Serves those who wait, and closes files for the rest of them, or because the share has become smaller. */
+  /**
+   * Assigns free descriptors to waiting callers. Closes files if callers are still waiting or if the share has shrunk.
+   */
   balance(): void {
     if (this.#waiting.length === 0 && this.#count <= this.#max()) return;
     while (this.#waiting.length > 0 && this.takeNow()) this.#waiting.shift()?.();
@@ -108,7 +113,7 @@ export class FileShare {
     }
   }
 
-  /** Closes a file if the error says that there is no descriptor. True if one is free now. */
+  /** Closes a file if the error indicates a lack of descriptors. Returns true if a descriptor is now free. */
   #relieve(error: unknown): boolean {
     if (!isDiskError(error, 'too-many-files')) return false;
     this.#onShortage(error.message);

@@ -1,7 +1,10 @@
 import { type Disk, DiskError, type DiskFile, isDiskError } from '../disk.ts';
 import type { FileShare, Holder } from './file-share.ts';
 
-/** Limit of the writes that all files without a descriptor keep in memory. Further writes are refused. */
+/**
+ * The limit on the total size of the writes that files without a descriptor keep in memory. Further writes are
+ * rejected.
+ */
 const keptBytesMax = 67_108_864;
 
 export interface FileHome {
@@ -16,36 +19,36 @@ interface KeptWrite {
 }
 
 /**
- * A file that stays open for its user, while its descriptor is closed and opened again as the share requires.
+ * A file that appears open to its user while its descriptor is closed and reopened as the share requires.
  *
- * The kernel may forget a failed write-back of a file that nobody has open (row 56). So a write counts as durable only
- * if it went through a descriptor that stayed open until a sync succeeded:
- * - a descriptor with unsynced writes is synced before it is closed, and a failure is kept for the user's next call;
- * - a write that cannot wait for a descriptor of the share uses one of the reserve for a moment, which shows a full
- *   disk at once. It is also kept in memory, and repeated through the next descriptor of the share.
+ * The kernel may discard the error of a failed write-back if no process has the file open (row 56). A write therefore
+ * counts as durable only if its descriptor stayed open until a sync succeeded:
+ * - A descriptor with unsynced writes is synced before it is closed, and a failure is reported by the user's next call.
+ * - A write that cannot wait for a descriptor of the share briefly uses a descriptor of the reserve, so a full disk is
+ *   detected immediately. The write is also kept in memory and repeated through the next descriptor of the share.
  */
 export class ReopeningFile implements DiskFile, Holder {
   readonly path: string;
-  /** The current name; during a rename, the old and the new one. */
+  /** The current name, or both the old and the new name during a rename. */
   names: readonly string[];
   readonly #home: FileHome;
   readonly #identity: unknown;
   #handle: DiskFile | undefined;
   #size: number;
   #kept: KeptWrite[] = [];
-  /** `#handle` has writes that no sync was started for. */
+  /** `#handle` has writes for which no sync has started. */
   #isDirty = false;
-  /** Nothing was written since `#handle` was opened again. */
+  /** Nothing has been written since `#handle` was reopened. */
   #isSizeUnchecked = false;
   #runningCount = 0;
   #onIdle: (() => void) | undefined;
-  /** Settles after all syncs that were started, also those of earlier descriptors. */
+  /** Settles after all syncs that have started, including the syncs of earlier descriptors. */
   #synced: Promise<unknown> | undefined;
   #failure: unknown;
   #isPinned = false;
   #closing: Promise<void> | undefined;
 
-  /** `isCounted`: a descriptor of the share was taken for the handle. Otherwise the handle is closed. */
+  /** `isCounted` means that a descriptor of the share was acquired for the handle. Otherwise the handle is closed. */
   constructor(home: FileHome, handle: DiskFile, name: string, isCounted: boolean) {
     this.#home = home;
     this.path = handle.path;
@@ -113,7 +116,7 @@ export class ReopeningFile implements DiskFile, Holder {
     await handle.close().catch(() => {});
   }
 
-  /** Keeps a descriptor of the reserve until `close`, because the file is about to lose its name. */
+  /** Holds a descriptor of the reserve until `close`, because the file is about to be unlinked. */
   pin(): void {
     if (this.#isPinned) return;
     const { share } = this.#home;
@@ -186,13 +189,13 @@ export class ReopeningFile implements DiskFile, Holder {
     return call(handle);
   }
 
-  /** The call starts in the step that opens the file, before the descriptor can be taken away again. */
+  /** The call starts in the same step that opens the file, before the descriptor can be reclaimed. */
   async #whenAttached<Result>(call: (handle: DiskFile) => Promise<Result>): Promise<Result> {
     const { share } = this.#home;
     const { result } = await share.take(() => {
       const isAttached = this.#handle !== undefined;
       const started = this.#start(call, this.#handle ?? this.#attach());
-      // The caller gets the error, but only in a later step.
+      // The caller receives the error, but only in a later step.
       started.catch(() => {});
       if (isAttached) share.release();
       else share.balance();
@@ -316,7 +319,9 @@ export class ReopeningFile implements DiskFile, Holder {
     this.#home.share.place(this, !this.#isDirty && this.#runningCount === 0);
   }
 
-  /** A new handle appends at the end that it finds, which must be the end that the user of this file knows. */
+  /**
+   * A new handle appends at the actual end of the file, which must match the size that the user of this file expects.
+   */
   #checkSize({ size }: DiskFile): void {
     if (size === this.#size) return;
     const cause = `its size has changed from ${this.#size} to ${size} bytes while it was closed`;
@@ -329,7 +334,7 @@ export class ReopeningFile implements DiskFile, Holder {
   }
 }
 
-/** The handle has no write that only it could report as lost, so an error of the close does not matter. */
+/** The handle has no write whose loss only this handle could report, so an error from closing it can be ignored. */
 function closeNow(handle: DiskFile): void {
   try {
     if (handle.closeNow === undefined) handle.close().catch(() => {});

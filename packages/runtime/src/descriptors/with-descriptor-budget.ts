@@ -3,7 +3,7 @@ import type { Runtime } from '../runtime.ts';
 import { budgetedDisk } from './budgeted-disk.ts';
 import { DescriptorBudget } from './descriptor-budget.ts';
 
-/** The same runtime, but its files and accepted connections stay within `limit` file descriptors. */
+/** Wraps a runtime so that its files and accepted connections stay within `limit` file descriptors. */
 export function withDescriptorBudget(
   runtime: Runtime,
   limit: number,

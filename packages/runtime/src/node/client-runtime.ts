@@ -5,8 +5,8 @@ import { nodeRandom } from './random.ts';
 import { nodeTimers } from './timers.ts';
 
 /**
- * The runtime of a process without disk and stores. They are left out because they import LevelDB, which the SDK's
- * package does not contain and which bundlers would look for.
+ * The runtime of a process without a disk and stores. They are omitted because they import LevelDB, which the SDK's
+ * package does not contain and which bundlers would try to resolve.
  */
 export function createClientRuntime(): Runtime {
   return {

@@ -14,14 +14,14 @@ export class NodeConnection implements Connection {
   readonly remote: Address;
   readonly peer: PeerCertificate | undefined;
   readonly #socket: Socket;
-  /** The TCP socket itself, also below TLS. */
+  /** The underlying TCP socket, with or without TLS. */
   readonly #carrier: Socket;
   #handler: ConnectionHandler | undefined;
   #error: NetworkError | undefined;
   #closed = false;
   #paused = false;
 
-  /** With TLS, after the handshake, `carrier` is the socket below. */
+  /** With TLS, the handshake must be complete, and `carrier` is the underlying TCP socket. */
   constructor(socket: Socket, carrier = socket) {
     this.#socket = socket;
     this.#carrier = carrier;
@@ -94,7 +94,7 @@ export class NodeConnection implements Connection {
   destroy(): void {
     if (this.#closed || this.#socket.destroyed) return;
     this.#error ??= new NetworkError('closed', 'the connection was closed from this side');
-    // Node cannot reset a socket during its shutdown: the socket would stay open, and the process spin when it exits.
+    // Node cannot reset a socket during its shutdown. The socket would stay open, and the process would spin on exit.
     const { writableEnded, writableFinished, writableLength } = this.#socket;
     if (writableEnded && !writableFinished && writableLength === 0) this.#socket.destroy();
     else this.#carrier.resetAndDestroy();

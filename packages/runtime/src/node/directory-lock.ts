@@ -11,9 +11,9 @@ import { toDiskError } from './disk-error.ts';
 const reserveBytes = 65_536;
 
 /**
- * Uses LevelDB's lock, an `fcntl` lock of the kernel on `.lock/LOCK`, because Node has no file locks. A file with a
- * process id could be stale, or name a process that got the same number or runs in another container. The kernel
- * releases the lock with the process that held it.
+ * Uses LevelDB's lock, an `fcntl` lock on `.lock/LOCK`, because Node has no file locks. A file with a process ID could
+ * be stale, or could name a process that reused the ID or runs in another container. The kernel releases this lock when
+ * the process that holds it exits.
  */
 export async function lockDirectory(directory: string): Promise<DiskLock> {
   const path = join(directory, lockName);
@@ -40,7 +40,7 @@ async function openStore(path: string): Promise<DiskLock> {
   return { release: () => store.close() };
 }
 
-/** On a full disk the file gets as much as is left. */
+/** On a full disk, the file occupies whatever space remains. */
 async function reserveSpace(path: string): Promise<void> {
   if ((await stat(path).catch(() => undefined))?.size === reserveBytes) return;
   // Random bytes, because a compressing file system needs no space for zeros.
@@ -48,9 +48,9 @@ async function reserveSpace(path: string): Promise<void> {
 }
 
 /**
- * Deletes the files of the store and the reserve, except for LOCK. The store never contains data, so neither a power
- * loss that left it unreadable nor a full disk must keep a node from starting. LevelDB takes the lock before it reads
- * anything, so an error about the content means that no other process held the lock.
+ * Deletes the files of the store and the reserve, except for LOCK. The store never contains data, so a node must be
+ * able to start even if a power loss left the store unreadable or the disk is full. LevelDB acquires the lock before it
+ * reads anything, so an error about the content means that no other process held the lock.
  */
 async function emptyStore(path: string): Promise<void> {
   for (const name of await readdir(path)) {

@@ -8,7 +8,7 @@ const closeAsync = promisify(close);
 const syncAsync = promisify(fdatasync);
 const readAsync = promisify(read);
 
-/** Chunks in one writev call: below IOV_MAX (1024) of all systems. */
+/** The maximum number of chunks in one writev call. It is below IOV_MAX (1024) on all systems. */
 const chunksPerWriteMax = 512;
 
 /** A file descriptor. Writes and `readNow` are synchronous calls into the page cache. */
@@ -21,8 +21,8 @@ export class NodeDiskFile implements DiskFile {
   /** The failed sync or write after which no data of this handle can be considered safe. */
   #failure: DiskError | undefined;
   /**
-   * Running calls on the thread pool. The descriptor is closed after them, or its number could be reused for another
-   * file.
+   * The number of calls in progress on the thread pool. The descriptor is closed only after they complete, because its
+   * number could otherwise be reused for another file.
    */
   #running = 0;
   #onIdle: (() => void) | undefined;
@@ -119,8 +119,8 @@ export class NodeDiskFile implements DiskFile {
     } finally {
       this.#finished();
     }
-    // The kernel reports a lost page only once: a sync that ran concurrently with the failed one may report success
-    // wrongly.
+    // The kernel reports a lost page only once, so a sync that ran concurrently with the failed sync may wrongly report
+    // success.
     if (this.#failure) throw this.#failure;
   }
 
@@ -181,7 +181,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   /**
-   * A failed append must not leave a partial batch. If the truncation fails, too, no further append is accepted, and
+   * A failed append must not leave a partial batch. If the truncation also fails, no further append is accepted, and
    * recovery truncates the file.
    */
   #undoAppend(): void {

@@ -52,7 +52,7 @@ async function makeDirectory(path: string): Promise<void> {
   try {
     await syncDirectory(dirname(path));
   } catch (error) {
-    // A repeated call would find the directory and take its name for durable.
+    // Otherwise a retry would find the directory and assume that its name is durable.
     await rmdir(path).catch(() => {});
     throw error;
   }

@@ -10,9 +10,9 @@ export interface HttpRequest {
   /** With a body, the request is a POST. */
   readonly body?: string | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** For https. Default: the public authorities are trusted. */
+  /** For https. By default, the public CAs are trusted. */
   readonly tls?: TlsSettings | undefined;
-  /** For the whole request. */
+  /** The timeout for the whole request. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
 }
@@ -23,8 +23,8 @@ export interface HttpResponse {
 }
 
 /**
- * One request to a server of another system, such as one that issues tokens. It follows no redirects: a server cannot
- * send this process elsewhere. Fails with `NetworkError` without an answer in time.
+ * Sends one request to an external server, such as a token issuer. Redirects are not followed, so a server cannot
+ * direct this process to another address. Fails with `NetworkError` if no response arrives in time.
  */
 export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpRequest): Promise<HttpResponse> {
   const isEncrypted = url.protocol === 'https:';

@@ -21,7 +21,7 @@ interface Round {
   readonly sync: boolean;
 }
 
-/** The log after these batches, and its length after each. */
+/** Returns the log after these batches, and its length after each batch. */
 async function logOf(rounds: readonly Round[]): Promise<{ file: string; bytes: Buffer; ends: readonly number[] }> {
   const store = await nodeStores.open(path);
   const file = join(path, readdirSync(path).find((name) => name.endsWith('.log')) as string);

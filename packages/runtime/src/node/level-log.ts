@@ -69,7 +69,9 @@ function isFollowedByValue(bytes: Uint8Array, from: number): boolean {
   return false;
 }
 
-/** The fragment at this position, or the empty rest of a block; undefined if there is neither. */
+/**
+ * Returns the fragment at this position or the padding at the end of a block. Returns undefined if there is neither.
+ */
 function fragmentAt(bytes: Uint8Array, position: number): Fragment | undefined {
   const blockEnd = position - (position % blockBytes) + blockBytes;
   if (blockEnd - position < headerBytes) return { type: 0, data: new Uint8Array(0), end: blockEnd };

@@ -2,14 +2,14 @@ import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * On Apple's systems LevelDB's sync leaves the bytes in the cache of the drive, while Node's (libuv) makes the drive
- * write them. That flushes the whole drive, so syncing the newest file of the log is enough.
+ * On Apple's systems, LevelDB's sync leaves the bytes in the drive's cache, whereas Node's sync (libuv) flushes that
+ * cache. The flush covers the whole drive, so it is sufficient to sync the newest log file.
  */
 export const isSyncOfLevelShallow = process.platform === 'darwin';
 
 /**
- * Syncs the newest file of the log. LevelDB may delete the file meanwhile, after moving it to a table and starting
- * another one.
+ * Syncs the newest log file. LevelDB may delete that file concurrently, after it has moved the data to a table and
+ * started a new log file.
  */
 export async function syncNewestLog(path: string): Promise<string> {
   for (;;) {

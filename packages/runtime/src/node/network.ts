@@ -20,7 +20,7 @@ import { separate } from './tls/either-door.ts';
 import { secure } from './tls/tls-client.ts';
 import { TlsDoor } from './tls/tls-door.ts';
 
-/** Connections that the kernel holds until this process accepts them. */
+/** The number of connections that the kernel queues until this process accepts them. */
 const backlogMax = 1_024;
 
 const socketOptions = {
@@ -60,7 +60,10 @@ async function listen(
 
 type OnSocket = (socket: Socket) => void;
 
-/** Passes on the sockets that `admit` accepts. One that has not sent a byte yet may be closed for a newer one. */
+/**
+ * Forwards the sockets that `admit` accepts. A socket that has not sent any data yet may be closed in favour of a newer
+ * socket.
+ */
 function admitted(admit: AdmitConnection | undefined, onSocket: OnSocket): OnSocket {
   if (admit === undefined) return onSocket;
   return (socket) => {
@@ -76,8 +79,8 @@ function listenRaw(address: Address, pauseOnConnect: boolean, onSocket: OnSocket
     const server = createServer({ ...socketOptions, pauseOnConnect }, onSocket);
     server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', address)));
     server.listen({ host: address.host || undefined, port: address.port, backlog: backlogMax }, () => {
-      // A later error means that one connection could not be accepted (no file descriptor left). Its peer notices; the
-      // server continues.
+      // A later error means that one connection could not be accepted because no file descriptor was free. The peer
+      // detects the failure, and the server continues.
       server.removeAllListeners('error').on('error', () => {});
       const { port } = server.address() as AddressInfo;
       resolve({ address: { host: address.host, port }, close: () => close(server) });
@@ -85,7 +88,7 @@ function listenRaw(address: Address, pauseOnConnect: boolean, onSocket: OnSocket
   });
 }
 
-/** The callback of `server.close` waits for the end of all open connections, but the port is free after one turn. */
+/** The callback of `server.close` waits until all open connections have closed, but the port is free after one turn. */
 function close(server: Server): Promise<void> {
   server.close();
   return new Promise((resolve) => setImmediate(resolve));
@@ -94,8 +97,9 @@ function close(server: Server): Promise<void> {
 function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {}): Promise<Connection> {
   const waitMs = timeoutMs ?? connectTimeoutMsDefault;
   return new Promise((resolve, reject) => {
-    // For a host name with several addresses, each attempt but the last gets a third of the timeout instead of Node's
-    // 250 ms. An unreachable address then costs a third, and a distant one can still be reached.
+    // For a host name with several addresses, each attempt except the last is allowed a third of the timeout instead of
+    // Node's 250 ms. An unreachable address then uses only a third of the timeout, and a distant address can still be
+    // reached.
     const autoSelectFamilyAttemptTimeout = Math.max(250, Math.floor(waitMs / 3));
     const socket = connectSocket({
       ...socketOptions,

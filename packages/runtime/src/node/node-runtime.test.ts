@@ -164,7 +164,7 @@ describe('the network of the Node runtime', () => {
   });
 
   test('a connection attempt ends after its timeout', async () => {
-    // TEST-NET-1: most machines have no route to it, others get no answer.
+    // TEST-NET-1. Most machines have no route to it, and the others receive no response.
     const attempt = network.connect({ host: '192.0.2.1', port: 9 }, { timeoutMs: 50 });
     await expect(attempt).rejects.toMatchObject({ code: expect.stringMatching(/timeout|unreachable|refused/) });
   });

@@ -8,8 +8,9 @@ interface Report {
 let reported: number | undefined;
 
 /**
- * The number of file descriptors that this process may have open; `Infinity` if the system sets no limit. Undefined if
- * it cannot be read now, which itself takes a descriptor. On Linux another process can change it at any time.
+ * Returns the number of file descriptors that this process may have open, or `Infinity` if the system sets no limit.
+ * Returns undefined if the limit cannot be read now, because reading it also requires a descriptor. On Linux, another
+ * process can change the limit at any time.
  */
 export function openFilesLimit(): number | undefined {
   try {

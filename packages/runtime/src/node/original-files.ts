@@ -7,7 +7,7 @@ const ignored = new Set(['LOCK', 'LOG', 'LOG.old']);
 const root = 'CURRENT';
 
 /**
- * Keeps the original files of a LevelDB, as links in a directory next to it. Opening a LevelDB rewrites it: its log
+ * Preserves the original files of a LevelDB as links in an adjacent directory. Opening a LevelDB rewrites it: its log
  * becomes a table, and unreferenced files are deleted. If the content is then rejected, the original files must be
  * restored, so that an operator can replace a damaged file.
  */
@@ -22,7 +22,7 @@ export class OriginalFiles {
     this.#names = names;
   }
 
-  /** Returns undefined on a file system without links. The files can then not be restored. */
+  /** Returns undefined on a file system without links. In that case the files cannot be restored. */
   static async keep(path: string): Promise<OriginalFiles | undefined> {
     const kept = `${path}.before`;
     // Left by a process that was killed before its first write.
@@ -40,8 +40,8 @@ export class OriginalFiles {
   }
 
   /**
-   * Restores all files; the store must be closed. A crash at any point leaves a complete store, because CURRENT is
-   * restored after the files that it leads to.
+   * Restores all files. The store must be closed. A crash at any point leaves a complete store, because CURRENT is
+   * restored after the files that it refers to.
    */
   async restore(): Promise<void> {
     // Another process tried to open the store meanwhile and removed the links as leftovers.

@@ -42,7 +42,7 @@ export const nodeStores: StoreFactory = {
   },
 };
 
-/** LevelDB's calls run on a thread pool, where one batch could overtake another. The queue keeps their order. */
+/** LevelDB's calls run on a thread pool, where one batch could overtake another. The queue preserves their order. */
 class LevelStore implements Store {
   readonly #path: string;
   readonly #database: Database;

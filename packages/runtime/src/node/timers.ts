@@ -1,6 +1,6 @@
 import type { Timer, Timers } from '../clock.ts';
 
-/** Limit of setTimeout (2^31 − 1 ms), which fires at once for longer delays. */
+/** The limit of setTimeout (2^31 − 1 ms). With a longer delay, setTimeout fires immediately. */
 const timeoutMsMax = 2_147_483_647;
 
 export const nodeTimers: Timers = {
@@ -11,7 +11,10 @@ export const nodeTimers: Timers = {
   },
 };
 
-/** A timer that never fires early. setTimeout counts whole milliseconds of the event loop's time and may do so. */
+/**
+ * A timer that never fires early. setTimeout can fire early, because it counts whole milliseconds of the event loop's
+ * time.
+ */
 class NodeTimer implements Timer {
   readonly #deadlineMs: number;
   readonly #callback: () => void;

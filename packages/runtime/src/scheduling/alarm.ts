@@ -3,7 +3,9 @@ import type { Clock, Timer, Timers } from '../clock.ts';
 /** Minimum delay, so that a handler that finds nothing to do does not run again in the same instant. */
 const delayMsMin = 1;
 
-/** One timer for many deadlines. It fires at the earliest one; the handler then arms it for the next. */
+/**
+ * One timer for many deadlines. It fires at the earliest deadline, and the handler then arms it for the next deadline.
+ */
 export class Alarm {
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -18,7 +20,7 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** Fires at this time of the monotonic clock, or at an earlier one that was asked for. */
+  /** Fires at this time of the monotonic clock, unless an earlier time was already requested. */
   by(atMs: number): void {
     if (atMs >= this.#atMs || this.#isClosed) return;
     this.#timer?.cancel();

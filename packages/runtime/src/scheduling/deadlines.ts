@@ -1,7 +1,7 @@
 import type { Clock, Timers } from '../clock.ts';
 import { Alarm } from './alarm.ts';
 
-/** Width of a slot: a waiter may expire up to this many milliseconds late. */
+/** The width of a slot. A waiter may expire up to this many milliseconds late. */
 const slotMs = 10;
 
 /** A waiter with a deadline. */
@@ -43,7 +43,7 @@ export class Deadlines {
     if (waiters.size === 0) this.#slots.delete(slot);
   }
 
-  /** Drops all deadlines. Those that are set afterwards still expire. */
+  /** Drops all deadlines. Deadlines that are set afterwards still expire. */
   close(): void {
     this.#slots.clear();
     this.#alarm.cancel();

@@ -3,19 +3,25 @@ import { subjectOf } from '../certificates/subject.ts';
 import type { PeerCertificate, TlsSettings } from '../tls.ts';
 
 /**
- * What a simulated certificate says. Nothing is signed or encrypted: the simulation is about what follows from an
- * identity. Nodes that read real certificates from their settings can use them: only their names count.
+ * The contents of a simulated certificate. Nothing is signed or encrypted, because the simulation tests only the
+ * consequences of an identity. Nodes can also use real certificates from their settings, in which case only the names
+ * are considered.
  */
 export interface SimulatedCertificate extends PeerCertificate {
   readonly authority: string;
 }
 
-/** The text for `certificate` in the settings of a simulated node; `authorities` then is the authority's name. */
+/**
+ * Returns the value for `certificate` in the settings of a simulated node. `authorities` is then the name of the CA.
+ */
 export function simulatedCertificate(certificate: SimulatedCertificate): string {
   return JSON.stringify(certificate);
 }
 
-/** What the certificates of the same settings say: reading PEM takes longer than all else in a simulated handshake. */
+/**
+ * Caches the parsed certificate of each settings object, because parsing PEM takes longer than the rest of a simulated
+ * handshake.
+ */
 const known = new WeakMap<TlsSettings, SimulatedCertificate>();
 
 export function certificateIn(settings: TlsSettings): SimulatedCertificate | undefined {
@@ -42,7 +48,7 @@ function authoritiesIn({ authorities = '' }: TlsSettings): readonly string[] {
   return isPem(authorities) ? [new X509Certificate(authorities).subject] : authorities.split('\n');
 }
 
-/** What both ends find out in a handshake, or why one of them closes the connection. */
+/** The identities that a handshake establishes, or the reason why one end closes the connection. */
 export type HandshakeResult =
   | { readonly client: PeerCertificate | undefined; readonly server: PeerCertificate | undefined }
   | { readonly refusedBy: 'client' | 'server'; readonly reason: string };

@@ -31,7 +31,7 @@ export interface EndOptions {
 type State =
   /** Both directions are open. */
   | 'open'
-  /** This end has ended; the other has not ended yet. */
+  /** This end has closed its direction, but the peer has not. */
   | 'ending'
   | 'closed';
 
@@ -52,7 +52,7 @@ export class SimulatedConnection implements Connection {
   #closeError: NetworkError | undefined;
   /** The connection is closed, but the handler has not been notified yet. */
   #isCloseUnreported = false;
-  /** The machine of this end has lost power: it sends nothing, not even a reset. */
+  /** The machine of this end has lost power. It sends nothing, not even a reset. */
   #silent = false;
 
   constructor(options: EndOptions, onClosed: () => void) {
@@ -113,8 +113,8 @@ export class SimulatedConnection implements Connection {
   }
 
   /**
-   * @internal The process has ended. Its system resets the connection, unless the machine has lost power, too
-   *   (`silent`).
+   * @internal The process has exited. Its operating system resets the connection, unless the machine has also lost
+   * power (`silent`).
    */
   onProcessEnded(silent: boolean): void {
     if (this.#state === 'closed') return;
@@ -124,8 +124,8 @@ export class SimulatedConnection implements Connection {
   }
 
   /**
-   * @internal The machine runs again and does not know this connection: anything that the peer has sent is answered by
-   *   a reset.
+   * @internal The machine has restarted and does not know this connection, so it responds with a reset to anything that
+   * the peer has sent.
    */
   onPowerRestored(): void {
     if (!this.#silent) return;
@@ -166,8 +166,8 @@ export class SimulatedConnection implements Connection {
   }
 
   /**
-   * Copied only on delivery: this reveals a sender that modifies bytes after `write`, and allows the receiver to modify
-   * its copy.
+   * The bytes are copied only on delivery. This exposes a sender that modifies bytes after `write`, and allows the
+   * receiver to modify its copy.
    */
   #deliver(chunks: readonly Uint8Array[], length: number): void {
     const bytes = Buffer.concat(chunks, length);

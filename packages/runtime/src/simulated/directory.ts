@@ -16,7 +16,7 @@ export interface DirectoryEntry {
   store: StoreContent | undefined;
 }
 
-/** One change of a name. A rename consists of two changes, in one or two directories, that share a fate. */
+/** One change of a name. A rename consists of two changes, in one or two directories, that share a `RenameFate`. */
 interface NameChange {
   readonly name: string;
   /** Undefined if the name was removed. */
@@ -26,10 +26,10 @@ interface NameChange {
 
 /**
  * Whether a rename survives a power loss. A journal writes both halves together, but the sync of one directory
- * guarantees only its own half. In between, a file can have both names, but never none.
+ * guarantees only the half in that directory. In between, a file can have both names, but it always has at least one.
  */
 export class RenameFate {
-  /** `linked`: the new name is durable through a sync, and the old one may still exist. */
+  /** `linked` means that a sync has made the new name durable, and the old name may still exist. */
   outcome: 'happened' | 'did-not-happen' | 'linked' | undefined;
 }
 

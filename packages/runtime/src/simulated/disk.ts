@@ -13,7 +13,7 @@ export interface DiskTimes {
   readonly sync: Delay;
 }
 
-/** Times of a good SSD. */
+/** The latencies of a good SSD. */
 export const diskTimesDefault: DiskTimes = {
   operation: { minMs: 0.02, meanMs: 0.05 },
   sync: { minMs: 0.2, meanMs: 0.6 },

@@ -37,7 +37,10 @@ export class EventLoop {
   #eventCount = 0;
   #eventsThisMoment = 0;
   #running = false;
-  /** A process ended during the last event. Anything its code did afterwards, further up the stack, is meaningless. */
+  /**
+   * A process exited during the last event. Anything that its code did afterwards, further up the stack, is
+   * meaningless.
+   */
   #hasGhost = false;
   #failure: { readonly error: unknown } | undefined;
 
@@ -59,7 +62,7 @@ export class EventLoop {
     return this.#queue.add(this.#nowMs + ticks / ticksPerMs, owner, run);
   }
 
-  /** Called when a process ends, possibly during one of its own events. */
+  /** Called when a process exits, possibly during one of its own events. */
   processEnded(): void {
     this.#hasGhost = true;
   }
@@ -102,7 +105,8 @@ export class EventLoop {
         try {
           for (let index = 0; index < eventsPerTurn && !finished; index++) {
             step();
-            // An error in a tick leaves this immediate as an uncaught exception, and Node cleans up its own state.
+            // An error in a tick propagates from this immediate as an uncaught exception, and Node cleans up its own
+            // state.
             if (!finished) settle();
           }
         } finally {
@@ -134,8 +138,8 @@ export class EventLoop {
   }
 
   /**
-   * Runs the event. Returns false if it was cancelled, its owner has ended, or it must wait; the next event can then
-   * follow at once.
+   * Runs the event. Returns false if the event was cancelled, its owner has exited, or it must wait. The next event can
+   * then follow immediately.
    */
   #runEvent(event: SimulatedEvent): boolean {
     const { run, owner } = event;
@@ -154,7 +158,7 @@ export class EventLoop {
     try {
       run();
     } catch (error) {
-      // The process has ended, so its writes have no effect and its own checks may fail. Such errors are ignored.
+      // The process has exited, so its writes have no effect and its own checks may fail. Such errors are ignored.
       if (!this.#hasGhost) throw error;
     }
     return true;

@@ -5,7 +5,7 @@ export interface SimulatedEvent {
   readonly sequence: number;
   /** Undefined once cancelled; the event stays in the queue and is skipped. */
   run: (() => void) | undefined;
-  /** The owner. The event is dropped if the owner has ended, and waits while it is paused. */
+  /** The event is dropped if its owner has exited, and is delayed while its owner is paused. */
   readonly owner: EventOwner | undefined;
 }
 

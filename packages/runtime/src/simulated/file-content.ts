@@ -66,7 +66,10 @@ export type PowerLossMode =
   /** The kernel had written everything back before. */
   | 'kept';
 
-/** Unsynced changes of one file. Above this the kernel writes the oldest back by itself. */
+/**
+ * The maximum number of unsynced changes to one file. Above this limit, the kernel writes back the oldest changes
+ * without a sync.
+ */
 const pendingChangesMax = 4_096;
 
 /** Size of a disk sector. Some sectors of a write may reach the disk and others not. */

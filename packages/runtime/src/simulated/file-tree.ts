@@ -15,7 +15,7 @@ export class FileTree {
     this.#wallMs = wallMs;
   }
 
-  /** Limits the disk to this many more bytes. */
+  /** Limits the free space of the disk to this number of bytes. */
   setFreeBytes(bytes: number): void {
     this.#capacityBytes = this.#usedBytes + bytes;
   }
@@ -137,7 +137,7 @@ export class FileTree {
   }
 }
 
-/** Names first: an entry that has lost its last name is not visited. */
+/** Names are processed first, so that an entry that has lost its last name is not visited. */
 function losePowerBelow(directory: DirectoryEntry, mode: PowerLossMode, random: SeededRandom): void {
   directory.names.losePower(mode, random);
   directory.store?.losePower(mode, random);

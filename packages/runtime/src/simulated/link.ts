@@ -3,8 +3,8 @@ import type { EventOwner } from './event-queue.ts';
 import type { Delay, SeededRandom } from './seeded-random.ts';
 
 /**
- * One direction between two hosts. A cut link loses no data: like TCP, which retransmits, it delays everything until it
- * has healed. Neither side is notified.
+ * One direction between two hosts. A cut link loses no data. Like TCP, which retransmits, it delays all data until the
+ * link is healed. Neither side is notified.
  */
 export class Link {
   readonly #loop: EventLoop;
@@ -39,7 +39,7 @@ export class Link {
     for (const arrive of stalled) this.transmit(arrive);
   }
 
-  /** Delays everything that is sent during the next `durationMs` until they have passed. */
+  /** Delays everything that is sent during the next `durationMs` until the end of that period. */
   clog(durationMs: number): void {
     this.#clogEndsMs = Math.max(this.#clogEndsMs, this.#loop.nowMs + durationMs);
   }

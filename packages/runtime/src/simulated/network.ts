@@ -25,7 +25,7 @@ export const networkDelayDefault: Delay = { minMs: 0.1, meanMs: 0.3 };
 
 const loopbackDelay: Delay = { minMs: 0.01, meanMs: 0.02 };
 
-/** The first port that the system assigns by itself. */
+/** The first ephemeral port. */
 const ephemeralPortMin = 32_768;
 
 interface ListeningPort extends NetworkListenOptions {
@@ -38,9 +38,9 @@ interface Host {
   readonly name: string;
   readonly ports: Map<number, ListeningPort>;
   nextPort: number;
-  /** Without power the machine does not answer. With power but without a listener it refuses connections. */
+  /** Without power, the machine does not respond. With power but without a listener, it refuses connections. */
   powered: boolean;
-  /** Ends that were lost with the power and that their peers still consider open. */
+  /** Connection ends that were lost in a power loss and that their peers still consider open. */
   orphans: SimulatedConnection[];
 }
 
@@ -120,7 +120,7 @@ export class SimulatedNetwork {
   }
 
   /**
-   * @internal Closes the ports and connections of a process that has ended. With `silent` its peers are not notified.
+   * @internal Closes the ports and connections of a process that has exited. With `silent`, its peers are not notified.
    */
   onProcessEnded(process: SimulatedProcess, silent: boolean): void {
     const host = this.#host(process.host);
@@ -195,7 +195,10 @@ export class SimulatedNetwork {
     });
   }
 
-  /** The handshake: one packet in each direction. The target's system answers, even if its process is paused. */
+  /**
+   * The handshake consists of one packet in each direction. The target's operating system responds even if its process
+   * is paused.
+   */
   #handshake(process: SimulatedProcess, target: Host, address: Address, answer: Answer): void {
     const there = this.#link(process.host, target.name);
     const back = this.#link(target.name, process.host);
@@ -271,7 +274,7 @@ export class SimulatedNetwork {
   }
 }
 
-/** The listener's end of a handshake. Without TLS there it gets every connection. */
+/** The listener's side of a handshake. A listener without TLS accepts every connection. */
 function acceptAt(listening: ListeningPort, connection: SimulatedConnection, refusal: string | undefined): void {
   const admit = (end: HandshakeEnd | undefined): void => {
     end?.(refusal === undefined ? undefined : networkError('tls', connection.remote, refusal));

@@ -12,7 +12,7 @@ import type { SeededRandom } from './seeded-random.ts';
 export interface PowerLoss {
   /** The effect on unsynced writes and names; default `random`. */
   readonly unsynced?: PowerLossMode;
-  /** Peers see no reset, and connections to the machine time out until it runs again. */
+  /** Peers see no reset, and connections to the machine time out until it restarts. */
   readonly silent?: boolean;
 }
 

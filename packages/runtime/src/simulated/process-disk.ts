@@ -16,8 +16,8 @@ export interface DescriptorFaults {
 }
 
 /**
- * The disk of a machine as its process uses it. Calls change the page cache at once and in order; only their answers
- * take time. A crash in between leaves a change whose caller never received the answer.
+ * The disk of a machine as its process uses it. Calls change the page cache immediately and in order, and only their
+ * results are delayed. A crash in between leaves a change whose caller never received the result.
  */
 export class ProcessDisk implements Disk {
   readonly #disk: SimulatedDisk;
@@ -146,7 +146,7 @@ export class ProcessDisk implements Disk {
     });
   }
 
-  /** Runs the operation at once and returns its outcome later. */
+  /** Runs the operation immediately and returns its outcome later. */
   async #operation<Result>(run: () => Result): Promise<Result> {
     const outcome = attempt(run);
     await this.#process.wait(this.#disk.operationMs());
@@ -279,7 +279,7 @@ class SimulatedFile implements DiskFile {
     if (this.#closed) throw new DiskError('closed', this.path, `cannot ${action} ${this.path}: it is closed`);
   }
 
-  /** False if the process has ended, see `SimulatedProcess`. */
+  /** False if the process has exited (see `SimulatedProcess`). */
   #mayWrite(action: string): boolean {
     this.#checkOpen(action);
     if (this.#failure) throw this.#failure;

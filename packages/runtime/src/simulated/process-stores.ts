@@ -4,7 +4,7 @@ import type { SimulatedDisk } from './disk.ts';
 import type { SimulatedProcess } from './process.ts';
 import { StoreContent } from './store-content.ts';
 
-/** The stores of a process on the disk of its machine. Their locks end with the process. */
+/** The stores of a process on the disk of its machine. Their locks are released when the process exits. */
 export class ProcessStores implements StoreFactory {
   readonly #disk: SimulatedDisk;
   readonly #process: SimulatedProcess;
@@ -87,7 +87,8 @@ class SimulatedStore implements Store {
   }
 
   /**
-   * Applies the batch at once and acknowledges it later. A crash in between leaves a batch that was never acknowledged.
+   * Applies the batch immediately and acknowledges it later. A crash in between leaves a batch that was never
+   * acknowledged.
    */
   async #write(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
     if (this.#process.alive) this.#content.apply(operations);

@@ -3,11 +3,11 @@ import type { EventLoop } from './event-loop.ts';
 import type { EventOwner, SimulatedEvent } from './event-queue.ts';
 
 /**
- * One process of a node, from its start to its crash. Everything inside the node is an event owned by this process, so
- * a crash ends all of it at once: code that waits for a timer, a disk or a peer never continues.
+ * One process of a node, from its start to its crash. All activity in the node consists of events that this process
+ * owns, so a crash stops all of it immediately. Code that waits for a timer, a disk or a peer never continues.
  *
- * If a fault was injected by the process's own code, that code is still on the stack. It is a ghost: its calls have no
- * effect and its promises never settle.
+ * If the process's own code injected the fault, that code is still on the stack. Such code is called a ghost: its calls
+ * have no effect, and its promises never settle.
  */
 export class SimulatedProcess implements EventOwner {
   /** The machine on which the process runs. */
@@ -35,7 +35,7 @@ export class SimulatedProcess implements EventOwner {
     return this.#loop.schedule(delayMs, this, callback);
   }
 
-  /** Resolves after `delayMs`, or never if the process ends earlier. */
+  /** Resolves after `delayMs`, or never if the process exits earlier. */
   wait(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.after(delayMs, resolve));
   }

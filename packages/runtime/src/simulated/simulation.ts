@@ -102,7 +102,8 @@ export class Simulation {
   }
 
   /**
-   * A process ended during the last event. An uncaught error may come from its remaining code and then has no meaning.
+   * A process exited during the last event. An uncaught error may come from its remaining code, and is then
+   * meaningless.
    */
   get hasGhost(): boolean {
     return this.#loop.hasGhost;

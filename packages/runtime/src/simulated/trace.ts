@@ -1,8 +1,8 @@
 import { hashText } from './seeded-random.ts';
 
 /**
- * A hash of all events in order. Two runs with the same seed must have the same one. If they differ, something outside
- * the seed has affected the run (a real clock, an iteration order, a thread).
+ * A hash of all events in order. Two runs with the same seed must have the same hash. If the hashes differ, something
+ * other than the seed has affected the run, such as a real clock, an iteration order or a thread.
  */
 export class Trace {
   #low = 0x811c9dc5 | 0;

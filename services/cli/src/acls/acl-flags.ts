@@ -42,7 +42,7 @@ export type Values = FlagValues<typeof flags>;
 
 export type PatternFilter = NonNullable<AclBindingFilter['pattern']>;
 
-/** Resources, and the entries that the flags give for them; none: all entries. */
+/** Resources, and the entries that the flags specify for them. No entries means all entries. */
 export interface Selected {
   readonly pattern: PatternFilter;
   readonly entries: readonly AccessControlEntry[];
@@ -55,7 +55,7 @@ const operationsOf: { readonly [Type in AclResourceType]: readonly AclOperation[
   'transactional-id': ['write', 'describe'],
 };
 
-/** Checks which flags are given together. */
+/** Validates the combination of flags. */
 export function checkFlags(values: Values): void {
   const { add, remove, list, producer, consumer, idempotent } = values;
   const isGiven = (names: readonly (keyof Values)[]): string | undefined => {
@@ -157,7 +157,7 @@ function entriesOf(
   );
 }
 
-/** Accepts `DescribeConfigs`, as Kafka writes it, and the spellings of its APIs and of ours. */
+/** Accepts `DescribeConfigs`, as Kafka prints it, and the spellings of Kafka's and Naru's APIs. */
 function operationOf(text: string): AclOperation {
   const plain = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '');
   const all: readonly AclOperation[] = ['all', ...new Set(Object.values(operationsOf).flat())];

@@ -1,7 +1,7 @@
 import type { AccessControlEntry, AclBinding } from '@naru/client';
 import type { PatternFilter } from './acl-flags.ts';
 
-// The texts are those of Kafka's tool, which scripts read.
+// The output matches the output of Kafka's tool, because scripts parse it.
 
 export function patternText({ type, name, patternType }: PatternFilter): string {
   const fields = [

@@ -89,7 +89,7 @@ function questionFor(pattern: PatternFilter, entries: readonly AccessControlEntr
   return `Are you sure you want to remove ACLs: \n ${entryLines(entries)}\n from ${resource}? (y/n)`;
 }
 
-/** Each question takes one line of standard input. */
+/** Each prompt reads one line of standard input. */
 async function confirms(question: string, answers: AsyncIterator<string>): Promise<boolean> {
   process.stdout.write(`${question}\n`);
   const { value, done } = await answers.next();

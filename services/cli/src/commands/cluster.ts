@@ -84,7 +84,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
     brokers: wholeNumber('brokers', values.brokers, 1, brokersMax),
     coordinators: wholeNumber('coordinators', values.coordinators, 1, coordinatorsMax),
     portOffset: wholeNumber('port-offset', values['port-offset'], 0, 50_000),
-    // A secure cluster stays secure.
+    // A cluster that was created with `--secure` remains secure without the flag.
     ...(values.secure || isSecured(dataDirectory) ? { isSecure: true } : {}),
   };
   const began = performance.now();
@@ -121,7 +121,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
   return 0;
 }
 
-/** Resolves with the first signal that asks the cluster to stop. The second one exits at once. */
+/** Resolves with the first signal that stops the cluster. A second signal exits the process immediately. */
 function nextSignal(): Promise<string> {
   return new Promise((resolve) => {
     let isStopping = false;

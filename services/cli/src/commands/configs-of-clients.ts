@@ -4,7 +4,7 @@ import { bootstrapFlags, withClient } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
 import { describePasswords } from './passwords.ts';
 
-/** The entity types of clients: as `kafka-configs.sh` names them, and in its output. */
+/** The entity types of clients, with their names in the flags and in the output of `kafka-configs.sh`. */
 const clientTypes = [
   { type: 'users', flag: 'user', part: 'user', title: 'user-principal' },
   { type: 'clients', flag: 'client', part: 'clientId', title: 'client-id' },
@@ -51,7 +51,7 @@ export function isAboutClients(argv: readonly string[]): boolean {
   );
 }
 
-/** Flags with their values, in both spellings. */
+/** Returns the flags with their values. Both `--name value` and `--name=value` are accepted. */
 function wordsOf(argv: readonly string[]): readonly (readonly [name: string, value: string])[] {
   return argv.map((word, i) => {
     const equals = word.indexOf('=');
@@ -93,11 +93,11 @@ function numberOf(key: string, text: string): number {
 
 interface Named {
   readonly of: ClientType;
-  /** Null: the default. Undefined: all entities of the type. */
+  /** Null selects the default entity, and undefined selects all entities of the type. */
   readonly name: string | null | undefined;
 }
 
-/** Names belong to the types in the order in which both are given, as in Kafka. */
+/** Names are matched with types in the order in which they are given, as in Kafka. */
 function entitiesIn(argv: readonly string[]): readonly Named[] {
   const types: ClientType[] = [];
   const names: (string | null)[] = [];

@@ -109,7 +109,7 @@ interface Entity {
   readonly isDefault: boolean;
 }
 
-/** Checks this before the flags are parsed, which would only say that the flag is unknown. */
+/** Runs before the flags are parsed, because the parser would only report an unknown flag. */
 function rejectUnsupportedTypes(argv: readonly string[]): void {
   const given = argv.map((argument) => argument.split('=', 1)[0]);
   for (const { flag, reason } of unsupportedTypes) {

@@ -84,7 +84,8 @@ export const command: Command<typeof flags> = {
         const input = values.file === undefined ? process.stdin : createReadStream(values.file);
         const prompt = values.file === undefined && process.stdin.isTTY ? () => process.stdout.write('>') : () => {};
         prompt();
-        // The first signal ends the input, and records that were read are still sent. The second one exits at once.
+        // The first signal ends the input, and records that were already read are still sent. A second signal exits the
+        // process immediately.
         const end = (): void => void input.destroy();
         process.once('SIGINT', end).once('SIGTERM', end);
         try {

@@ -35,7 +35,7 @@ function logs(argv: readonly string[], input = ''): Promise<Outcome> {
   });
 }
 
-/** The line that a node writes `second` seconds after the first. */
+/** Returns a line that a node writes `second` seconds after its first line. */
 function line(node: string, second: number, fields: object = {}): string {
   const time = new Date(Date.UTC(2026, 2, 1) + second * 1_000).toISOString();
   return `${JSON.stringify({ level: 'info', time, name: node, ...fields, msg: `m${second}` })}\n`;

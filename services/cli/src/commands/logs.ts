@@ -92,7 +92,8 @@ async function printFiles(paths: readonly LogPath[], values: Values, filter: Log
   await print(mergedLines(files, filter, !values.follow), skipped);
   while (values.follow) {
     await sleep(followIntervalMs);
-    // First the sizes of all files, then their lines: so lines of one moment are merged in the order of their times.
+    // The sizes of all files are read before any lines, so that lines written at about the same time are merged in
+    // timestamp order.
     const left = files.flatMap((file) => file.extend());
     await print(left.filter((line) => isWanted(line, filter)));
     await print(mergedLines(files, filter, false));

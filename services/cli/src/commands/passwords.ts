@@ -58,7 +58,7 @@ function mechanismOf(text: string): ScramCredentialAlteration['mechanism'] {
   throw new UsageError(`passwords are set alone, as ${known}: change quotas in a command of their own`);
 }
 
-/** Prints with which mechanisms users can log in; without a name, of all users. */
+/** Prints the mechanisms with which a user can authenticate. Without a name, prints them for all users. */
 export async function describePasswords(admin: Admin, user: string | undefined): Promise<void> {
   for (const one of await admin.describeUserScramCredentials(user === undefined ? [] : [user])) {
     const found = one.credentials.map(({ mechanism, iterations }) => `${mechanism}=iterations=${iterations}`);

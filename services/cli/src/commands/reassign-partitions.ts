@@ -65,7 +65,7 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
     const action = actionOf(values);
-    // Here --broker-list has ids of brokers, not addresses to connect to.
+    // For this command, --broker-list contains broker IDs rather than addresses to connect to.
     const { 'broker-list': _, ...connection } = values;
     const timeoutMs = wholeNumber('timeout', values.timeout, 1);
     const work = { generate, execute, verify: verifyAll, cancel, list: listAll }[action];
@@ -162,7 +162,10 @@ async function execute(admin: Admin, values: Values): Promise<number> {
   return 0;
 }
 
-/** The current replicas for a rollback: those before a move that is in progress. */
+/**
+ * Returns the current replicas for a rollback. If a reassignment is in progress, these are the replicas from before it
+ * started.
+ */
 async function currentPlacements(admin: Admin, wanted: readonly Placement[]): Promise<readonly Placement[]> {
   const topics = await describeTopics(admin, [...new Set(wanted.map(({ topic }) => topic))]);
   return wanted.map(({ topic, partition }) => {

@@ -31,9 +31,9 @@ const flags = {
   },
 } as const;
 
-/** Partitions that are verified at the same time. */
+/** The number of partitions that are verified concurrently. */
 const concurrencyMax = 8;
-/** Reads of one partition before the next partition has its turn. */
+/** The number of reads from one partition before the next partition is processed. */
 const stepsMax = 32;
 const [latest, earliest] = [-1, -2];
 
@@ -140,7 +140,10 @@ async function findPartitions(admin: Admin, { pattern, topics, time }: Settings)
   });
 }
 
-/** Gives every partition a turn, again and again. Returns when all are done, which they are only with `--once`. */
+/**
+ * Processes the partitions in round-robin order. Returns when all partitions are done, which happens only with
+ * `--once`.
+ */
 async function runRounds(verifiers: readonly PartitionVerifier[], settings: Settings, signal: AbortSignal) {
   const open = new Set(verifiers);
   let reportedMs = performance.now();

@@ -25,7 +25,7 @@ export const command: Command<typeof flags> = {
   },
 };
 
-/** Each checks its flags first, and returns what needs a connection. */
+/** Each action validates its flags first, and then returns the function that needs a connection. */
 const actions: { readonly [Name in Action]: (values: Values) => (admin: Admin) => Promise<void> } = {
   list,
   describe,
@@ -87,7 +87,7 @@ function describeProducers(values: Values) {
   };
 }
 
-/** Refuses a transaction that a coordinator knows: the rest of it could still be committed. */
+/** Rejects a transaction that a coordinator knows, because the rest of that transaction could still be committed. */
 function abort(values: Values) {
   const partition = partitionOf(values);
   const start = optionalNumber(values, 'start-offset');
@@ -175,7 +175,7 @@ function printHanging(hanging: readonly OpenTransaction[]): void {
 function forceTerminate(values: Values) {
   const transactionalId = required(values, 'transactionalId', 'transactional-id');
   return async (admin: Admin): Promise<void> => {
-    // The brokers would create an unknown id.
+    // The brokers would otherwise create an unknown transactional ID.
     await describeOne(admin, transactionalId);
     await admin.forceTerminateTransaction(transactionalId);
   };
@@ -196,7 +196,7 @@ async function checkBroker(admin: Admin, brokerId: number): Promise<void> {
   throw new CommandError(`broker ${brokerId} is not running; the running brokers are ${running.join(', ')}`);
 }
 
-/** As Kafka's tool does: every cell is as wide as its column, and ends with a tab. */
+/** As in Kafka's tool, every cell is padded to the width of its column and ends with a tab. */
 function print(header: readonly string[], rows: readonly (readonly (string | number | bigint)[])[]): void {
   const table = [header, ...rows].map((row) => row.map(String));
   const widths = header.map((_, column) => Math.max(...table.map((row) => (row[column] ?? '').length)));

@@ -192,8 +192,9 @@ class VerifiableConsumer {
   }
 
   /**
-   * Reports a failed commit and continues: after a rebalance the new owner of the partition reads the records again.
-   * Only a fatal error ends the program, for example after another member has joined with the same `group.instance.id`.
+   * Reports a failed commit and continues, because the new owner of the partition reads the records again after a
+   * rebalance. The program exits only on a fatal error, for example after another member has joined with the same
+   * `group.instance.id`.
    */
   async #commit(summaries: readonly PartitionSummary[]): Promise<void> {
     const offsets = summaries.map(({ topic, partition, maxOffset }) => ({ topic, partition, offset: maxOffset + 1 }));

@@ -82,7 +82,10 @@ export async function printOffsets(
   printTable(table, widths);
 }
 
-/** The log end offsets of the partitions that have a leader. For deleted or offline ones the whole call would fail. */
+/**
+ * Returns the log end offsets of the partitions that have a leader. A deleted or offline partition would fail the whole
+ * call.
+ */
 async function logEnds(
   admin: Admin,
   rows: readonly TopicPartition[],
@@ -103,7 +106,8 @@ async function logEnds(
 }
 
 /**
- * The partitions of the members, those with most partitions first; then unassigned partitions with a committed offset.
+ * Lists the partitions of each member, starting with the member that has the most partitions, and then the unassigned
+ * partitions that have a committed offset.
  */
 function offsetRows(group: GroupDescription, committed: readonly GroupOffset[]): OffsetRow[] {
   const byPartition = new Map(committed.map((offset) => [partitionName(offset), offset]));

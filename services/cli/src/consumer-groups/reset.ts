@@ -30,8 +30,8 @@ const dryRunNotice =
   'WARN: No action will be performed as the --execute option is missing. Add --dry-run to keep this behaviour.\n';
 
 /**
- * Sets the offsets of groups, or only shows them without `--execute`. A group with members is rejected, because they
- * would continue at their positions and commit those.
+ * Sets the offsets of groups, or only shows them without `--execute`. A group with active members is rejected, because
+ * the members would continue from their current positions and commit those positions.
  */
 export async function resetOffsets(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const chosen = scenarios.filter((name) => values[name] !== undefined && values[name] !== false);

@@ -52,7 +52,7 @@ test.each<[string, Partial<ClusterView>]>([
 });
 
 test('a clock is called wrong only by what is certain', () => {
-  // The node showed 10 s, so its clock was between 10 and 11.5 s.
+  // The node reported 10 s, so its clock was between 10 and 11.5 s.
   expect(leastSkew(10_000, 10_900, 11_000)).toBe(0);
   expect(leastSkew(10_000, 13_000, 13_100)).toBe(-1_500);
   expect(leastSkew(10_000, 7_000, 8_000)).toBe(2_000);

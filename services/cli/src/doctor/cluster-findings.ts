@@ -4,7 +4,7 @@ import { countText, type Finding, listed } from './finding.ts';
 
 const skewMsMax = 1_000;
 
-/** What is wrong with a cluster as a client on this machine sees it. Pure. */
+/** Returns the problems of a cluster as seen by a client on this machine. The function has no side effects. */
 export function findingsOf({ cluster, brokers, topics, quorum }: ClusterView): readonly Finding[] {
   return [
     ...brokers.flatMap(advertisedAddress),

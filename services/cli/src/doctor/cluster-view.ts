@@ -4,7 +4,7 @@ import type { Address, Runtime } from '@naru/runtime';
 import { type HealthAnswer, healthAt } from './health-answer.ts';
 
 const connectTimeoutMs = 2_000;
-/** Topics of one request for settings. */
+/** The number of topics in one request for settings. */
 const topicsPerRequest = 500;
 
 export interface BrokerView {
@@ -12,7 +12,7 @@ export interface BrokerView {
   readonly host: string;
   readonly port: number;
   readonly rack: string | undefined;
-  /** Why this machine cannot connect to the advertised address. */
+  /** The reason why this machine cannot connect to the advertised address. */
   readonly unreachable: string | undefined;
   /** Undefined when its HTTP port cannot be reached from here. */
   readonly health: HealthAnswer | undefined;
@@ -22,16 +22,16 @@ export interface TopicView extends TopicDescription {
   readonly minInsyncReplicas: number;
 }
 
-/** What a client on this machine sees of a cluster. */
+/** The state of a cluster as seen by a client on this machine. */
 export interface ClusterView {
   readonly cluster: ClusterDescription;
   readonly brokers: readonly BrokerView[];
   readonly topics: readonly TopicView[];
-  /** Undefined when no coordinator answers from here. */
+  /** Undefined if no coordinator responds to this machine. */
   readonly quorum: CoordinatorStatus | undefined;
 }
 
-/** Why this machine cannot connect to an address; undefined if it can. */
+/** Returns the reason why this machine cannot connect to an address, or undefined if it can connect. */
 export async function connectProblem({ network }: Runtime, address: Address): Promise<string | undefined> {
   try {
     (await network.connect(address, { timeoutMs: connectTimeoutMs })).destroy();
@@ -41,7 +41,7 @@ export async function connectProblem({ network }: Runtime, address: Address): Pr
   }
 }
 
-/** `encrypted` reaches coordinators that use TLS. */
+/** `encrypted` is used to connect to coordinators that use TLS. */
 export async function viewCluster(runtime: Runtime, client: Client, encrypted?: Runtime): Promise<ClusterView> {
   const admin = client.admin();
   const cluster = await admin.describeCluster();
@@ -55,9 +55,9 @@ export async function viewCluster(runtime: Runtime, client: Client, encrypted?: 
 
 interface ExaminedBroker {
   readonly view: BrokerView;
-  /** Addresses of coordinators that mean the same machines here as on the broker. */
+  /** The coordinator addresses that refer to the same machines from this host as from the broker. */
   readonly coordinators: readonly string[];
-  /** The broker reaches them with TLS. */
+  /** The broker connects to the coordinators with TLS. */
   readonly isEncrypted?: boolean;
 }
 
@@ -99,7 +99,7 @@ async function viewTopics(admin: Admin): Promise<TopicView[]> {
     const configs = await admin.describeConfigs(topics.map(({ name }) => ({ type: 'topic', name })));
     for (const [i, topic] of topics.entries()) {
       const value = configs[i]?.entries.find(({ name }) => name === 'min.insync.replicas')?.value;
-      // Deleted since it was described.
+      // A topic without a value was deleted after it was described.
       if (value !== undefined) views.push({ ...topic, minInsyncReplicas: Number(value) });
     }
   }

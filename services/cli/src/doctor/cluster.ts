@@ -10,7 +10,7 @@ export interface Connection {
   readonly 'command-config': string | undefined;
 }
 
-/** Looks at a cluster as a client on this machine. */
+/** Checks a cluster as a client on this machine. */
 export async function examineCluster(connection: Connection): Promise<Examination> {
   const servers = connection['bootstrap-server'].split(',').map((server) => server.trim());
   const runtime = createNodeRuntime();

@@ -7,7 +7,10 @@ import { measureSync } from './sync-time.ts';
 const freeShareMin = 0.1;
 const syncMsMax = 20;
 
-/** Looks at each disk once, one after the other: measured together, they would slow each other down. */
+/**
+ * Checks each disk once. The disks are checked sequentially, because concurrent measurements would slow each other
+ * down.
+ */
 export async function examineDisks(nodes: readonly NodeFile[]): Promise<readonly Examination[]> {
   const results: Examination[] = [];
   const disks = new Map<number, NodeFile[]>();

@@ -8,8 +8,8 @@ import { readPropertiesFile } from '../connection.ts';
 const definition = defineConfig(sslSettings);
 
 /**
- * Connects to coordinators that use TLS, with the certificate that the file of `--command-config` names. Undefined if
- * it names none: then they cannot be asked.
+ * Connects to coordinators that use TLS, with the certificate that the `--command-config` file names. Returns undefined
+ * if the file names no certificate, in which case the coordinators cannot be queried.
  */
 export function encryptedConnection(runtime: Runtime, commandConfig: string | undefined): Runtime | undefined {
   const given = Object.entries(readPropertiesFile(commandConfig)).filter(([key]) => key in definition.settings);

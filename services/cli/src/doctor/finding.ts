@@ -1,6 +1,6 @@
-/** Something that `naru doctor` has seen for certain. */
+/** A problem that `naru doctor` has observed directly. */
 export interface Finding {
-  /** `note`: right for a test, but not for a cluster that matters. */
+  /** `note` marks a configuration that is acceptable for tests but not for production. */
   readonly severity: 'error' | 'warning' | 'note';
   readonly what: string;
   readonly why: string;
@@ -8,10 +8,10 @@ export interface Finding {
 }
 
 export interface Examination {
-  /** What was looked at, one line each. */
+  /** The items that were checked, one line each. */
   readonly seen: readonly string[];
   readonly findings: readonly Finding[];
-  /** What could not be looked at from here, and why. */
+  /** The items that could not be checked from this machine, with the reasons. */
   readonly notChecked: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function textOf(examination: Examination): string {
 
 const namedMax = 5;
 
-/** The first names, and how many more there are. */
+/** Lists the first few names, followed by the number of remaining names. */
 export function listed(names: readonly string[]): string {
   const more = names.length - namedMax;
   return names.slice(0, namedMax).join(', ') + (more > 0 ? ` and ${more} more` : '');

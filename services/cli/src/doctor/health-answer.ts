@@ -1,17 +1,22 @@
 import type { Condition } from '@naru/observability';
 
 const timeoutMs = 2_000;
-/** The `date` of an answer has whole seconds, and a busy server updates it a little late. */
+/** The `date` header of a response has a resolution of one second, and a busy server updates it slightly late. */
 const dateStepMs = 1_000;
 const dateDelayMs = 500;
 
 export interface HealthAnswer {
   readonly conditions: readonly Pick<Condition, 'name' | 'severity' | 'text'>[];
-  /** By how much the clock of the node is ahead of this machine's at least; negative: behind; 0: possibly equal. */
+  /**
+   * The minimum amount by which the node's clock is ahead of this machine's clock. The value is negative if the node's
+   * clock is behind, and 0 if the clocks may be equal.
+   */
   readonly skewMs: number;
 }
 
-/** Asks the HTTP port of a node. Undefined when nothing answers there that looks like a node. */
+/**
+ * Queries the HTTP port of a node. Returns undefined if there is no response, or if the response is not from a node.
+ */
 export async function healthAt(address: string): Promise<HealthAnswer | undefined> {
   const sentMs = Date.now();
   try {
@@ -29,7 +34,7 @@ export async function healthAt(address: string): Promise<HealthAnswer | undefine
   }
 }
 
-/** The node read its clock between sending and receiving, and showed it with an error of known size. */
+/** The node read its clock between `sentMs` and `receivedMs`, and reported the time with a known maximum error. */
 export function leastSkew(dateMs: number, sentMs: number, receivedMs: number): number {
   const latestMs = dateMs + dateStepMs + dateDelayMs;
   if (latestMs < sentMs) return latestMs - sentMs;

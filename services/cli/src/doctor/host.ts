@@ -5,12 +5,12 @@ import { type NodeFile, readNodeFile } from './node-files.ts';
 import { nodeProcessIn, type ProcessView } from './node-process.ts';
 
 const nodeMajor = 24;
-/** Shares of a limit above which little room is left. */
+/** The fractions of a limit above which usage is reported as too high. */
 const openFilesShareMax = 0.7;
 const memoryShareMax = 0.9;
 const swappedBytesMax = 16_777_216;
 
-/** Looks at the nodes on this host that have these properties files. */
+/** Checks the nodes on this host that use these properties files. */
 export async function examineHost(files: readonly string[]): Promise<readonly Examination[]> {
   const version = process.versions.node;
   const old: Finding = {

@@ -4,17 +4,17 @@ import { initialMembers, parseCoordinatorConfig } from '@naru/coordinator';
 import { withProviders } from '../config-providers.ts';
 import { readBytes } from '../text-file.ts';
 
-/** What the properties file of a node says about this host. */
+/** The settings in a node's properties file that concern this host. */
 export interface NodeFile {
   readonly name: string;
   readonly kind: 'broker' | 'coordinator';
-  /** With the records of a broker, or the log of a coordinator. */
+  /** The directory with the records of a broker or the log of a coordinator. */
   readonly dataDirectory: string;
-  /** Has `node.pid`. */
+  /** The directory that contains `node.pid`. */
   readonly nodeDirectory: string;
   /** `max.connections` of a broker. */
   readonly connectionsMax: number;
-  /** Number of coordinators that a coordinator knows from its file; 0 for a broker. */
+  /** The number of coordinators that a coordinator's file lists, or 0 for a broker. */
   readonly members: number;
 }
 

@@ -1,20 +1,25 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Facts about the running process of a node, from /proc. Each is undefined where this user or system has none. */
+/**
+ * Information from /proc about the running process of a node. A field is undefined if it is not available to this user
+ * or on this system.
+ */
 export interface ProcessView {
   readonly pid: number;
   readonly openFiles: number | undefined;
   readonly openFilesMax: number | undefined;
   readonly residentBytes: number | undefined;
   readonly swappedBytes: number | undefined;
-  /** Limit of its control group, as systemd and containers set it. */
+  /** The memory limit of the control group, as set by systemd or a container runtime. */
   readonly memoryMaxBytes: number | undefined;
-  /** How many processes of the control group were ended for lack of memory. */
+  /** The number of processes in the control group that were killed for lack of memory. */
   readonly outOfMemoryKills: number;
 }
 
-/** The process that `node.pid` names, if it still runs. Its number may have gone to another program meanwhile. */
+/**
+ * Returns the process that `node.pid` names, if it is still running. Another program may have reused the process ID.
+ */
 export function nodeProcessIn(directory: string, kind: 'broker' | 'coordinator'): ProcessView | undefined {
   const pid = Number(read(join(directory, 'node.pid')) ?? Number.NaN);
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;

@@ -5,10 +5,13 @@ const syncsMax = 20;
 const totalMsMax = 2_000;
 const blockBytes = 4_096;
 
-/** Median time in milliseconds of a few small synced writes in a directory, which is left as it was. */
+/**
+ * Returns the median time of a few small synced writes in a directory, in milliseconds. The directory is left
+ * unchanged.
+ */
 export async function measureSync(directory: string): Promise<number> {
-  // Nodes ignore such a file. It must be new: the doctor may run as root, and a link in the folder of a node could lead
-  // anywhere.
+  // Nodes ignore this file. It must not exist yet, because the doctor may run as root and a link in a node's directory
+  // could point anywhere.
   const path = join(directory, `naru-doctor-${process.pid}.tmp`);
   const file = await open(path, 'wx');
   try {

@@ -3,7 +3,7 @@ import { readMarker } from '@naru/record';
 
 const entryBytes = 34;
 
-/** Prints the aborted transactions of a transaction index, as Kafka's tool does. The rest after them is a checksum. */
+/** Prints the aborted transactions of a transaction index, as Kafka's tool does. The remaining bytes are a checksum. */
 export function* dumpTransactionIndex(path: string): Generator<string> {
   const bytes = readFileSync(path);
   for (let at = 0; at + entryBytes <= bytes.length; at += entryBytes) {
@@ -15,7 +15,7 @@ export function* dumpTransactionIndex(path: string): Generator<string> {
   }
 }
 
-/** What a control batch says about the end of a transaction; empty for other control batches. */
+/** Returns the fields of a transaction marker, or an empty list for other control batches. */
 export function markerText(batch: Uint8Array): readonly string[] {
   const marker = readMarker(batch);
   if (marker === undefined) return [];

@@ -22,12 +22,12 @@ const startTimeoutMs = 30_000;
 /** How long to wait for a stopped broker, milliseconds: longer than its own limit for a graceful shutdown. */
 const stopTimeoutMs = 35_000;
 
-/** The path of this program. Brokers of other installations have another one. */
+/** The path of this program. Brokers of other installations have a different path. */
 const program = (): string => process.argv[1] as string;
 
 /**
- * Runs `kafka-server-start.sh -daemon FILE`. Returns when the broker is ready, or has printed what it waits for.
- * Returns the exit status.
+ * Runs `kafka-server-start.sh -daemon FILE` and returns the exit status. Returns when the broker is ready or has
+ * printed the condition that it is waiting for.
  */
 export async function startInBackground(argv: readonly string[]): Promise<number> {
   const { values } = parseFlags(flags, argv);
@@ -48,7 +48,8 @@ export async function startInBackground(argv: readonly string[]): Promise<number
     hasEnded = true;
   });
   const endMs = performance.now() + startTimeoutMs;
-  // Remarks on the settings start with `broker:`, and conditions that the broker waits for with `broker-1:`.
+  // Messages about the settings start with `broker:`, and conditions that the broker is waiting for start with
+  // `broker-1:`.
   while (!hasEnded && performance.now() < endMs && !/^(?:ready |broker-\d+: )/m.test(newOutput())) {
     await sleep(pollMs);
   }
@@ -98,7 +99,9 @@ function standaloneBrokers(file: string | undefined): readonly Process[] {
   });
 }
 
-/** The processes that this user may inspect. Slim containers have no `ps`, and other systems no /proc. */
+/**
+ * Returns the processes that this user may inspect. Slim containers have no `ps`, and some other systems have no /proc.
+ */
 function processes(): readonly Process[] {
   if (!existsSync('/proc/self/cmdline')) {
     const lines = execFileSync('ps', ['-A', '-o', 'pid=,args='], { encoding: 'utf8' }).split('\n');

@@ -15,15 +15,15 @@ interface Running {
 }
 
 /**
- * Ends the wait for missing coordinators (row 70). The running ones are asked to campaign in turn; as in every
- * election, only one whose log is at least as up to date as those of its voters can win.
+ * Stops waiting for missing coordinators (row 70). The running coordinators are asked to campaign in turn. As in every
+ * election, a candidate can win only if its log is at least as up to date as the logs of its voters.
  */
 export async function electCoordinator(
   runtime: Runtime,
   config: CoordinatorConfig,
   report: (line: string) => void,
 ): Promise<void> {
-  // The coordinators know the caller by its certificate.
+  // The coordinators identify the caller by its certificate.
   const secured = openSecurity(runtime, config, silentLogger).runtime;
   const addresses = initialMembers(config).map(({ clientAddress }) => clientAddress);
   const deadlineMs = runtime.clock.monotonicMs() + electionTimeoutMs;

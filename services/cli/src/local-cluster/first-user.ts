@@ -16,8 +16,8 @@ import {
 } from './security-files.ts';
 
 /**
- * Makes the first user and the file with the settings of clients, as far as they are missing. The coordinators must be
- * running; `brokerProperties` is the file of a broker, whose certificate they accept.
+ * Creates the first user and the client settings file if they are missing. The coordinators must be running.
+ * `brokerProperties` is the file of a broker whose certificate the coordinators accept.
  */
 export async function prepareFirstUser(dataDirectory: string, brokerProperties: string): Promise<void> {
   const file = passwordFile(dataDirectory);
@@ -30,7 +30,9 @@ export async function prepareFirstUser(dataDirectory: string, brokerProperties: 
   writeClientProperties(dataDirectory, readFileSync(file, 'utf8').trim());
 }
 
-/** Certificates are in the file, not beside it, so that it can be copied. Keeps the settings that a user added. */
+/**
+ * The certificates are embedded in the file so that the file can be copied. Settings that a user added are preserved.
+ */
 function writeClientProperties(dataDirectory: string, password: string): void {
   const file = clientFile(dataDirectory);
   const existing = existsSync(file) ? parseProperties(readFileSync(file)) : {};
@@ -43,7 +45,7 @@ function writeClientProperties(dataDirectory: string, password: string): void {
     'sasl.jaas.config': `org.apache.kafka.common.security.scram.ScramLoginModule required username="${firstUser}" password="${password}";`,
     'ssl.truststore.type': 'PEM',
     'ssl.truststore.certificates': readFileSync(authorityFile(dataDirectory), 'utf8'),
-    // Brokers do not ask for it. `naru doctor` shows it to the coordinators.
+    // Brokers do not request this certificate. `naru doctor` presents it to the coordinators.
     'ssl.keystore.type': 'PEM',
     'ssl.keystore.certificate.chain': certificate,
     'ssl.keystore.key': key,

@@ -9,7 +9,7 @@ export interface ClusterLayout {
   readonly brokers: number;
   readonly coordinators: number;
   readonly portOffset: number;
-  /** Connections use TLS, and clients log in. */
+  /** Connections use TLS, and clients must authenticate. */
   readonly isSecure?: boolean;
 }
 
@@ -52,7 +52,7 @@ export function bootstrapServers(layout: ClusterLayout): string {
     .join(',');
 }
 
-/** Every broker serves the console; this is the first one's. */
+/** Returns the console URL of the first broker. Every broker serves the console. */
 export function consoleUrl(layout: ClusterLayout): string {
   return `http://${host}:${port(9404, 1, layout)}/console`;
 }
@@ -63,7 +63,7 @@ export function coordinatorAddresses(layout: ClusterLayout): string[] {
     .map((node) => `${host}:${node.clientPort}`);
 }
 
-/** Where a node answers for its health. */
+/** Returns the address of a node's health endpoints. */
 export function httpAddress({ kind, id }: NodeLayout, layout: ClusterLayout): string {
   return `${host}:${port(kind === 'broker' ? 9404 : 9405, id, layout)}`;
 }
@@ -89,7 +89,7 @@ export function propertiesFile(dataDirectory: string, node: NodeLayout): string 
   return join(dataDirectory, node.name, node.kind === 'broker' ? 'server.properties' : 'coordinator.properties');
 }
 
-/** The properties that make a node part of this cluster. They override those that a user added to the file. */
+/** The properties that make a node part of this cluster. They override any properties that a user added to the file. */
 export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: ClusterLayout): Record<string, string> {
   const directory = join(dataDirectory, node.name);
   const security = layout.isSecure ? securityProperties(dataDirectory, node) : {};
@@ -120,7 +120,7 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
     'coordinator.connect': coordinatorAddresses(layout).join(','),
     'default.replication.factor': String(Math.min(3, layout.brokers)),
     'min.insync.replicas': String(Math.min(2, layout.brokers)),
-    // The delay lets many consumers join a new group in one rebalance. A local cluster has few.
+    // The delay lets many consumers join a new group in one rebalance. A local cluster has few consumers.
     'group.initial.rebalance.delay.ms': '0',
     'group.streams.initial.rebalance.delay.ms': '0',
     ...security,

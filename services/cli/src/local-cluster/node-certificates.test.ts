@@ -11,7 +11,7 @@ afterAll(() => rmSync(data, { recursive: true, force: true }));
 const yearMs = 365 * 86_400_000;
 const nowMs = Date.now();
 
-/** The files after a start at this time. */
+/** Returns the contents of the files after a start at this time. */
 function startAt(ms: number, nodes = ['broker-1', 'coordinator-1']): readonly string[] {
   prepareCertificates(data, nodes, ms);
   const directory = securityDirectory(data);
@@ -31,7 +31,7 @@ test('a node without a certificate of the authority gets one', () => {
   const before = startAt(nowMs);
   expect(startAt(nowMs, ['broker-1', 'broker-2', 'coordinator-1'])).toHaveLength(before.length + 1);
   const authority = readFileSync(authorityFile(data), 'utf8');
-  // As after a crash, with the certificates of two authorities.
+  // Simulates a crash that left certificates from two CAs.
   writeFileSync(authorityFile(data), before.find((file) => !file.includes('PRIVATE KEY')) as string);
   const after = startAt(nowMs);
   expect(after).not.toContain(authority);

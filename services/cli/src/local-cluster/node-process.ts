@@ -10,7 +10,7 @@ export interface NodeStatus {
   readonly name: string;
   readonly state: NodeState;
   readonly pid: number | undefined;
-  /** Why the node is down, in one line. */
+  /** The reason why the node is down, in one line. */
   readonly reason: string | undefined;
   /** The current conditions that the node reports. */
   readonly conditions: readonly Condition[];
@@ -19,9 +19,9 @@ export interface NodeStatus {
 export interface NodeStart {
   readonly node: NodeLayout;
   readonly properties: string;
-  /** The node has ended without having been stopped. */
+  /** The node has exited unexpectedly. */
   readonly onDeath: (status: NodeStatus) => void;
-  /** The node reports that a condition has started, lasts or has ended. */
+  /** The node reports that a condition has started, persists or has ended. */
   readonly onNotice: (name: string, notice: Notice) => void;
 }
 
@@ -29,8 +29,8 @@ export interface NodeStart {
 const stopTimeoutMs = 30_000;
 
 /**
- * One child process of a local cluster. Its standard input is a pipe without data. When the parent dies, for whatever
- * reason, the pipe closes and the child stops. So no node outlives its parent.
+ * One child process of a local cluster. Its standard input is a pipe that carries no data. When the parent exits for
+ * any reason, the pipe closes and the child stops, so no node outlives its parent.
  */
 export class NodeProcess {
   readonly name: string;
@@ -52,14 +52,14 @@ export class NodeProcess {
     return { name: this.name, state: this.#state, pid, reason: this.#reason, conditions: this.#conditions };
   }
 
-  /** Resolves when the node is ready. If it ends before, rejects with the error that it printed. */
+  /** Resolves when the node is ready. If the node exits earlier, rejects with the error that it printed. */
   async start(): Promise<void> {
     if (this.#state !== 'down') throw new Error(`${this.name} is already ${this.#state}`);
     const { node, properties } = this.#start;
     const child = spawn(process.execPath, [program(), node.kind, '--config', properties, '--supervised'], {
       stdio: ['pipe', 'pipe', 'pipe'],
-      // In its own process group the node gets no Ctrl-C of the terminal. The parent does, and stops the nodes in
-      // order.
+      // In its own process group, the node does not receive Ctrl-C from the terminal. The parent receives it and stops
+      // the nodes in order.
       detached: true,
     });
     this.#child = child;
@@ -98,7 +98,10 @@ export class NodeProcess {
     });
   }
 
-  /** Puts the path of the properties into a command that the node suggests, because the node does not know it. */
+  /**
+   * Inserts the path of the properties file into a command that the node suggests, because the node does not know the
+   * path.
+   */
   #failureOf(lines: readonly string[]): string {
     return lines.join('; ').replaceAll('--config FILE', `--config ${this.#start.properties}`);
   }

@@ -44,7 +44,7 @@ export async function replaceCoordinator(
       `coordinator ${id} is the only one, so no other node has a copy of its state; docs/operations/recovery.md says what can be recovered`,
     );
   }
-  // The other coordinators know this one by its certificate.
+  // The other coordinators identify this coordinator by its certificate.
   const secured = openSecurity(runtime, config, silentLogger).runtime;
   const lock = await lockedDirectory(runtime.disk, config['data.dir'], id);
   const change = (kind: 'add-learner' | 'promote' | 'remove'): Promise<void> =>
@@ -80,15 +80,18 @@ async function lockedDirectory(disk: Disk, directory: string, id: number): Retur
 }
 
 /**
- * Starts the coordinator as a joining member. The first start records that it is not an initial voter. Later starts
- * keep to this record, regardless of `join` and `members` in their settings.
+ * Starts the coordinator as a joining member. The first start records that the coordinator is not an initial voter.
+ * Later starts follow this record, regardless of `join` and `members` in their settings.
  */
 function startAsLearner(runtime: Runtime, config: CoordinatorConfig): Promise<Coordinator> {
   const members = config.members.filter((text) => !text.startsWith(`${config['node.id']}@`));
   return createCoordinator(runtime, parseCoordinatorConfig({ ...config, join: true, members, 'metrics.port': -1 }));
 }
 
-/** Repeats the request until the leader confirms the change, because an unanswered request may have been applied. */
+/**
+ * Retries the request until the leader confirms the change, because a request without a response may or may not have
+ * been applied.
+ */
 async function changeAtLeader(
   runtime: Runtime,
   others: readonly Member[],

@@ -4,11 +4,11 @@ import { askControl, successOf } from './control.ts';
 import { httpAddress, type NodeLayout, nodesOf } from './layout.ts';
 
 const pollMs = 500;
-/** How long a node may have to wait for its turn, and then to become ready again. */
+/** The time limit for a node to become safe to restart, and then to become ready again. */
 const patienceMs = 180_000;
 const answerTimeoutMs = 10_000;
 
-/** What `/v1/can-restart` of a node says. */
+/** The response of a node's `/v1/can-restart` endpoint. */
 interface Answer {
   readonly canRestart: boolean;
   readonly reasons: readonly string[];
@@ -19,8 +19,9 @@ interface Answer {
 const noAnswer: Answer = { canRestart: false, reasons: ['it does not answer on its HTTP port'] };
 
 /**
- * Restarts every node of a local cluster, one at a time, each when the cluster can do without it: the coordinators
- * with their leader last, then the brokers with the controller last. Stops at the first node that has to wait too long.
+ * Restarts the nodes of a local cluster one at a time, each when the cluster can tolerate its absence. The coordinators
+ * are restarted first, with their leader last, and then the brokers, with the controller last. Stops at the first node
+ * that exceeds the time limit.
  */
 export async function restartRolling(dataDirectory: string): Promise<number> {
   const { layout, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-/** The user with all rights, whom a secure cluster has from its first start. */
+/** The super user that a secure cluster creates on its first start. */
 export const firstUser = 'admin';
 export const firstUserMechanism = 'SCRAM-SHA-512';
-/** The name in the certificate with which `naru cluster status` and `naru doctor` ask coordinators. */
+/** The name in the certificate with which `naru cluster status` and `naru doctor` query coordinators. */
 export const operatorName = 'operator';
 
 const principals = {
@@ -42,7 +42,7 @@ export function clientFile(dataDirectory: string): string {
   return join(dataDirectory, 'client.properties');
 }
 
-/** Replaces the file as a whole. Only its owner can read it. */
+/** Replaces the file atomically. Only its owner can read it. */
 export function writePrivately(file: string, content: string): void {
   // A cluster must be able to start on a full disk.
   if (existsSync(file) && readFileSync(file, 'utf8') === content) return;
@@ -72,7 +72,10 @@ export function securityProperties(
   };
 }
 
-/** How clients connect. Passwords are only in the files that it names. */
+/**
+ * Returns instructions for connecting clients. The text contains no passwords, only the names of the files that hold
+ * them.
+ */
 export function clientSettingsText(dataDirectory: string, servers: string): string {
   const read = (file: string): string => `readFileSync(${JSON.stringify(resolve(file))}, "utf8")`;
   const mechanism = firstUserMechanism.toLowerCase();

@@ -9,7 +9,7 @@ import { bootstrapServers, coordinatorAddresses } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 import { clientFile } from './security-files.ts';
 
-/** How long to wait for the answer of a node, milliseconds. */
+/** How long to wait for the response of a node, in milliseconds. */
 const answerTimeoutMs = 2_000;
 
 /**
@@ -18,7 +18,7 @@ const answerTimeoutMs = 2_000;
  */
 export async function printStatus(dataDirectory: string): Promise<number> {
   const { layout, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);
-  // The file comes with the first user, while the cluster starts for the first time.
+  // The file is created together with the first user, during the first start of the cluster.
   const file = layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined;
   const coordinators = await coordinatorLines(coordinatorAddresses(layout), nodes, file);
   const brokers = await brokerReport(bootstrapServers(layout), nodes, file);

@@ -24,23 +24,23 @@ export interface SupervisorOptions {
   readonly layout: ClusterLayout;
   /** Settings of every broker. They override the defaults of a local cluster. */
   readonly brokerSettings?: Readonly<Record<string, string>>;
-  /** A running node has ended without having been stopped, or a coordinator could not start. */
+  /** A running node has exited unexpectedly, or a coordinator could not start. */
   readonly onDeath?: (status: NodeStatus) => void;
-  /** A node reports that a condition has started, lasts or has ended. */
+  /** A node reports that a condition has started, persists or has ended. */
   readonly onNotice?: (node: string, line: string) => void;
   /** Called after `naru cluster stop` has stopped the nodes. */
   readonly onStopRequested?: () => void;
 }
 
 /**
- * While all nodes start, each waits for others. Only conditions that still exist after this time are reported,
- * milliseconds.
+ * During startup, every node waits for other nodes. Only conditions that still exist after this many milliseconds are
+ * reported.
  */
 const startGraceMs = 5_000;
 
 /**
- * Runs the processes of a local cluster and answers `naru cluster status|restart|stop` from other terminals. A node
- * that dies is reported and stays down until it is restarted by name, because a local cluster is for observing
+ * Runs the processes of a local cluster and serves `naru cluster status|restart|stop` from other terminals. A node that
+ * exits is reported and stays down until it is restarted by name, because a local cluster is meant for observing
  * failures.
  */
 export class Supervisor {
@@ -136,7 +136,8 @@ export class Supervisor {
 
   #noticed(node: string, notice: Notice): void {
     if (this.#startNotices !== undefined) this.#startNotices.set(node, notice);
-    // While all nodes stop, they lose each other, which is expected. A node that does not stop is reported.
+    // Nodes are expected to lose their connections to each other during shutdown. A node that does not stop is
+    // reported.
     else if (this.#stopped === undefined || notice.conditions.some(({ name }) => name === 'stop-slow')) {
       this.#options.onNotice?.(node, notice.line);
     }
@@ -180,11 +181,14 @@ export class Supervisor {
     }
   }
 
-  /** Keeps the settings that a user added to the file, and replaces those that make the node part of this cluster. */
+  /**
+   * Preserves the settings that a user added to the file, and replaces the settings that make the node part of this
+   * cluster.
+   */
   async #writeProperties(node: NodeLayout): Promise<void> {
     const { dataDirectory, layout, brokerSettings } = this.#options;
     const file = propertiesFile(dataDirectory, node);
-    // Records and passwords are not for other users of the machine.
+    // Other users of the machine must not be able to read records and passwords.
     if (layout.isSecure) mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     await this.#disk.makeDirectory(dirname(file));
     let existing: Record<string, string> = {};

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 
 /**
- * Gives a file this content. An unchanged file is not written, so that a cluster can start on a full disk; a failed
- * write leaves the previous content.
+ * Writes the content to a file. An unchanged file is not rewritten, so that a cluster can start on a full disk. A
+ * failed write leaves the previous content.
  */
 export function updateFile(file: string, content: string): void {
   const exists = existsSync(file);

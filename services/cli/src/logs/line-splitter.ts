@@ -1,4 +1,4 @@
-/** A line that is longer is cut, so that a file without line ends does not fill the memory. */
+/** Longer lines are truncated, so that a file without line breaks cannot exhaust memory. */
 export const lineBytesMax = 1024 * 1024;
 
 const lineFeed = 10;
@@ -20,7 +20,7 @@ export class LineSplitter {
     this.#keep(Buffer.from(chunk.subarray(start)));
   }
 
-  /** Returns the incomplete last line, which may be empty, and forgets it. */
+  /** Returns and discards the incomplete last line, which may be empty. */
   takeRest(): string {
     const line = Buffer.concat(this.#pieces).toString().replace(/\r$/, '');
     this.#pieces = [];

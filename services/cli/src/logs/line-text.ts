@@ -1,7 +1,10 @@
 import { styleText } from 'node:util';
 import type { Level, LogLine } from './log-line.ts';
 
-/** Writes a line for people: time, node, level, message and fields. The stack of an error follows on lines below. */
+/**
+ * Formats a line for human readers, with the time, node, level, message and fields. The stack trace of an error follows
+ * on separate lines.
+ */
 export function readableText({ node, timeMs, level, content }: LogLine, nodeWidth: number): string {
   const isText = typeof content === 'string';
   const time = isText || timeMs === undefined ? '' : new Date(timeMs).toISOString();
@@ -25,8 +28,8 @@ export function jsonText({ node, content }: LogLine): string {
 }
 
 /**
- * Control characters and marks that change the direction of writing. Logs contain what users wrote, such as names of
- * topics and clients, and must not be able to command the terminal.
+ * Control characters and bidirectional marks. Logs contain user input, such as topic names and client IDs, which must
+ * not be able to control the terminal.
  */
 const special = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
@@ -52,7 +55,7 @@ function isError(value: unknown): value is { readonly message: string; readonly 
   return typeof value === 'object' && value !== null && 'message' in value && 'stack' in value;
 }
 
-/** Has colours only if standard output is a terminal that wants them. */
+/** Colours are used only if standard output is a terminal that supports them. */
 const levelTexts: Readonly<Record<Level | 'none', string>> = {
   debug: styleText('dim', 'debug', { stream: process.stdout }),
   info: styleText('green', 'info ', { stream: process.stdout }),

@@ -12,12 +12,12 @@ export class LogFile {
   readonly #path: string;
   #descriptor: number;
   #position = 0;
-  /** Up to here the file is read; `extend` moves it. */
+  /** The position up to which the file is read. `extend` advances it. */
   #end: number;
   #splitter = new LineSplitter();
   #parser: LogParser;
 
-  /** `node` is the node whose log it is, if the lines do not say it. */
+  /** `node` is the node name for lines that do not contain one. */
   constructor(path: string, node: string) {
     this.#path = path;
     this.#node = node;
@@ -42,8 +42,8 @@ export class LogFile {
   }
 
   /**
-   * Returns the lines up to the end. With `isFinal`, also a last one without a line end, because it is being written or
-   * was cut by a failure.
+   * Returns the lines up to the end. With `isFinal`, also returns an unterminated last line, which is still being
+   * written or was truncated by a failure.
    */
   *lines(isFinal: boolean): Generator<LogLine> {
     const chunk = Buffer.allocUnsafe(chunkBytes);
@@ -57,14 +57,15 @@ export class LogFile {
     if (isFinal) yield* this.takeRest();
   }
 
-  /** Returns the incomplete last line, if there is one, and forgets it. */
+  /** Returns and discards the incomplete last line, if there is one. */
   takeRest(): LogLine[] {
     return this.#parser.parse(this.#splitter.takeRest());
   }
 
   /**
-   * Makes readable what was written since. A new file at the path is opened once the old one was read to its end. A
-   * file that has become shorter was truncated and is read from its start. Returns the rest of what is left behind.
+   * Makes newly written data readable. If the path now refers to a new file, that file is opened after the old file has
+   * been read to its end. A file that has shrunk was truncated and is read from its start. Returns the incomplete last
+   * line of the previous content.
    */
   extend(): LogLine[] {
     const old = fstatSync(this.#descriptor);

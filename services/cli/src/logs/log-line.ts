@@ -2,11 +2,11 @@
 export interface LogLine {
   /** For example `broker-2`. */
   readonly node: string;
-  /** Milliseconds since 1970. A line without a time has that of the line before it. */
+  /** Milliseconds since 1970. A line without a time inherits the time of the previous line. */
   readonly timeMs: number | undefined;
   /** `undefined` if the line has no level that `naru logs` knows. */
   readonly level: Level | undefined;
-  /** What the line says: its object, or its text if it is not JSON, such as a message of the runtime. */
+  /** The parsed object, or the text of a line that is not JSON, such as a message from the runtime. */
   readonly content: Readonly<Record<string, unknown>> | string;
 }
 
@@ -20,12 +20,12 @@ export class LogParser {
   readonly #node: string;
   #lastTimeMs: number | undefined;
 
-  /** `node` is used for lines that do not name theirs. */
+  /** `node` is the node name for lines that do not contain one. */
   constructor(node: string) {
     this.#node = node;
   }
 
-  /** Returns what a line says. A line without a time keeps its place behind the line before it. */
+  /** Parses a line. A line without a time keeps its position after the previous line. */
   parse(text: string): LogLine[] {
     const lines = linesIn(text, this.#node);
     for (const line of lines) this.#lastTimeMs = line.timeMs ??= this.#lastTimeMs;
@@ -34,8 +34,8 @@ export class LogParser {
 }
 
 /**
- * A full disk can cut a line. The next start of the node then writes its first line behind the fragment, so the two are
- * separated.
+ * A full disk can truncate a line. When the node restarts, it writes its first line directly after the fragment, so
+ * this function separates the two.
  */
 function linesIn(text: string, node: string): Timed[] {
   if (text.trim() === '') return [];

@@ -5,7 +5,7 @@ import { type Level, type LogLine, levels } from './log-line.ts';
 export interface LogFilter {
   /** Empty: all. */
   readonly nodes: ReadonlySet<string>;
-  /** The lowest level. Lines without a level are always shown: nobody knows how severe they are. */
+  /** The lowest level to show. Lines without a level are always shown, because their severity is unknown. */
   readonly level: Level;
   readonly sinceMs: number;
 }
@@ -16,7 +16,7 @@ export function isWanted({ node, level, timeMs }: LogLine, filter: LogFilter): b
   return (timeMs ?? Number.NEGATIVE_INFINITY) >= filter.sinceMs;
 }
 
-/** Merges the lines that the files have now by time, without holding more than one line of each. */
+/** Merges the current lines of the files by time, and holds at most one line of each file in memory. */
 export function* mergedLines(files: readonly LogFile[], filter: LogFilter, isFinal: boolean): Generator<LogLine> {
   const runs = files.map((file) => wantedLines(file, filter, isFinal));
   const heads: (LogLine | undefined)[] = runs.map((run) => run.next().value);
@@ -32,8 +32,9 @@ export function* mergedLines(files: readonly LogFile[], filter: LogFilter, isFin
 }
 
 /**
- * Lets the files continue where their last `count` wanted lines begin or earlier. Returns how many of the merged lines
- * to skip. Reads growing parts from the ends of the files, so that recent lines of large files appear at once.
+ * Positions the files at or before the start of their last `count` matching lines, and returns the number of merged
+ * lines to skip. It reads increasingly large parts from the ends of the files, so that recent lines of large files
+ * appear immediately.
  */
 export function seekLast(files: readonly LogFile[], filter: LogFilter, count: number, isFinal: boolean): number {
   if (count === Number.POSITIVE_INFINITY && filter.sinceMs === Number.NEGATIVE_INFINITY) return 0;

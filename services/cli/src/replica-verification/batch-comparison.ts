@@ -16,8 +16,9 @@ const lastingFields = {
 } as const;
 
 /**
- * How two batches with the same last offset differ, as the end of a sentence about their partition; undefined if they
- * agree. Each replica compacts its log on its own, so with `isCompacted` only the records that both have are compared.
+ * Describes how two batches with the same last offset differ, as the end of a sentence about their partition. Returns
+ * undefined if the batches agree. Each replica compacts its log independently, so with `isCompacted` only the records
+ * in both batches are compared.
  */
 export function differenceOf(a: ReplicaBatch, b: ReplicaBatch, isCompacted: boolean): string | undefined {
   for (const [field, name] of Object.entries(lastingFields) as [keyof typeof lastingFields, string][]) {
@@ -45,7 +46,7 @@ function firstDifferentRecord(a: ReplicaBatch, b: ReplicaBatch): number | undefi
   return undefined;
 }
 
-/** Views become buffers, because the comparison would tell the two types apart. */
+/** Views are converted to buffers, because the comparison would treat the two types as different. */
 function contentOf({ timestampMs, key, value, headers }: RecordReader): unknown {
   const plain = (field: unknown): unknown => (field instanceof Uint8Array ? Buffer.from(field) : field);
   return [timestampMs, plain(key), plain(value), headers.map((header) => Object.values(header).map(plain))];

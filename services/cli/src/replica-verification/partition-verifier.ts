@@ -11,7 +11,7 @@ export interface PartitionVerifierOptions {
   readonly from: number | 'latest';
   /** Ends at the high watermark of the first read, instead of following the partition. */
   readonly isOnce: boolean;
-  /** How long the comparison waits for a replica that is behind, milliseconds. */
+  /** How long the comparison waits for a lagging replica, in milliseconds. */
   readonly waitMsMax: number;
   readonly nowMs: () => number;
   /** Returns the cause if the replica cannot be read. */
@@ -20,27 +20,27 @@ export interface PartitionVerifierOptions {
   readonly onProblem: (text: string) => void;
 }
 
-/** What was read of one replica and is not compared yet. */
+/** The data that has been read from one replica but not yet compared. */
 interface Replica {
   readonly brokerId: number;
-  /** `batches` are all that the replica has from `fromOffset` to `nextOffset`. */
+  /** `batches` contains all batches of the replica from `fromOffset` to `nextOffset`. */
   fromOffset: number;
   nextOffset: number;
   batches: ReplicaBatch[];
   highWatermark: number | undefined;
-  /** It was reported as unavailable or behind. The comparison does not wait for it until it has caught up. */
+  /** The replica was reported as unavailable or lagging. The comparison does not wait for it until it has caught up. */
   isLeftOut: boolean;
 }
 
 /**
- * Compares the replicas of one partition in the order of their offsets. A range is compared among the replicas that
- * have it: retention moves the log start of each replica at a time of its own.
+ * Compares the replicas of one partition in offset order. A range is compared only among the replicas that have it,
+ * because retention advances the log start offset of each replica independently.
  */
 export class PartitionVerifier {
   readonly name: string;
   readonly #options: PartitionVerifierOptions;
   readonly #replicas: readonly Replica[];
-  /** Everything below it was compared. */
+  /** All offsets below this offset have been compared. */
   #offset: number;
   /** Undefined before the first read. */
   #endOffset: number | undefined;
@@ -73,7 +73,7 @@ export class PartitionVerifier {
   async advance(stepsMax: number): Promise<'more' | 'waiting' | 'done'> {
     let state: 'more' | 'waiting' | 'done' = 'more';
     for (let step = 0; step < stepsMax && state === 'more'; step++) state = await this.#step();
-    // The batches of thousands of partitions would not fit into memory between their turns.
+    // The buffered batches of thousands of partitions would not fit into memory.
     for (const replica of this.#replicas) {
       if (replica.batches.length > 0) Object.assign(replica, { batches: [], nextOffset: this.#offset });
     }
@@ -132,7 +132,9 @@ export class PartitionVerifier {
     replica.isLeftOut = true;
   }
 
-  /** Compares the batches that end below `end`. A batch is known by its last offset, which compaction keeps. */
+  /**
+   * Compares the batches that end below `end`. A batch is identified by its last offset, which compaction preserves.
+   */
   #compare(replicas: readonly Replica[], end: number): void {
     const due = replicas.flatMap((replica) => {
       const later = replica.batches.findIndex(({ header }) => header.lastOffset >= end);

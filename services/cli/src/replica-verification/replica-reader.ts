@@ -8,7 +8,7 @@ import {
   TimeoutError,
 } from '@naru/client';
 
-/** How long a broker that did not respond is not asked again, milliseconds. */
+/** How long a broker is skipped after it fails to respond, in milliseconds. */
 const backoffMs = 60_000;
 
 /** Reads replicas. A broker that is down costs one timeout, not one for each of its partitions. */

@@ -2,7 +2,7 @@ import { closest } from '@naru/config';
 import { bootstrapFlags } from '../connection.ts';
 import { type FlagValues, UsageError } from '../flags.ts';
 
-/** The commands of `kafka-transactions.sh`, with the flags that each of them takes. */
+/** The commands of `kafka-transactions.sh`, with the flags that each command accepts. */
 const flagsOf = {
   list: ['duration-filter', 'transactional-id-pattern'],
   describe: ['transactional-id', 'transactionalId'],

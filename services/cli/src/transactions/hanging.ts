@@ -1,7 +1,7 @@
 import type { ActiveProducer, Admin, PartitionProducers, TopicPartition, TransactionDescription } from '@naru/client';
 import { partitionName } from '../partitions.ts';
 
-/** A transaction that holds back the consumers of a partition. */
+/** An open transaction, which blocks the `read_committed` consumers of a partition. */
 export interface OpenTransaction extends TopicPartition {
   readonly producer: ActiveProducer;
   readonly start: bigint;
@@ -19,8 +19,8 @@ export function openTransactions(described: readonly PartitionProducers[]): read
 }
 
 /**
- * Returns what the coordinators say about these transactions, by partition and producer id. One that is missing hangs:
- * no coordinator will ever end it.
+ * Returns the coordinators' descriptions of these transactions, by partition and producer ID. A transaction that is
+ * missing from the result is hanging: no coordinator will ever complete it.
  */
 export async function coordinated(
   admin: Admin,
@@ -31,7 +31,7 @@ export async function coordinated(
   const described = await admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId));
   const known = new Map<string, TransactionDescription>();
   for (const one of described) {
-    // An id that has expired since it was listed has no transaction.
+    // A transactional ID that has expired since it was listed has no transaction.
     if (one.error !== undefined) continue;
     for (const partition of one.partitions) known.set(`${one.producerId} ${partitionName(partition)}`, one);
   }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { handshakeTimeoutMs } from '../../tls.ts';
 
-/** The type of the record with which each TLS client begins. No other protocol of a node begins with it. */
+/** The type of the first record that a TLS client sends. No other protocol of a node begins with this byte. */
 const handshakeRecord = 0x16;
 
-/** Passes an accepted socket on by its first bytes, which stay to be read. One that sends nothing is closed. */
+/** Routes an accepted socket by its first bytes, without consuming them. A socket that sends nothing is closed. */
 export function separate(
   socket: Socket,
   onTls: (socket: Socket) => void,
@@ -20,7 +20,7 @@ export function separate(
     if (head === null) return;
     end();
     socket.unshift(head);
-    // The socket forgets its listener for 'readable' only after this turn.
+    // The socket registers the removal of its 'readable' listener only after this turn.
     setImmediate(() => (head[0] === handshakeRecord ? onTls : onPlain)(socket, head));
   };
   socket.on('error', ignore).on('close', end).on('readable', look);

@@ -5,7 +5,7 @@ import type { PeerCertificate } from '../../tls.ts';
 /** `DNS:example.com, IP Address:127.0.0.1`. Names with commas are quoted as JSON. */
 const alternativeName = /(DNS|IP Address):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
-/** The certificate of a socket whose other end was verified; undefined if it has shown none. */
+/** Returns the certificate of a verified peer, or undefined if the peer presented no certificate. */
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
   const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
   if (certificate === undefined) return undefined;

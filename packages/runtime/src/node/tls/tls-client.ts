@@ -5,7 +5,10 @@ import type { TlsSettings } from '../../tls.ts';
 import { toTlsError } from '../../tls-error.ts';
 import { secureContextOf } from './tls-context.ts';
 
-/** Begins TLS on a connected socket and verifies the server. Fails with `NetworkError` `tls`, and closes the socket. */
+/**
+ * Starts TLS on a connected socket and verifies the server. On failure, closes the socket and rejects with
+ * `NetworkError` `tls`.
+ */
 export function secure(raw: Socket, address: Address, settings: TlsSettings): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
@@ -16,7 +19,7 @@ export function secure(raw: Socket, address: Address, settings: TlsSettings): Pr
       const socket = connect({
         socket: raw,
         host: address.host,
-        // Names only: RFC 6066 allows no addresses here.
+        // RFC 6066 allows only host names here, not addresses.
         servername: isIP(address.host) === 0 ? address.host : '',
         secureContext: secureContextOf(settings),
         ALPNProtocols: ['h2'],

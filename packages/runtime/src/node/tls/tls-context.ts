@@ -28,8 +28,8 @@ export function contextOptions(settings: TlsSettings): SecureContextOptions {
 }
 
 /**
- * Node's TLS server ignores the option of this name and accepts no context, so the flag is set on the context that it
- * has made. A Node without these internals accepts only chains that lead to a root CA.
+ * Node's TLS server ignores the option of this name and does not accept a context, so the flag is set on the context
+ * that the server created. A version of Node without these internals accepts only chains that lead to a root CA.
  */
 export function allowPartialTrustChain(server: Server): void {
   (server as { readonly _sharedCreds?: SecureContext })._sharedCreds?.context.setAllowPartialTrustChain?.();

@@ -11,7 +11,7 @@ import { allowPartialTrustChain, contextOptions } from './tls-context.ts';
 const applicationProtocols = ['h2'];
 
 const http2Start = Buffer.from('PRI ');
-/** A client that was turned away is disconnected after this time, if it does not close the connection itself. */
+/** A rejected client is disconnected after this time, unless it closes the connection first. */
 const farewellMs = 1_000;
 
 interface Handshake {
@@ -20,14 +20,14 @@ interface Handshake {
   readonly end: HandshakeEnd;
 }
 
-/** Takes the accepted sockets of a listener through their TLS handshakes. */
+/** Performs the TLS handshakes for the accepted sockets of a listener. */
 export class TlsDoor {
   readonly #source: TlsSource;
   readonly #onHandshake: OnHandshake;
   readonly #onConnection: (connection: NodeConnection) => void;
-  /** By the addresses of both ends. Node announces a secured socket without the one below it. */
+  /** Keyed by the addresses of both ends, because Node reports a secured socket without its underlying socket. */
   readonly #underWay = new Map<string, Handshake>();
-  /** Their handshakes have not begun. */
+  /** Sockets whose handshakes have not started. */
   readonly #waiting = new Set<Socket>();
   #settings: TlsSettings;
   #server: Server;
@@ -84,13 +84,13 @@ export class TlsDoor {
     try {
       this.#currentServer().emit('connection', raw);
     } catch (error) {
-      // The new settings cannot be used: no connection is better than one with those before.
+      // The new settings cannot be used. Failing the connection is safer than accepting it with the previous settings.
       this.#fail(key, error);
       raw.destroy();
     }
   }
 
-  /** Closes the connections whose handshakes are not over. */
+  /** Closes the connections whose handshakes are incomplete. */
   close(): void {
     for (const raw of this.#waiting) raw.destroy();
     for (const { raw } of this.#underWay.values()) raw.destroy();
@@ -105,7 +105,7 @@ export class TlsDoor {
     return this.#server;
   }
 
-  /** A server that does not listen itself. */
+  /** Returns a server that only performs handshakes and does not listen on a port. */
   #serverWith(settings: TlsSettings): Server {
     const clientCertificate = settings.clientCertificate ?? 'none';
     const server = createServer({
@@ -125,7 +125,8 @@ export class TlsDoor {
   #secured(socket: TLSSocket): void {
     const key = keyOf(socket);
     const handshake = this.#underWay.get(key);
-    // Where a certificate is only requested, Node accepts any. One that proves nothing is refused, as in Java.
+    // If a certificate is requested but not required, Node accepts any certificate. An untrusted certificate is
+    // rejected here, as in Java.
     const isUntrusted = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
     if (handshake === undefined || isUntrusted) {
       if (handshake !== undefined) this.#fail(key, { code: String(socket.authorizationError) });
@@ -145,9 +146,9 @@ export class TlsDoor {
 }
 
 /**
- * A client that speaks HTTP/2 without TLS gets an answer that is no HTTP/2, and so fails at once. If the connection
- * only closed, the client would take this for a node that stops, and try again. Clients of Kafka's protocol would take
- * any answer for the length of a large message.
+ * A client that uses HTTP/2 without TLS receives a response that is not valid HTTP/2, so the client fails immediately.
+ * If the connection were only closed, the client would assume that the node is stopping and would retry. Clients of
+ * Kafka's protocol receive no response, because they would interpret it as the length of a large message.
  */
 function turnAway(raw: Socket, head: Buffer): void {
   if (!head.subarray(0, http2Start.length).equals(http2Start)) {
