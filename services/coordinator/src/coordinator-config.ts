@@ -196,7 +196,7 @@ function checkProtection(config: CoordinatorConfig): void {
   const securityKey = securityKeys.find((key) => config[key]);
   if (!usesTls && securityKey !== undefined) {
     const fix = 'set security.protocol=SSL, or port.unification=true while the cluster changes to TLS';
-    throw new ConfigError(securityKey, `'${securityKey}' has no effect, because no port uses TLS: ${fix}`);
+    throw new ConfigError(securityKey, `'${securityKey}' protects nothing, because no port uses TLS: ${fix}`);
   }
   if (!usesTls || config['broker.principals'] !== '') return;
   const fix = 'set it to the certificate subjects of the brokers, such as User:CN=broker-{id}';
