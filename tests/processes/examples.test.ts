@@ -223,4 +223,13 @@ describe('without broker failures', { concurrent: true, timeout: 180_000 }, () =
     expect(counts[0]).toBe(300);
     expect((counts[1] as number) + (counts[2] as number)).toBe(300);
   });
+
+  test('plain-grpc: grpc-js without the SDK reads the end offset of every partition', async () => {
+    await topicOfNumbers('plain', 30, 3);
+    await using run = start('plain-grpc.ts', 'plain');
+    expect(await run.exited).toBe(0);
+    const offsets = [...run.stdout.matchAll(/^plain-\d: end offset (\d+)$/gm)].map(([, offset]) => Number(offset));
+    expect(offsets).toHaveLength(3);
+    expect(offsets.reduce((sum, offset) => sum + offset)).toBe(30);
+  });
 });
