@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { Client } from '@naru/client';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { freePort } from '../../tests/harness/ports.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
@@ -30,7 +30,7 @@ interface Listener {
 export async function benchTls(): Promise<Figure[]> {
   const folder = mkdtempSync(join(tmpdir(), 'naru-bench-tls-'));
   try {
-    const authority = new TestAuthority();
+    const authority = new CertificateAuthority();
     const { certificate, key } = authority.issue({ subject: [['CN', 'bench']], names: ['127.0.0.1'] });
     const [ca, store] = [join(folder, 'ca.pem'), join(folder, 'store.pem')];
     writeFileSync(ca, authority.certificate);

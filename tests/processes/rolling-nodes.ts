@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { keepLogs } from '../harness/logs.ts';
 import { type NodeKind, NodeProcess, type Settings, writeProperties } from '../harness/node-process.ts';
 import { launcher } from '../harness/processes.ts';
@@ -15,7 +15,7 @@ interface RollingNode {
 /** Nodes that are restarted one at a time, as an operator would restart them, with new settings or another release. */
 export class RollingNodes {
   readonly folder = mkdtempSync(join(tmpdir(), 'naru-rolling-'));
-  readonly authority = new TestAuthority();
+  readonly authority = new CertificateAuthority();
   readonly #nodes = new Map<string, RollingNode>();
 
   constructor() {

@@ -8,13 +8,13 @@ import type { Console } from '@naru/console';
 import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createLogger, Metrics } from '@naru/observability';
 import { formatAddress } from '@naru/runtime';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { addConsole } from '../../services/broker/src/observability/console-view.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
-const authority = new TestAuthority('Ours');
+const authority = new CertificateAuthority('Ours');
 const { certificate, key } = authority.issue({ subject: [['CN', 'b']], names: ['localhost'] });
 const passwords = {
   admin: 'pw-of-admin-7361',

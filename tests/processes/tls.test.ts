@@ -8,13 +8,13 @@ import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { AuthenticationError, Client, type CommonConfigInput } from '@naru/client';
 import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { formatAddress } from '@naru/runtime';
-import { type CertificateOptions, type KeyPair, TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority, type CertificateOptions, type KeyPair } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-tls-'));
-const ours = new TestAuthority('Ours');
-const foreign = new TestAuthority('Foreign');
+const ours = new CertificateAuthority('Ours');
+const foreign = new CertificateAuthority('Foreign');
 
 function file(name: string, content: string): string {
   const path = join(folder, name);
@@ -145,7 +145,7 @@ describe('a client that cannot connect fails immediately, and the error names th
     ['another name', 'OTHER', { ssl: trusting }, 'connect with a host name that the certificate contains'],
     ['no certificate where one is required', 'MUTUAL', { ssl: trusting }, "'ssl.keystore.location'"],
     ['a foreign certificate', 'MUTUAL', withUser(user('alice', foreign)), notAccepted],
-    ['a self-signed certificate', 'MUTUAL', withUser(TestAuthority.selfSigned('alice')), notAccepted],
+    ['a self-signed certificate', 'MUTUAL', withUser(CertificateAuthority.selfSigned('alice')), notAccepted],
     ['an expired certificate', 'MUTUAL', withUser(user('alice', ours, ended)), notAccepted],
     ['a certificate for later', 'MUTUAL', withUser(user('alice', ours, early)), notAccepted],
     ['TLS at a port without it', 'PLAINTEXT', { ssl: trusting }, 'security.protocol=PLAINTEXT'],
@@ -174,7 +174,7 @@ describe('a certificate of the broker that cannot be used is named', () => {
   test.each([
     ['ended', servant(ended), 'has expired (CERT_HAS_EXPIRED); renew it on the broker'],
     ['for later', servant(early), 'is not valid yet; compare the clocks'],
-    ['self-signed', TestAuthority.selfSigned('b', { names }), "'ssl.truststore.location'"],
+    ['self-signed', CertificateAuthority.selfSigned('b', { names }), "'ssl.truststore.location'"],
   ])('%s', async (_, { certificate: cert, key }, message) => {
     const server = createServer({ cert, key, ALPNProtocols: ['h2'] }).listen(0, '127.0.0.1');
     await once(server, 'listening');

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { TokenIssuer } from '../../services/broker/src/security/sasl/testing/token-issuer.ts';
 
 /** An OAuth token issuer on a local port. It serves its keys at `/keys` and tokens at `/token`. */
@@ -17,7 +17,7 @@ export class TokenServer {
   readonly #server: Server;
 
   private constructor(issuer: TokenIssuer) {
-    const authority = new TestAuthority('Issuer');
+    const authority = new CertificateAuthority('Issuer');
     const { certificate: cert, key } = authority.issue({ subject: [['CN', 'issuer']], names: ['localhost'] });
     this.issuer = issuer;
     this.authority = authority.certificate;

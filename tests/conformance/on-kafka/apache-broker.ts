@@ -1,4 +1,4 @@
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { ApacheKafka } from '../../harness/apache-kafka.ts';
 import { mavenClassPath } from '../../harness/installed.ts';
 
@@ -6,7 +6,7 @@ export const user = { username: 'alice', password: 'secret-of-the-test' };
 /** The broker requires reauthentication after this time. */
 export const reauthenticationMs = 4_000;
 /** The CA of the broker and its clients. */
-export const authority = new TestAuthority();
+export const authority = new CertificateAuthority();
 
 /** Starts one node of Apache Kafka with TLS and SASL listeners. Throws `Unavailable` if it cannot be installed. */
 export async function startApacheBroker(version: string): Promise<ApacheKafka> {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Client, type NewAcl } from '@naru/client';
 import { parseProperties } from '@naru/config';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { TokenIssuer } from '../../../services/broker/src/security/sasl/testing/token-issuer.ts';
 import { startLocalCluster } from '../../harness/local-cluster.ts';
 import { freePort } from '../../harness/ports.ts';
@@ -47,7 +47,7 @@ export async function startSecuredCluster(): Promise<SecuredCluster> {
     writeFileSync(join(folder, name), text, { mode: 0o600 });
     return join(folder, name);
   };
-  const authority = new TestAuthority('Users');
+  const authority = new CertificateAuthority('Users');
   const issuer = await TokenIssuer.create();
   const cluster = await startLocalCluster({
     brokers: 1,

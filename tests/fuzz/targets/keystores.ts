@@ -1,9 +1,9 @@
-import { SslError, TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority, SslError } from '@naru/runtime/certificates';
 import { inspectTls } from '../../../packages/runtime/src/certificates/inspect.ts';
 import { readSslValues } from '../../../packages/runtime/src/certificates/stores.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
-const authority = new TestAuthority();
+const authority = new CertificateAuthority();
 const { certificate, key } = authority.issue({ subject: [['CN', 'broker']], names: ['localhost'] });
 const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store' };
 

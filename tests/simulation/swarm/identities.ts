@@ -1,5 +1,5 @@
 import { encryptedRuntime, type Runtime } from '@naru/runtime';
-import { type KeyPair, TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority, type KeyPair } from '@naru/runtime/certificates';
 
 /** Port of the listener for clients with a certificate. */
 export const provenPort = 9094;
@@ -8,7 +8,7 @@ const always = { fromMs: 0, untilMs: Date.UTC(2099, 0) };
 
 /** Who the nodes of a run are: the simulated network passes on what their certificates say, without cryptography. */
 export class Identities {
-  readonly #authority = new TestAuthority('Simulation');
+  readonly #authority = new CertificateAuthority('Simulation');
 
   /** Brokers prove who they are to each other, and decide by ACLs about clients with a certificate. */
   settingsOf(host: string): Readonly<Record<string, string>> {

@@ -1,10 +1,10 @@
 import type { Network, Runtime } from '@naru/runtime';
-import { TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { transportContract } from '../contracts/transport-contract.ts';
 import type { Transport } from '../create-rpc.ts';
 
-const authority = new TestAuthority();
+const authority = new CertificateAuthority();
 const identity = authority.issue({ subject: [['CN', 'node']], names: ['127.0.0.1'] });
 const settings = { ...identity, authorities: authority.certificate, clientCertificate: 'required' } as const;
 const options = { tls: () => settings };

@@ -2,14 +2,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Logger } from '@naru/observability';
-import { type CertificateOptions, TestAuthority } from '@naru/runtime/certificates';
+import { CertificateAuthority, type CertificateOptions } from '@naru/runtime/certificates';
 import { afterAll, expect, test, vi } from 'vitest';
 import { ListenerTls, type ListenerTlsSettings } from './listener-tls.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'naru-tls-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const authority = new TestAuthority();
+const authority = new CertificateAuthority();
 const dayMs = 86_400_000;
 const nowMs = Date.now();
 
