@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { subjectOf } from '@naru/runtime/certificates';
-import { readDer, tags, writeDer, writeOid } from '../../../packages/runtime/src/certificates/der.ts';
+import { readDer, tags } from '../../../packages/runtime/src/certificates/der.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
 const names: readonly (readonly (readonly [oid: string, tag: number, value: string])[])[] = [
@@ -37,4 +37,20 @@ function certificate(hasVersion: boolean): Buffer {
   const serial = writeDer(tags.integer, Buffer.from([1]));
   const body = writeDer(tags.sequence, ...version, serial, empty, empty, empty, writeDer(tags.sequence, ...sets));
   return writeDer(tags.sequence, body);
+}
+
+function writeDer(tag: number, ...content: readonly Uint8Array[]): Buffer {
+  const length = content.reduce((sum, { length }) => sum + length, 0);
+  const head = length < 0x80 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff];
+  return Buffer.concat([Buffer.from(head), ...content]);
+}
+
+function writeOid(oid: string): Buffer {
+  const [top = 0, second = 0, ...rest] = oid.split('.').map(Number);
+  const content = [top * 40 + second, ...rest].flatMap((number) => {
+    const bytes = [number & 0x7f];
+    for (let left = number >>> 7; left > 0; left >>>= 7) bytes.unshift((left & 0x7f) | 0x80);
+    return bytes;
+  });
+  return writeDer(tags.oid, Buffer.from(content));
 }

@@ -48,12 +48,6 @@ function extentOf(bytes: Buffer, at: number): { readonly start: number; readonly
   return { start, end };
 }
 
-export function writeDer(tag: number, ...content: readonly Uint8Array[]): Buffer {
-  const length = content.reduce((sum, { length }) => sum + length, 0);
-  const head = length < 0x80 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from(head), ...content]);
-}
-
 /** Longer than any object identifier in use. Identifiers that are based on a UUID have 20 bytes. */
 const oidBytesMax = 128;
 
@@ -74,14 +68,4 @@ export function readOid(content: Buffer): string {
   const [first = 0n, ...rest] = numbers;
   const top = first < 80n ? first / 40n : 2n;
   return [top, first - top * 40n, ...rest].join('.');
-}
-
-export function writeOid(oid: string): Buffer {
-  const [top = 0, second = 0, ...rest] = oid.split('.').map(Number);
-  const content = [top * 40 + second, ...rest].flatMap((number) => {
-    const bytes = [number & 0x7f];
-    for (let left = number >>> 7; left > 0; left >>>= 7) bytes.unshift((left & 0x7f) | 0x80);
-    return bytes;
-  });
-  return writeDer(tags.oid, Buffer.from(content));
 }
