@@ -235,7 +235,7 @@ async function close(
   const { self } = membership;
   if (controlled && self !== undefined && config['controlled.shutdown.enable']) {
     health.phase = 'leaving';
-    health.begin('stop-slow', 'stopping: waiting until other brokers lead the partitions of this one');
+    health.begin('stop-slow', 'stopping: moving partition leadership to other brokers');
     const timeoutMs = config['controlled.shutdown.timeout.ms'];
     const result = await leaveGracefully({ forwarder, clock: runtime.clock }, self, timeoutMs);
     logger.info({ ...result }, 'controlled shutdown');

@@ -85,7 +85,7 @@ describe('controller election', () => {
     });
   });
 
-  it('a retry finds the election that it has won when the answer was lost', async () => {
+  it('a retry finds the election that it has won when the response was lost', async () => {
     const { cluster, member } = await setUp();
     const session = cluster.sessions.get(1) as ModelSession;
     session.faults.push('lose-answer');
@@ -262,14 +262,14 @@ describe('controller term', () => {
     expect(await term.createTopic(spec('t', { topicId: '' }), false)).toMatchObject({ error: 'INVALID_REQUEST' });
   });
 
-  it('refuses a config value that brokers could not decode', async () => {
+  it('rejects a config value that brokers could not decode', async () => {
     const { becomeController } = await setUp();
     const { term } = await becomeController(1);
     const configs = new Map([['message.timestamp.type', 'x'.repeat(5_000)]]);
     expect(await term.createTopic(spec('t', { configs }), false)).toMatchObject({ error: 'INVALID_CONFIG' });
   });
 
-  it('refuses deletion when it is disabled', async () => {
+  it('rejects deletion when it is disabled', async () => {
     const { becomeController } = await setUp();
     const { term } = await becomeController(1, { deleteTopicEnable: false });
     await term.createTopic(spec('t'), false);

@@ -240,7 +240,7 @@ export class ControllerTerm {
         return { ok: true, multis: broker.stopping ? [] : [planStopping(broker, this.#guard)] };
       });
       if (!isMarked.ok) return undefined;
-      this.#options.logger.info({ ...member }, 'controlled shutdown of a broker: moving its leaderships');
+      this.#options.logger.info({ ...member }, 'controlled shutdown of a broker: moving its partition leadership');
       for (let attempt = 0; attempt < attemptsMax; attempt++) {
         const result = await this.#decide({ kind: 'replicas-of', brokerId: member.brokerId });
         if (result.conflicts.length + result.unwritten.length === 0) break;
@@ -311,7 +311,7 @@ export class ControllerTerm {
   #enqueue<Result>(command: () => Promise<Result>): Promise<Result> {
     if (this.#ended !== undefined) return Promise.reject(new FencedControllerError(this.#ended.message));
     if (this.#commands.length >= commandsMax) {
-      return Promise.reject(new RangeError(`the controller has ${commandsMax} queued changes already`));
+      return Promise.reject(new RangeError(`the controller already has ${commandsMax} queued changes`));
     }
     return new Promise((resolve, reject) => {
       const run = async (): Promise<void> => {

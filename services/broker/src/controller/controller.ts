@@ -66,11 +66,11 @@ export class Controller {
    * deletes `/controller`.
    */
   stop(): void {
-    this.#abort.abort(new Error('the broker stops'));
+    this.#abort.abort(new Error('the broker is stopping'));
     this.#preferredTimer?.cancel();
     const election = this.#term?.election;
     const { session } = this.#options.membership;
-    this.#term?.end(new Error('the broker stops'));
+    this.#term?.end(new Error('the broker is stopping'));
     if (election === undefined || session === undefined) return;
     resign(session, election).catch((error: unknown) => this.#options.logger.warn({ err: error }, 'could not resign'));
   }
@@ -188,12 +188,12 @@ export class Controller {
     );
     metrics.gauge(
       `${bean}GlobalTopicCount`,
-      'Topics of the cluster',
+      'Number of topics in the cluster',
       ifActive(() => image().topics.size),
     );
     metrics.gauge(
       `${bean}GlobalPartitionCount`,
-      'Partitions of the cluster',
+      'Number of partitions in the cluster',
       ifActive(() => countPartitions(image(), () => true)),
     );
     metrics.gauge(
@@ -203,14 +203,14 @@ export class Controller {
     );
     metrics.gauge(
       `${bean}PreferredReplicaImbalanceCount`,
-      'Partitions that are not led by their first replica',
+      'Partitions whose leader is not the preferred replica',
       ifActive(() => countPartitions(image(), (leader, preferred) => leader !== preferred)),
     );
     const stats = 'kafka.controller:type=ControllerStats,name=';
     this.#leaderElections = metrics.counter(`${stats}LeaderElectionsPerSec`, 'Leader elections by this controller');
     this.#uncleanElections = metrics.counter(
       `${stats}UncleanLeaderElectionsPerSec`,
-      'Elections that may have lost records',
+      'Unclean leader elections, which may have lost records',
     );
   }
 }

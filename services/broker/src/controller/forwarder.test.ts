@@ -36,7 +36,7 @@ function beforeUpgrade() {
   return { sim, deps, calls: () => calls };
 }
 
-test('a controller of an earlier release: the change is refused at once, with the cause and the cure', async () => {
+test('a controller of an earlier release: the change is rejected immediately, with the cause and the fix', async () => {
   const { sim, deps, calls } = beforeUpgrade();
   const alterations = [
     { entity: [{ type: 'user', name: 'alice' }], operations: [{ key: 'producer_byte_rate', value: 1, remove: false }] },

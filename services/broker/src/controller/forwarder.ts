@@ -99,7 +99,7 @@ export class ControllerForwarder {
     timeoutMs: number,
   ): Promise<Attempt<Response>> {
     const { controller, publisher, logger } = this.#options;
-    if (controller.term !== undefined) return this.#answerHere(call.answer(controller, request), timeoutMs);
+    if (controller.term !== undefined) return this.#handleLocally(call.answer(controller, request), timeoutMs);
     const broker = publisher.image.brokers.get(publisher.image.controllerId);
     if (broker === undefined) return { kind: 'not-sent' };
     let channel: RpcChannel;
@@ -122,7 +122,7 @@ export class ControllerForwarder {
       if (!(error instanceof RpcError) && !successor.signal.aborted) throw error;
       const isUnknown = error instanceof RpcError && error.code === 'unimplemented';
       if (isUnknown && call.isNewer) return { kind: 'unknown', by: broker.id };
-      logger.info({ err: error, controller: broker.id }, 'the controller did not answer');
+      logger.info({ err: error, controller: broker.id }, 'the controller did not respond');
       return { kind: 'no-answer' };
     } finally {
       unsubscribe();
@@ -133,7 +133,7 @@ export class ControllerForwarder {
    * Handles a request while this broker is the controller. The timeout is needed because the controller may wait for
    * the coordinators beyond the client's deadline.
    */
-  async #answerHere<Response>(answer: Promise<Response>, timeoutMs: number): Promise<Attempt<Response>> {
+  async #handleLocally<Response>(answer: Promise<Response>, timeoutMs: number): Promise<Attempt<Response>> {
     const patience = new AbortController();
     const late = sleep(this.#options.timers, timeoutMs, patience.signal).then(
       () => ({ kind: 'no-answer' }) as const,

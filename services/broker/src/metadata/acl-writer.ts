@@ -108,7 +108,7 @@ export class AclWriter {
 }
 
 function lateError(): MetadataTimeoutError {
-  return new MetadataTimeoutError('the coordinators did not answer in time');
+  return new MetadataTimeoutError('the coordinators did not respond in time');
 }
 
 /**

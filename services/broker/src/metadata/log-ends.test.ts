@@ -28,7 +28,7 @@ describe('the log ends in a registration', () => {
     fc.assert(fc.property(logEnds, (ends) => void expect(published({ logEnds: ends }).logEnds).toEqual(ends)));
   });
 
-  test.each([[[0, 1]], [[0, 1, 'x']], [[0, -2, 5]], [7]])('are refused when a topic has %j', (numbers) => {
+  test.each([[[0, 1]], [[0, 1, 'x']], [[0, -2, 5]], [7]])('are rejected when a topic has %j', (numbers) => {
     const fields = {
       ...JSON.parse(Buffer.from(encodeBroker(registration)).toString()),
       log_ends: { [topicId]: numbers },

@@ -80,7 +80,7 @@ describe('membership', () => {
     expect(deltas.flatMap((delta) => delta.brokersBounced.length + delta.brokersAppeared.length)).toContain(1);
   });
 
-  it('refuses coordinators of another cluster, and coordinators that have lost their data', async () => {
+  it('rejects coordinators of another cluster, and coordinators that have lost their data', async () => {
     const lost = setUp({ clusterId: 'mine' });
     await expect(lost.membership.start()).rejects.toBeInstanceOf(ForeignClusterError);
     const model = new CoordinatorModel();

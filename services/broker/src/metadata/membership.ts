@@ -262,7 +262,10 @@ export class ClusterMembership {
     logger.info({ brokerId, brokerEpoch: self.brokerEpoch, session: session.id }, 'broker registered');
     const published = publisher.image.brokers.get(brokerId);
     if (incarnation.logEnds !== undefined && published !== undefined && published.logEnds === undefined) {
-      logger.warn({ brokerId }, 'too many partitions to register their log ends: elections cannot compare these logs');
+      logger.warn(
+        { brokerId },
+        'too many partitions to register their log end offsets: elections cannot compare these logs',
+      );
     }
     if (this.#self === self) for (const listener of this.#listeners) listener.onJoined?.(self, session);
     return self;

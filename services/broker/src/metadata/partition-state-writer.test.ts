@@ -49,7 +49,7 @@ describe('an ISR change', () => {
     expect(await writer.changeIsr(change)).toMatchObject({ reason: 'added-member-gone' });
   });
 
-  it('is refused when the incarnation of the leader has ended', async () => {
+  it('is rejected when the incarnation of the leader has ended', async () => {
     const { cluster, writer, change } = await setUp();
     await cluster.bounce(1);
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'not-registered' });
@@ -117,7 +117,7 @@ describe('an ISR change', () => {
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'conflict' });
   });
 
-  it('row 6: has an unknown outcome when the session ends before the response', async () => {
+  it('row 6: has an unknown outcome when the session expires before the response', async () => {
     const { cluster, session, writer, change } = await setUp();
     session.faults.push('lose-answer');
     let writes = 0;

@@ -30,7 +30,7 @@ describe('registration', () => {
     expect(image.directories.get(1)).toMatchObject({ directoryId: 'directory-1', since: epoch });
   });
 
-  it('row 10: a restarted broker replaces its old registration at once, with a new epoch, and the directory keeps its age', async () => {
+  it('row 10: a restarted broker replaces its old registration immediately, with a new epoch, and the directory keeps its age', async () => {
     const cluster = await ClusterModel.create([]);
     const first = await cluster.start(1);
     const former = cluster.sessions.get(1);
@@ -50,7 +50,7 @@ describe('registration', () => {
     expect(cluster.image.directories.get(1)).toMatchObject({ directoryId: 'a new disk', since: epoch });
   });
 
-  it('refuses the id of a running broker with another directory, and names that broker', async () => {
+  it('rejects the id of a running broker with another directory, and names that broker', async () => {
     const cluster = await ClusterModel.create([1]);
     const before = cluster.epoch(1);
     await expect(cluster.start(1, { directoryId: 'elsewhere' })).rejects.toMatchObject({
@@ -72,7 +72,7 @@ describe('registration', () => {
     },
   );
 
-  it('also removes the controller znode of its old incarnation, so that a new election starts at once', async () => {
+  it('also removes the controller znode of its old incarnation, so that a new election starts immediately', async () => {
     const cluster = await ClusterModel.create([1, 2]);
     const data = encodeController(1, 0);
     await cluster.sessions.get(1)?.write([{ kind: 'create', path: paths.controller, data, ephemeral: true }]);

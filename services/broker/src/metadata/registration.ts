@@ -130,7 +130,7 @@ async function replaceRegistration(
     throw new RegistrationError(
       'broker-id-taken',
       `broker id ${identity.brokerId} is in use by a broker at ${former.endpoints.map(formatEndpointUri).join(',')} with another data directory; ` +
-        'give this broker another broker.id, or stop that one first',
+        'give this broker another broker.id, or stop the other broker first',
     );
   }
   const operations: WriteOperation[] = [

@@ -21,13 +21,13 @@ const brokerConditions = {
   'not-registered': { severity: 'error', over: 'this broker is registered' },
   'start-slow': { severity: 'error', over: 'this broker has started' },
   'stop-slow': { severity: 'error', over: 'this broker has stopped' },
-  'disk-full': { severity: 'error', over: 'the disk has room again' },
-  'disk-hangs': { severity: 'error', over: 'the disk answers again' },
+  'disk-full': { severity: 'error', over: 'the disk has free space again' },
+  'disk-hangs': { severity: 'error', over: 'the disk responds again' },
   impaired: { severity: 'warning', over: 'this broker replicates normally again' },
   'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
   'leader-unreachable': { severity: 'warning', over: 'all leaders can be reached' },
   'log-damaged': { severity: 'warning', over: 'all damaged logs were repaired' },
-  'repair-postponed': { severity: 'warning', over: 'no corrupt segment waits for its repair' },
+  'repair-postponed': { severity: 'warning', over: 'no corrupt segment is waiting for repair' },
   'truncation-refused': { severity: 'error', over: 'all replicas follow their leaders' },
   'controller-missing': { severity: 'warning', over: 'there is a controller' },
   'partitions-without-leader': { severity: 'warning', over: 'every partition has a leader' },
@@ -82,7 +82,7 @@ export class BrokerHealth {
   watchDisk(disk: WatchedDisk): void {
     this.conditions.watch('disk-full', {
       trouble: () => disk.fullness,
-      over: () => `the disk has room again: ${disk.room}`,
+      over: () => `the disk has free space again: ${disk.room}`,
     });
     this.conditions.watch('disk-hangs', { trouble: () => disk.slowness });
   }
@@ -93,7 +93,7 @@ export class BrokerHealth {
     });
     this.conditions.watch('not-registered', {
       trouble: () =>
-        membership.registrationError && `cannot register: ${membership.registrationError.message}; trying on`,
+        membership.registrationError && `cannot register: ${membership.registrationError.message}; retrying`,
     });
   }
 
@@ -127,7 +127,7 @@ export class BrokerHealth {
 }
 
 const inMaintenance =
-  'this broker is in maintenance mode, and others lead its partitions; DELETE /v1/maintenance or a restart ends it';
+  'this broker is in maintenance mode, and other brokers lead its partitions; DELETE /v1/maintenance or a restart ends it';
 
 function unreachableLeaders(replicas: ReplicaManager): string | undefined {
   const leaders = [...replicas.unreachableLeaders].map(([id, { address, error }]) => {
@@ -160,7 +160,7 @@ function underMinIsr({ hosted }: ReplicaManager, image: MetadataImage): string |
     under.push(`${identity.topic}-${identity.partition} (not in sync: ${list('broker', missing)})`);
   }
   if (under.length === 0) return undefined;
-  return `writes with acks=all are refused, because fewer than min.insync.replicas replicas are in sync: ${shown(under)}`;
+  return `writes with acks=all are rejected, because fewer than min.insync.replicas replicas are in sync: ${shown(under)}`;
 }
 
 function missingController({ controllerId, brokers }: MetadataImage): string | undefined {

@@ -64,7 +64,7 @@ export class WatchedDisk {
   /** Why the disk cannot be written to; undefined when it can. */
   get fullness(): string | undefined {
     return this.isFull
-      ? `the disk is full: ${this.room}; this broker stores no records until there is room`
+      ? `the disk is full: ${this.room}; this broker stores no records until space is freed`
       : undefined;
   }
 
@@ -81,7 +81,7 @@ export class WatchedDisk {
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - Math.min(this.oldestSync?.startedMs ?? nowMs, this.oldestUpdate?.startedMs ?? nowMs);
     if (waitedMs < syncMsMax) return undefined;
-    return `the disk of ${this.#directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago, and this broker acknowledges no write until it ends`;
+    return `the disk of ${this.#directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago, and this broker acknowledges no writes until the sync completes`;
   }
 
   get oldestSync(): RunningSync | undefined {

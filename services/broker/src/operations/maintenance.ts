@@ -44,7 +44,7 @@ export class MaintenanceMode {
   /** Resolves when no more leaderships can move soon, or after 25 seconds. */
   async begin(): Promise<void> {
     const { brokerId } = this.#options;
-    this.#options.logger.info({}, 'maintenance mode begins');
+    this.#options.logger.info({}, 'entering maintenance mode');
     this.#mark(true);
     await this.#until((image) => {
       if (!image.brokers.get(brokerId)?.inMaintenance) return false;
@@ -55,7 +55,7 @@ export class MaintenanceMode {
   /** Resolves when this broker again leads the partitions for which it is the preferred leader, or after 25 seconds. */
   async end(): Promise<void> {
     const { brokerId, publisher, admin, clock, timers, logger } = this.#options;
-    logger.info({}, 'maintenance mode ends');
+    logger.info({}, 'leaving maintenance mode');
     const deadlineMs = clock.monotonicMs() + waitMsMax;
     this.#mark(false);
     await this.#until((image) => image.brokers.get(brokerId)?.inMaintenance === undefined, waitMsMax);

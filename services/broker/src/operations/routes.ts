@@ -37,7 +37,7 @@ async function restartAnswer(broker: RestartedBroker): Promise<RestartVerdict> {
   if (publisher === undefined || membership?.self === undefined)
     return no('this broker has not joined the cluster yet');
   const { image } = publisher;
-  if (image.controllerId === noLeader) return no('there is no controller, which would elect other leaders');
+  if (image.controllerId === noLeader) return no('there is no controller to elect new leaders');
   const unreachable = conditions().find(({ name }) => name === 'coordinators-unreachable');
   if (unreachable !== undefined) return no(`this broker could not join again: ${unreachable.text}`);
   // A broker that was killed is still registered until its session expires.

@@ -188,7 +188,7 @@ test('decides like the reference, after any sequence of changes', () => {
   );
 });
 
-test('allowsAny is right for the names that the ACLs mention, and for others', () => {
+test('allowsAny is correct for the names that the ACLs mention, and for others', () => {
   const rules = fc.array(bindings, { maxLength: 8 });
   fc.assert(
     fc.property(rules, callers, fc.constantFrom(...operations), fc.boolean(), (state, who, operation, otherwise) => {

@@ -17,9 +17,9 @@ const allNames = '*';
 const everybody = 'User:*';
 
 /** The maximum number of names whose matching patterns are cached. Clients use the same names repeatedly. */
-const rememberedNamesMax = 10_000;
+const cachedNamesMax = 10_000;
 /** The maximum length of a topic name. Group ids can be much longer. */
-const rememberedLengthMax = 249;
+const cachedLengthMax = 249;
 
 /** The ACLs of one resource type, indexed so that the cost of a lookup does not grow with the number of ACLs. */
 export class AclIndex {
@@ -67,8 +67,8 @@ export class AclIndex {
   #find(name: string): readonly PatternPermissions[] {
     const literal = this.#literal.get(name);
     const found = [...this.#forAllNames(), ...(literal === undefined ? [] : [literal]), ...this.#prefixed.of(name)];
-    if (name.length <= rememberedLengthMax) {
-      if (this.#matching.size >= rememberedNamesMax) this.#matching.clear();
+    if (name.length <= cachedLengthMax) {
+      if (this.#matching.size >= cachedNamesMax) this.#matching.clear();
       this.#matching.set(name, found);
     }
     return found;

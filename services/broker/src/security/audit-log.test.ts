@@ -29,7 +29,7 @@ function setUp() {
 
 const alice = new ClientSession('10.0.0.1', 'CLIENTS', userPrincipal('alice'));
 
-test('the same refusal has a line at once, and then one a minute with the count', async () => {
+test('a repeated denial is logged immediately, and then once a minute with the count', async () => {
   const { audit, lines, pass } = setUp();
   for (let i = 0; i < 500; i++) audit.denied(alice, "Read on Topic 'orders'");
   audit.denied(alice, "Read on Topic 'bills'");
@@ -43,7 +43,7 @@ test('the same refusal has a line at once, and then one a minute with the count'
   expect(lines().slice(2)).toMatchObject([{ ...denied, needs: "Read on Topic 'orders'", times: 499 }]);
 });
 
-test('many different refusals are counted together', async () => {
+test('many different denials are counted together', async () => {
   const { audit, lines } = setUp();
   for (let i = 0; i < 5_000; i++) audit.connectionRefused({ host: `10.0.0.${i}`, listener: 'L', reason: 'x' });
   audit.close();
@@ -51,7 +51,7 @@ test('many different refusals are counted together', async () => {
   expect(lines().slice(-1)).toMatchObject([{ event: 'connection-refused', others: true, times: 3_999 }]);
 });
 
-test('what a client has chosen stays within its line, and does not control a terminal', () => {
+test('client-supplied text stays within its line, and does not control a terminal', () => {
   const { audit, file, lines } = setUp();
   const user = userPrincipal('a\n{"event":"changed"}\u001b[2J\u009b2J\u202e');
   audit.changed(new ClientSession('::1', 'L', user), 'deleteTopics', { topic: 'x'.repeat(5_000) });

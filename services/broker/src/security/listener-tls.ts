@@ -86,7 +86,7 @@ export class ListenerTls {
       this.#warnOfGaps();
     } catch (error) {
       const reason = (error as Error).message;
-      logger.error({ listener, reason }, 'a renewed certificate cannot be used; the one before stays in use');
+      logger.error({ listener, reason }, 'a renewed certificate cannot be used; the previous certificate stays in use');
     }
   }
 
@@ -124,18 +124,15 @@ export class ListenerTls {
     const { logger, listener } = this.#options;
     const authority = this.#tls.certificate?.missingAuthority;
     if (authority === undefined) return;
-    logger.warn(
-      { listener, authority },
-      'clients must trust this authority: the keystore does not lead to a known root',
-    );
+    logger.warn({ listener, authority }, 'clients must trust this CA: the keystore does not lead to a known root');
   }
 }
 
 function checkAuthorities(settings: ListenerTlsSettings): void {
   const asks = settings['ssl.client.auth'] !== undefined && settings['ssl.client.auth'] !== 'none';
   if (!asks || settings['ssl.truststore.location'] || settings['ssl.truststore.certificates']) return;
-  const reason = 'without it, every certificate of a public authority would be accepted';
-  const cure = 'name a PEM file with the authorities that sign the certificates of your clients';
+  const reason = 'without it, every certificate from a public CA would be accepted';
+  const cure = 'name a PEM file with the CAs that sign your client certificates';
   throw new SslError(
     'ssl.truststore.location',
     `'ssl.client.auth' needs 'ssl.truststore.location': ${cure}; ${reason}`,

@@ -20,7 +20,8 @@ export function parsePrincipalMapping(text: string): PrincipalMapping {
     const at = ruleForm.lastIndex;
     const match = ruleForm.exec(trimmed);
     if (match === null) {
-      const form = 'each rule is DEFAULT or RULE:pattern/replacement/, with L or U at its end, and commas between';
+      const form =
+        'each rule is DEFAULT or RULE:pattern/replacement/, optionally followed by L or U, and rules are separated by commas';
       throw new Error(`cannot read '${trimmed.slice(at).trim()}': ${form}`);
     }
     const [, isDefault, pattern = '', replacement = '', letters = ''] = match;

@@ -23,8 +23,8 @@ export function linkBrokers(context: BrokerContext, tls: ReadonlyMap<string, Lis
   checkOwnPrincipal(config, own);
   const open = bound.find(({ listener, protocol }) => listener === formerInterBroker && protocol === 'PLAINTEXT');
   if (open !== undefined) {
-    const cure = 'remove inter.broker.former.listener.name when all brokers use the new one';
-    logger.warn({ listener: open.listener }, `this listener takes every client for a broker: ${cure}`);
+    const fix = 'remove inter.broker.former.listener.name when all brokers use the new one';
+    logger.warn({ listener: open.listener }, `this listener treats every client as a broker: ${fix}`);
   }
   const encrypted = encryptedRuntime(runtime, own.source, (peer) => {
     const principal = peer && own.principalOf(peer);
@@ -41,11 +41,11 @@ function checkOwnPrincipal(
   if (ownPrincipal !== undefined && brokerPrincipals?.includes(ownPrincipal, brokerId)) return;
   if (ownPrincipal === undefined) {
     const reason = "no rule in ssl.principal.mapping.rules matches this broker's own certificate";
-    throw new ConfigError('ssl.principal.mapping.rules', `other brokers would refuse this one: ${reason}`);
+    throw new ConfigError('ssl.principal.mapping.rules', `other brokers would reject this broker: ${reason}`);
   }
   throw new ConfigError(
     'broker.principals',
-    `other brokers would refuse this one: its certificate is that of ${ownPrincipal}, which is not broker ${brokerId} ` +
+    `other brokers would reject this broker: its certificate belongs to ${ownPrincipal}, which is not broker ${brokerId} ` +
       `by 'broker.principals': use another certificate, or set ${suggestPrincipals('broker.principals', ownPrincipal, brokerId)}`,
   );
 }

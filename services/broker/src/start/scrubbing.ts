@@ -56,13 +56,13 @@ function postponedRepairs({ postponed: [first, ...more] }: Scrubber): string | u
   if (first === undefined) return undefined;
   const { file, offset, reason } = first.damage;
   const others = more.length === 0 ? '' : `, and so are segments of ${more.length} more partitions`;
-  const cure = 'the repair starts when enough other replicas are in sync; a single replica needs a backup';
-  return `${file} is corrupt at offset ${offset} (${reason})${others}; ${cure}`;
+  const fix = 'the repair starts when enough other replicas are in sync; a single replica needs a backup';
+  return `${file} is corrupt at offset ${offset} (${reason})${others}; ${fix}`;
 }
 
 function registerScrubMetrics(metrics: Metrics, scrubber: Scrubber): void {
   const { counts } = scrubber;
-  metrics.total('naru_scrub_passes_total', 'Scrubbing passes over all logs that have ended', () => counts.passes);
+  metrics.total('naru_scrub_passes_total', 'Completed scrubbing passes over all logs', () => counts.passes);
   metrics.total('naru_scrub_read_bytes_total', 'Bytes that the scrubber has read', () => counts.readBytes);
   metrics.total(
     'naru_scrub_corrupt_segments_total',
@@ -76,7 +76,7 @@ function registerScrubMetrics(metrics: Metrics, scrubber: Scrubber): void {
   );
   metrics.gauge(
     'naru_scrub_last_pass_timestamp_seconds',
-    'When the last scrubbing pass ended; 0 before the first one',
+    'Completion time of the last scrubbing pass, or 0 before the first pass',
     () => (counts.lastPassEndMs ?? 0) / 1_000,
   );
 }

@@ -34,7 +34,7 @@ export function openListenerTls(context: BrokerContext): ReadonlyMap<string, Lis
       {
         name: 'naru_certificate_days_left',
         kind: 'gauge',
-        help: 'Days until the certificate of a listener ends',
+        help: 'Days until the certificate of a listener expires',
         read: ({ daysLeft }) => daysLeft,
       },
     ],

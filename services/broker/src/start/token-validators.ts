@@ -66,7 +66,7 @@ function requestOf(listener: string, { keysUrl, tls }: OauthConfig, logger: Logg
     } catch (error) {
       logger.error(
         { reason: (error as Error).message },
-        `the files in '${jaas}' cannot be used; those before stay in use`,
+        `the files in '${jaas}' cannot be used; the previous files stay in use`,
       );
     }
     const limits = { timeoutMs: requestTimeoutMs, responseBytesMax: keySetBytesMax };
@@ -74,8 +74,8 @@ function requestOf(listener: string, { keysUrl, tls }: OauthConfig, logger: Logg
       throw new Error(`${error.message}; ${cureOf(error, jaas)}`);
     });
     if (status === 200) return body;
-    const cure = "set 'sasl.oauthbearer.jwks.endpoint.url' to the jwks_uri of the issuer";
-    throw new Error(`${keysUrl.host} answers with status ${status}; ${cure}`);
+    const fix = "set 'sasl.oauthbearer.jwks.endpoint.url' to the jwks_uri of the issuer";
+    throw new Error(`${keysUrl.host} responded with status ${status}; ${fix}`);
   };
 }
 
@@ -92,5 +92,5 @@ function cureOf(error: Error, jaas: string): string {
   const isUntrusted = error instanceof NetworkError && error.code === 'tls';
   if (!isUntrusted) return "check that this host reaches it, and 'sasl.oauthbearer.jwks.endpoint.url'";
   const option = 'ssl.truststore.location="/path/ca.pem"';
-  return `if its authority is your own, name it: ${jaas}=…OAuthBearerLoginModule required ${option};`;
+  return `if it uses a private CA, configure that CA: ${jaas}=…OAuthBearerLoginModule required ${option};`;
 }

@@ -31,7 +31,7 @@ describe('writing records', () => {
     expect(batches()).toBeGreaterThan(1);
   });
 
-  test('an atomic write that does not fit into one batch is refused, and nothing is written', () => {
+  test('an atomic write that does not fit into one batch is rejected, and nothing is written', () => {
     const { queue, batches } = make(400);
     const outcomes: string[] = [];
     queue.write(records, (outcome) => outcomes.push(outcome), undefined, true);

@@ -26,7 +26,7 @@ const cluster = fc.record({
 });
 
 describe('replica assignment', () => {
-  it('refuses a replication factor above the registered brokers', () => {
+  it('rejects a replication factor above the registered brokers', () => {
     const request = { brokers: [1, 2, 3].map(noRack), partitions: 1, replicationFactor: 4 };
     expect(assignReplicas(request, new SeededRandom('1'))).toEqual({ ok: false, registered: 3 });
   });

@@ -31,7 +31,7 @@ export function planAlterBrokerConfig(
     const names = changeableNames(dynamicConfig).join(', ');
     return refuse(
       'INVALID_REQUEST',
-      `${fixed.join(', ')} cannot be changed while brokers run; these can: ${names}. The others are read from the properties file at the start.`,
+      `${fixed.join(', ')} cannot be changed while brokers run. The dynamic settings are ${names}. All other settings are read from the properties file at startup.`,
     );
   }
   const problem = configProblem(dynamicConfig, change.set);

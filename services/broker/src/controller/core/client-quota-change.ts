@@ -65,7 +65,7 @@ export function planAlterClientQuota(
   if (isSame(limits, current?.limits)) return { ok: true, multis: [] };
   if (limits.size === 0) return { ok: true, multis: [[controllerCheck(guard), { kind: 'delete', path }]] };
   if (current === undefined && image.clientQuotas.size >= clientQuotasMax) {
-    return refuse('POLICY_VIOLATION', `${clientQuotasMax} users, client ids and addresses have quotas already.`);
+    return refuse('POLICY_VIOLATION', `${clientQuotasMax} users, client ids and addresses already have quotas.`);
   }
   const data = encodeClientQuota({ entity, limits });
   const write: WriteOperation =
@@ -112,7 +112,7 @@ function problemIn(entity: QuotaEntity, ops: QuotaAlteration['ops']): string | u
     const form = Object.hasOwn(forms, key) ? forms[key] : undefined;
     if (form === undefined) {
       const what = 'ip' in entity ? 'an address' : 'users and client ids';
-      return `'${key}' is no quota of ${what}; these are: ${Object.keys(forms).join(', ')}.`;
+      return `'${key}' is not a valid quota for ${what}. Valid quotas: ${Object.keys(forms).join(', ')}.`;
     }
     if (seen.has(key)) return `'${key}' is changed twice.`;
     seen.add(key);

@@ -3,10 +3,10 @@ import { type Member, noLeader } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
 import { ClusterModel } from '../../metadata/testing/cluster-model.ts';
 import type { DamagedReplicas } from '../../metadata/znode-codecs.ts';
-import { carryOut, damagedTo, decide, lost, set, threeInSync } from './testing/planned-cluster.ts';
+import { damagedTo, decide, execute, lost, set, threeInSync } from './testing/planned-cluster.ts';
 
 describe('a damaged replica (rows 21, 57)', () => {
-  it('loses its eligibility permanently: after its repair it could not be told from a complete one', async () => {
+  it('loses its eligibility permanently: after its repair it would be indistinguishable from a complete replica', async () => {
     const { cluster, members } = await threeInSync();
     const eligible = [members[2] as Member, members[3] as Member];
     await set(cluster, { leader: noLeader, isr: [members[1] as Member], elr: eligible });
@@ -17,7 +17,7 @@ describe('a damaged replica (rows 21, 57)', () => {
       reason: 'shrunk',
       after: { leader: noLeader, leaderEpoch: 4, isr: [members[1]], elr: [members[3]] },
     });
-    await carryOut(cluster, write);
+    await execute(cluster, write);
     await cluster.bounce(2);
     expect(decide(cluster, { minIsr: 2 })).toBeUndefined();
   });
@@ -53,7 +53,7 @@ describe('after a power failure of all brokers, with holes in the unsynced part 
     const [one, two, three] = [1, 2, 3].map((id) => all.members[id] as Member);
     await set(all.cluster, { leader: 1, isr: [one as Member, two as Member], elr: [three as Member] });
     for (const id of [1, 2, 3]) all.cluster.kill(id);
-    await carryOut(all.cluster, decide(all.cluster, { minIsr: 3 }));
+    await execute(all.cluster, decide(all.cluster, { minIsr: 3 }));
     return all;
   }
 
@@ -83,7 +83,7 @@ describe('after a power failure of all brokers, with holes in the unsynced part 
     await cluster.start(2, { damaged: damagedTo(500, { beyondRecoveryPoint: false }) });
     const write = decide(cluster, { minIsr: 3 });
     expect(write).toMatchObject({ reason: 'shrunk', after: { isr: [members[1]], elr: [members[3]] } });
-    await carryOut(cluster, write);
+    await execute(cluster, write);
     await cluster.start(1, { damaged: damagedTo(80) });
     cluster.kill(2);
     expect(decide(cluster, { minIsr: 3 })).toBeUndefined();
@@ -95,7 +95,7 @@ describe('after a power failure of all brokers, with holes in the unsynced part 
     const { cluster, members } = await dark();
     for (const id of [1, 2, 3]) {
       await cluster.start(id, { damaged: lost });
-      await carryOut(cluster, decide(cluster, { minIsr: 3 }));
+      await execute(cluster, decide(cluster, { minIsr: 3 }));
     }
     expect(cluster.image.topics.get('t')?.partitions[0]?.state).toMatchObject({ leader: noLeader, isr: [members[2]] });
     expect(decide(cluster, { minIsr: 3 })).toBeUndefined();
@@ -124,13 +124,13 @@ describe('after a power failure of all brokers, with holes in the unsynced part 
   it('the elected replica truncates its log and leads, and a later damage of its log is judged again', async () => {
     const { cluster } = await dark();
     for (const id of [1, 2, 3]) await cluster.start(id, { damaged: damagedTo(80 + id) });
-    await carryOut(cluster, decide(cluster, { minIsr: 3 }));
+    await execute(cluster, decide(cluster, { minIsr: 3 }));
     expect(decide(cluster, { minIsr: 3 }), 'it is about to truncate its log').toBeUndefined();
     await report(cluster, 3, new Map());
     const write = decide(cluster, { minIsr: 3 });
     expect(write).toMatchObject({ reason: 'recovered', after: { leader: 3, leaderEpoch: 6 } });
     expect(write?.after.recoverTo).toBeUndefined();
-    await carryOut(cluster, write);
+    await execute(cluster, write);
     await report(cluster, 3, damagedTo(83, { beyondRecoveryPoint: false }));
     expect(decide(cluster, { minIsr: 3 })?.after.leader, 'the same offset, but of what was written since').toBe(
       noLeader,

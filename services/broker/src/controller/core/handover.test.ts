@@ -7,7 +7,7 @@ import type { ClusterModel } from '../../metadata/testing/cluster-model.ts';
 import type { ModelSession } from '../../metadata/testing/coordinator-model.ts';
 import type { BrokerRegistration } from '../../metadata/znode-codecs.ts';
 import { plan } from './planner.ts';
-import { carryOut, decide, ids, set, threeInSync, viewOf } from './testing/planned-cluster.ts';
+import { decide, execute, ids, set, threeInSync, viewOf } from './testing/planned-cluster.ts';
 
 let cluster: ClusterModel;
 let members: Record<number, Member>;
@@ -34,7 +34,7 @@ function reportLinks(brokerId: number, to: readonly number[], stage: FaultStage 
 /** Executes the next decision, and returns its leader and ISR. */
 async function next(minIsr = 2): Promise<{ leader: number; isr: number[] } | undefined> {
   const write = decide(cluster, { minIsr });
-  await carryOut(cluster, write);
+  await execute(cluster, write);
   return write && { leader: write.after.leader, isr: ids(write.after.isr) };
 }
 

@@ -137,7 +137,7 @@ export function decideWithin(
   const isr = state.isr.filter((member) => stays(member) && isUsable(candidate, member));
   if (isr.length < Math.min(candidate.minIsr, state.isr.length)) return undefined;
   const current = isr.find((member) => member.brokerId === state.leader);
-  const leader = current ?? leastReluctant(candidate, inReplicaOrder(candidate, isr));
+  const leader = current ?? bestCandidate(candidate, inReplicaOrder(candidate, isr));
   if (leader === undefined) return undefined;
   const after = elected(candidate, { ...state, elr }, leader, isr, 'elected').state;
   return { ...after, elr: after.elr.filter(stays) };
@@ -190,7 +190,7 @@ function initialState(candidate: Candidate): Decision | undefined {
     const member = memberOf(view.image, brokerId);
     return member !== undefined && isUsable(candidate, member) ? [member] : [];
   });
-  const leader = leastReluctant(candidate, isr);
+  const leader = bestCandidate(candidate, isr);
   if (leader === undefined) return undefined;
   const state = { leader: leader.brokerId, leaderEpoch: 0, isr, elr: [], controllerEpoch: view.controllerEpoch };
   return { state, reason: 'initial' };
@@ -209,18 +209,18 @@ function initialState(candidate: Candidate): Decision | undefined {
  */
 function electLeader(candidate: Candidate, state: PartitionState): Decision | undefined {
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
-  const inSync = leastReluctant(candidate, usable);
+  const inSync = bestCandidate(candidate, usable);
   if (inSync !== undefined) {
     return elected(candidate, state, inSync, remainingIsr(candidate, state, inSync), 'elected');
   }
   const members = inReplicaOrder(candidate, [...state.isr, ...state.elr]);
-  const eligible = leastReluctant(candidate, runningMembers(candidate, members));
+  const eligible = bestCandidate(candidate, runningMembers(candidate, members));
   if (eligible !== undefined) return elected(candidate, state, eligible, [eligible], 'elected-eligible');
   const { view, topic, partition, minIsr } = candidate;
   const { best, missingCount } = compareLogs(view.image, { topicId: topic.id, partition, members, minIsr });
-  const returned = leastReluctant(candidate, best);
+  const returned = bestCandidate(candidate, best);
   if (returned !== undefined && missingCount === 0) return electedAlone(candidate, state, returned, 'elected-returned');
-  const unclean = candidate.unclean ? (returned ?? leastReluctant(candidate, liveReplicas(candidate))) : undefined;
+  const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;
   if (unclean !== undefined) return uncleanLeader(candidate, state, unclean);
   return offline(candidate, state);
 }
@@ -268,7 +268,7 @@ function liveReplicas(candidate: Candidate): readonly Member[] {
  * A broker in maintenance mode is elected only if no other candidate exists. An impaired broker ranks below it, and a
  * broker that is shutting down ranks last.
  */
-function leastReluctant(candidate: Candidate, members: readonly Member[]): Member | undefined {
+function bestCandidate(candidate: Candidate, members: readonly Member[]): Member | undefined {
   return [...members].sort((a, b) => reluctance(candidate, a) - reluctance(candidate, b))[0];
 }
 
@@ -360,7 +360,7 @@ function moveLeadership(candidate: Candidate, state: PartitionState, leader: Mem
   const { stopping, image } = candidate.view;
   if (!stopping.has(leader.brokerId) && !image.brokers.get(leader.brokerId)?.inMaintenance) return undefined;
   const usable = inReplicaOrder(candidate, state.isr).filter((member) => isUsable(candidate, member));
-  const next = leastReluctant(candidate, usable);
+  const next = bestCandidate(candidate, usable);
   if (next === undefined || reluctance(candidate, next) >= reluctance(candidate, leader)) return undefined;
   return elected(candidate, state, next, remainingIsr(candidate, state, next), 'elected');
 }

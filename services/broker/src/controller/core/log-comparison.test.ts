@@ -3,7 +3,7 @@ import { type Member, noLeader } from '../../metadata/partition-state.ts';
 import { updateRegistration } from '../../metadata/registration.ts';
 import { type ClusterModel, topicIdOf } from '../../metadata/testing/cluster-model.ts';
 import { replicaKey } from '../../metadata/znode-codecs.ts';
-import { carryOut, damagedTo, decide, ids, set, threeInSync } from './testing/planned-cluster.ts';
+import { damagedTo, decide, execute, ids, set, threeInSync } from './testing/planned-cluster.ts';
 
 const minIsr = 2;
 
@@ -14,7 +14,7 @@ function endingAt(endOffset: number, leaderEpoch = 4) {
 async function allKilled(): Promise<{ cluster: ClusterModel; members: Record<number, Member> }> {
   const all = await threeInSync();
   for (const id of [1, 2, 3]) all.cluster.kill(id);
-  await carryOut(all.cluster, decide(all.cluster, { minIsr }));
+  await execute(all.cluster, decide(all.cluster, { minIsr }));
   return all;
 }
 
@@ -81,7 +81,7 @@ describe('an election among restarted members (row 66)', () => {
       const steps = [() => cluster.bounce(first, endingAt(100)), () => cluster.kill(4 - first), () => cluster.kill(2)];
       for (const step of [...steps, () => cluster.start(4 - first, endingAt(100))]) {
         await step();
-        await carryOut(cluster, decide(cluster, { minIsr }));
+        await execute(cluster, decide(cluster, { minIsr }));
       }
       expect(cluster.image.topics.get('t')?.partitions[0]?.state).toMatchObject({ leader: 1, isUnconfirmed: true });
     },
@@ -92,7 +92,7 @@ describe('an election among restarted members (row 66)', () => {
     await cluster.start(2, endingAt(100));
     const write = decide(cluster, { minIsr, unclean: true });
     expect(write).toMatchObject({ reason: 'elected-unclean', after: { leader: 2, leaderEpoch: 6, uncleanEpoch: 6 } });
-    await carryOut(cluster, write);
+    await execute(cluster, write);
     await cluster.bounce(2, endingAt(100));
     expect(decide(cluster, { minIsr })?.after).toMatchObject({ leader: 2, leaderEpoch: 7, uncleanEpoch: 6 });
   });

@@ -4,7 +4,7 @@ import { updateRegistration } from '../../metadata/registration.ts';
 import type { ClusterModel } from '../../metadata/testing/cluster-model.ts';
 import type { ModelSession } from '../../metadata/testing/coordinator-model.ts';
 import { plan } from './planner.ts';
-import { carryOut, decide, set, threeInSync, viewOf } from './testing/planned-cluster.ts';
+import { decide, execute, set, threeInSync, viewOf } from './testing/planned-cluster.ts';
 
 let cluster: ClusterModel;
 let members: Record<number, Member>;
@@ -24,7 +24,7 @@ test('a broker in maintenance mode hands over its leadership and stays in sync',
   await maintain(1);
   const write = decide(cluster);
   expect(write).toMatchObject({ reason: 'elected', after: { leader: 2, leaderEpoch: 5, isr: membersOf(1, 2, 3) } });
-  await carryOut(cluster, write);
+  await execute(cluster, write);
   expect(decide(cluster)).toBeUndefined();
   const preferred = () => plan(viewOf(cluster.image), { kind: 'preferred-leaders', imbalancePercentage: 0 });
   expect(preferred()).toEqual([]);

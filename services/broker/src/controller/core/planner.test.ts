@@ -7,10 +7,10 @@ import { ClusterModel, topicIdOf } from '../../metadata/testing/cluster-model.ts
 import { paths } from '../../metadata/znode-paths.ts';
 import { groupWrites, type PartitionWrite, plan, scopeOf } from './planner.ts';
 import {
-  carryOut,
   damagedTo,
   decide,
   decideAll,
+  execute,
   ids,
   lost,
   set,
@@ -36,7 +36,7 @@ describe('a new partition', () => {
     await cluster.createTopic('t', [[1, 2]]);
     expect(decide(cluster)).toBeUndefined();
     await cluster.start(2);
-    await carryOut(cluster, decide(cluster));
+    await execute(cluster, decide(cluster));
     expect(decide(cluster)).toBeUndefined();
   });
 });
@@ -64,11 +64,11 @@ describe('the death of a leader', () => {
     cluster.kill(1);
     const write = decide(cluster);
     expect(write).toMatchObject({ reason: 'offline', after: { leader: noLeader, leaderEpoch: 5, isr: [members[1]] } });
-    await carryOut(cluster, write);
+    await execute(cluster, write);
     expect(decide(cluster)).toBeUndefined();
   });
 
-  it('keeps the whole ISR when all members died at once: nothing was acknowledged without a leader', async () => {
+  it('keeps the whole ISR when all members died simultaneously: nothing was acknowledged without a leader', async () => {
     const { cluster, members } = await threeInSync();
     for (const id of [1, 2, 3]) cluster.kill(id);
     const write = decide(cluster, { minIsr: 2 });
@@ -90,7 +90,7 @@ describe('eligible leader replicas (KIP-966, row 8)', () => {
     cluster.kill(3);
     const first = decide(cluster, { minIsr: 2 });
     expect(first).toMatchObject({ reason: 'shrunk', after: { leader: 1, leaderEpoch: 4, elr: [] } });
-    await carryOut(cluster, first);
+    await execute(cluster, first);
     cluster.kill(2);
     const second = decide(cluster, { minIsr: 2 });
     expect(second?.after).toMatchObject({ isr: [members[1]], elr: [members[2]] });
@@ -138,7 +138,7 @@ describe('a member that has restarted (R7, row 10)', () => {
     const { cluster, members } = await threeInSync();
     await set(cluster, { leader: 1, isr: [members[1] as Member] });
     cluster.kill(1);
-    await carryOut(cluster, decide(cluster));
+    await execute(cluster, decide(cluster));
     await cluster.start(1, { directoryId: 'a new disk' });
     expect(decide(cluster)).toBeUndefined();
     // Nor does it lead when the same recent directory returns once more.
@@ -156,7 +156,7 @@ describe('a member that has restarted (R7, row 10)', () => {
     await set(cluster, { leader: 1, isr: [members[1] as Member, members[2] as Member] });
     cluster.kill(1);
     cluster.kill(2);
-    await carryOut(cluster, decide(cluster));
+    await execute(cluster, decide(cluster));
     await cluster.start(1, { damaged: lost });
     expect(decide(cluster)).toMatchObject({ reason: 'shrunk', after: { leader: noLeader, isr: [members[2]] } });
     await cluster.start(2, { damaged: damagedTo(100, {}, 1) });
@@ -240,7 +240,7 @@ describe('write groups', () => {
       't',
       Array.from({ length: 7 }, (_, p) => (p % 2 === 0 ? [1, 2] : [2, 1])),
     );
-    for (const write of decideAll(cluster)) await carryOut(cluster, write);
+    for (const write of decideAll(cluster)) await execute(cluster, write);
     cluster.kill(2);
     const writes = decideAll(cluster);
     expect(writes.map((write) => write.reason)).toEqual([
@@ -332,7 +332,7 @@ describe('the planner (property)', () => {
           const options = { minIsr, stopping: [...stopping] };
           const before = cluster.image.topics.get('t')?.partitions[0]?.state;
           const write = decide(cluster, options);
-          await carryOut(cluster, write);
+          await execute(cluster, write);
           if (write !== undefined) {
             checkInvariants(cluster.image, write, before, minIsr);
             if (

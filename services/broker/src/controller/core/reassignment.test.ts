@@ -6,7 +6,7 @@ import { ClusterModel } from '../../metadata/testing/cluster-model.ts';
 import { encodeControllerEpoch } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
 import { isMoving, type MoveResult, planCompletions, planMoves } from './reassignment.ts';
-import { carryOut, decide, ids, viewOf } from './testing/planned-cluster.ts';
+import { decide, execute, ids, viewOf } from './testing/planned-cluster.ts';
 
 const guard = { controllerEpochVersion: 0 };
 
@@ -109,7 +109,7 @@ describe('a reassignment (KIP-455, row 13)', () => {
     const cluster = await onBrokers([1, 2, 3]);
     await move(cluster, [2, 3, 4]);
     cluster.kill(1);
-    await carryOut(cluster, decide(cluster, { minIsr: 2 }));
+    await execute(cluster, decide(cluster, { minIsr: 2 }));
     expect(stateOf(cluster)?.leader).toBe(2);
     await setIsr(cluster, [2, 3, 4]);
     expect(await complete(cluster)).toBe(true);
@@ -145,7 +145,7 @@ describe('a cancellation', () => {
     expect(stateOf(cluster)?.leaderEpoch).toBe(5);
   });
 
-  it('is refused when the original replicas are not in sync, or no reassignment is in progress', async () => {
+  it('is rejected when the original replicas are not in sync, or no reassignment is in progress', async () => {
     const cluster = await onBrokers([1, 2, 3]);
     expect(await move(cluster, undefined)).toMatchObject({ error: 'NO_REASSIGNMENT_IN_PROGRESS' });
     await move(cluster, [4, 5, 3]);
@@ -210,7 +210,7 @@ describe('reassignments (property)', () => {
         const cluster = await onBrokers([1, 2, 3]);
         let complete = new Set(acknowledgedBy(cluster, minIsr) ?? []);
         const settle = async (): Promise<void> => {
-          await carryOut(cluster, decide(cluster, { minIsr }));
+          await execute(cluster, decide(cluster, { minIsr }));
           if (await completeChecked(cluster, minIsr)) finished++;
           const { state, replicas } = partitionOf(cluster);
           for (const id of [...ids(state?.isr), ...ids(state?.elr)]) expect(replicas, 'R9').toContain(id);

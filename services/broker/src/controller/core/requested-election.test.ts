@@ -48,7 +48,7 @@ describe('a requested election (KIP-460)', () => {
     expect(plan(cluster, 'unclean').writes).toMatchObject([{ after: { leader: 1, recoverTo: 40 } }]);
   });
 
-  it('refuses an unknown partition', async () => {
+  it('rejects an unknown partition', async () => {
     const { cluster } = await threeInSync();
     const { results } = plan(cluster, 'unclean', [{ topic: 't', partition: 9 }]);
     expect(results[0]?.refusal?.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');

@@ -74,7 +74,7 @@ function electPreferred(
   { state, replicas }: PartitionImage,
 ): Decision | Refused {
   if (state?.leader === replicas[0]) {
-    return { error: 'ELECTION_NOT_NEEDED', message: 'The preferred replica leads already.' };
+    return { error: 'ELECTION_NOT_NEEDED', message: 'The preferred replica is already the leader.' };
   }
   const message = `The preferred leader ${replicas[0]} is not available.`;
   return decidePreferred(view, topic, partition) ?? { error: 'PREFERRED_LEADER_NOT_AVAILABLE', message };

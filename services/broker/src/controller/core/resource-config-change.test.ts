@@ -29,7 +29,7 @@ test('the settings of a group are written, read, changed, and deleted with the l
   expect(planAlterResourceConfig(emptyImage, key, removal, guard)).toEqual({ ok: true, multis: [] });
 });
 
-test('a name that is too long for the tree is refused', () => {
+test('a name that is too long for the tree is rejected', () => {
   const long = `group:${'ß'.repeat(200)}`;
   expect(planAlterResourceConfig(emptyImage, long, set, guard)).toMatchObject({ ok: false, error: 'INVALID_REQUEST' });
 });

@@ -34,7 +34,10 @@ export function planAlterResourceConfig(
     return { ok: true, multis };
   }
   if (current === undefined && image.resourceConfigs.size >= resourceConfigsMax) {
-    return refuse('POLICY_VIOLATION', `${resourceConfigsMax} groups and other resources have settings of their own.`);
+    return refuse(
+      'POLICY_VIOLATION',
+      `${resourceConfigsMax} groups and other resources already have their own settings.`,
+    );
   }
   const data = encodeConfig(config);
   const write: WriteOperation =

@@ -52,10 +52,7 @@ export function planCreateTopic(view: ClusterView, spec: TopicSpec, rules: Topic
   if (!isTopicId(spec.topicId)) return refuse('INVALID_REQUEST', `'${spec.topicId}' is not a topic id`);
   const existing = image.topics.get(spec.name);
   if ((image.topicNames.get(spec.topicId) ?? spec.name) !== spec.name) {
-    return refuse(
-      'INVALID_REQUEST',
-      `The id ${spec.topicId} belongs to another topic; give each topic an id of its own.`,
-    );
+    return refuse('INVALID_REQUEST', `The id ${spec.topicId} belongs to another topic; each topic needs a unique id.`);
   }
   const isDone = existing?.id === spec.topicId || image.deletedTopicIds.has(spec.topicId);
   if (isDone) {
@@ -224,7 +221,7 @@ export function planAddPartitions(
   if (topic.partitions.some(({ adding, removing }) => adding.length + removing.length > 0)) {
     return refuse(
       'REASSIGNMENT_IN_PROGRESS',
-      `Partitions of topic ${topic.name} are being reassigned; add to it afterwards.`,
+      `Partitions of topic ${topic.name} are being reassigned; add partitions after the reassignment completes.`,
     );
   }
   if (count === existing)

@@ -62,7 +62,7 @@ async function grow(cluster: ClusterModel, factor = 3): Promise<readonly number[
 const times = (ids: readonly (number | undefined)[], id: number): number => ids.filter((each) => each === id).length;
 
 describe('a topic that lacks replicas', () => {
-  it('gets them as brokers join, and its leaders are spread', async () => {
+  it('receives them as brokers join, and its leaders are spread', async () => {
     const cluster = await createdAlone();
     expect(await grow(cluster)).toEqual([]);
     await cluster.start(2);
@@ -76,7 +76,7 @@ describe('a topic that lacks replicas', () => {
     expect(await grow(cluster)).toEqual([]);
   });
 
-  it('gets them evenly on many brokers, first in racks without one', async () => {
+  it('receives them evenly on many brokers, first in racks without one', async () => {
     const cluster = await createdAlone();
     await cluster.start(1, { rack: 'a' });
     for (const [id, rack] of [

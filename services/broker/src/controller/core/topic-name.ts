@@ -41,8 +41,5 @@ export function isInternalTopic(name: string): boolean {
 
 export function internalTopicRefusal(name: string): Refusal | undefined {
   if (!isInternalTopic(name)) return undefined;
-  return refuse(
-    'INVALID_TOPIC_EXCEPTION',
-    `Topic '${name}' belongs to the brokers, which create and keep it themselves.`,
-  );
+  return refuse('INVALID_TOPIC_EXCEPTION', `Topic '${name}' belongs to the brokers, which create and manage it.`);
 }

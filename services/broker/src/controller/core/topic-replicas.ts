@@ -71,7 +71,9 @@ function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | R
 function tooFewBrokers({ image, away }: ClusterView, replicationFactor: number, known: number): Refusal {
   const gone = [...image.directories.keys()].filter((id) => !image.brokers.has(id) && !away.includes(id));
   const left =
-    gone.length === 0 ? '' : ` Not counted, because unregistered or away for more than seven days: ${gone.join(', ')}.`;
+    gone.length === 0
+      ? ''
+      : ` Excluded because they are unregistered or have been offline for more than seven days: ${gone.join(', ')}.`;
   return refuse(
     'INVALID_REPLICATION_FACTOR',
     `Unable to replicate the partition ${replicationFactor} time(s): the target replication factor of ${replicationFactor} ` +
@@ -96,12 +98,12 @@ function checkAssignment(
     const fail = (message: string): Refusal =>
       refuse('INVALID_REPLICA_ASSIGNMENT', `Partition ${partition}: ${message}`);
     if (list.length === 0) return fail('the list of replicas is empty.');
-    if (list.length !== factor) return fail(`it has ${list.length} replicas, another partition ${factor}.`);
+    if (list.length !== factor) return fail(`it has ${list.length} replicas, but another partition has ${factor}.`);
     if (new Set(list).size !== list.length) return fail(`the list ${list.join(',')} has a broker twice.`);
     const unknown = list.find((brokerId) => !view.image.brokers.has(brokerId) && !view.away.includes(brokerId));
     if (unknown !== undefined) return fail(`broker ${unknown} is not registered.`);
     if (!list.some((brokerId) => view.image.brokers.has(brokerId))) {
-      return fail(`none of the brokers ${list.join(',')} is running; one must be, to lead it.`);
+      return fail(`none of the brokers ${list.join(',')} is running; the partition needs a running leader.`);
     }
   }
   return { ok: true, replicas: assignments };

@@ -29,7 +29,7 @@ export function planAlterUser(
     return { ok: true, multis };
   }
   if (current === undefined && image.users.size >= usersMax) {
-    return refuse('POLICY_VIOLATION', `There are ${usersMax} users already.`);
+    return refuse('POLICY_VIOLATION', `The limit of ${usersMax} users has been reached.`);
   }
   const data = encodeConfig(config);
   const write: WriteOperation =

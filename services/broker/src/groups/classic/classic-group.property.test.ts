@@ -79,7 +79,7 @@ function view(group: ClassicGroup) {
 const steps = fc.array(step, { maxLength: 120, size: 'max' });
 
 describe('a group with members that join, hang and leave, writes that fail, and coordinators that die', () => {
-  test('generations are durable before members learn of them, and never repeated (G2); old ones are refused (G4, row 52)', () => {
+  test('generations are durable before members learn of them, and never repeated (G2); old ones are rejected (G4, row 52)', () => {
     fc.assert(
       fc.property(steps, fc.constantFrom(0, 3_000), (all, delayMs) => run(new ClassicGroupWorld(delayMs), all)),
       { numRuns: 300 },
@@ -117,7 +117,7 @@ describe('a group with members that join, hang and leave, writes that fail, and 
     );
   });
 
-  test('each waiting request is answered exactly once, at the latest when the coordinator closes the group', () => {
+  test('each waiting request receives exactly one response, at the latest when the coordinator closes the group', () => {
     fc.assert(
       fc.property(steps, (all) => {
         const world = new ClassicGroupWorld();

@@ -113,7 +113,7 @@ describe('joining', () => {
     expect(joinedAs(second)).toMatchObject({ generation: 1 });
   });
 
-  test('JoinGroup is answered when the reservation of the generation is replicated; only the leader gets the members', () => {
+  test('the JoinGroup response is sent when the reservation of the generation is replicated; only the leader receives the members', () => {
     const [leader, follower] = stable(2) as [string, string];
     const back = [join({ memberId: leader }), join({ memberId: follower })];
     expect(joins.size + syncs.size).toBeGreaterThan(0);
@@ -183,7 +183,7 @@ describe('joining', () => {
     expect(group.heartbeat(claim(silent), nowMs)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  test('a follower that rejoins unchanged is answered at once; with changed metadata it starts a rebalance', () => {
+  test('a follower that rejoins unchanged receives a response immediately; with changed metadata it starts a rebalance', () => {
     const [, follower] = stable(2) as [string, string];
     expect(joinedAs(join({ memberId: follower })).generation).toBe(2);
     expect(group.state).toBe('Stable');
@@ -193,7 +193,7 @@ describe('joining', () => {
 });
 
 describe('SyncGroup', () => {
-  test('members are answered when the assignments are replicated, and not before (G2)', () => {
+  test('members receive responses when the assignments are replicated, and not before (G2)', () => {
     const [leader, follower] = stable(2) as [string, string];
     const back = [join({ memberId: leader }), join({ memberId: follower })];
     replicate();
@@ -218,7 +218,7 @@ describe('SyncGroup', () => {
     expect(joinedAs(back).generation).toBe(2);
   });
 
-  test('members whose metadata exceed the record size get an error, and the group stays usable for others', () => {
+  test('members whose metadata exceed the record size receive an error, and the group stays usable for others', () => {
     const waiting = join();
     take(group.written(written.splice(0)[0]?.ticket ?? -1, 'too-large', nowMs));
     expect(joins.get(waiting)).toEqual({ ok: false, error: 'MESSAGE_TOO_LARGE' });
@@ -234,7 +234,7 @@ describe('SyncGroup', () => {
     expect(syncs.get(assigning)).toEqual({ ok: false, error: 'MESSAGE_TOO_LARGE' });
   });
 
-  test('old generations, unknown members and other protocols are refused', () => {
+  test('old generations, unknown members and other protocols are rejected', () => {
     const [leader] = stable(1) as [string];
     expect(syncs.get(sync(leader, {}, 0))).toMatchObject({ error: 'ILLEGAL_GENERATION' });
     expect(syncs.get(sync('nobody'))).toMatchObject({ error: 'UNKNOWN_MEMBER_ID' });
@@ -274,7 +274,7 @@ describe('heartbeats, commits and leaving', () => {
     expect(written.at(-1)?.value).toMatchObject({ generation: 3, members: [], leader: null, stateTimestampMs: 77 });
   });
 
-  test('while the new generation is being written, heartbeats of waiting members get REBALANCE_IN_PROGRESS, not ILLEGAL_GENERATION', () => {
+  test('while the new generation is being written, heartbeats of waiting members receive REBALANCE_IN_PROGRESS, not ILLEGAL_GENERATION', () => {
     const [leader, follower] = stable(2) as [string, string];
     join({ memberId: leader });
     join({ memberId: follower });

@@ -251,10 +251,10 @@ export class GroupCoordinator {
     const error = this.#heartbeatNow(groupId, claim);
     if (error !== undefined || maxWaitMs === 0) return error;
     return new Promise((resolve) => {
-      this.#waiting.add(groupId, claim.memberId, maxWaitMs, (occasion) => {
+      this.#waiting.add(groupId, claim.memberId, maxWaitMs, (trigger) => {
         // The group may have changed its type in the meantime.
         const later = this.#heartbeatNow(groupId, claim);
-        if (occasion === 'changed' && later === undefined) return false;
+        if (trigger === 'changed' && later === undefined) return false;
         resolve(later);
         return true;
       });
@@ -362,12 +362,12 @@ export class GroupCoordinator {
     const nowWallMs = this.clock.wallMs();
     const groupIds = new Set([...shard.committed.groupIds, ...shard.committed.groupsWithOffsets]);
     const records: GroupRecord[] = [];
-    const coming = groupBy(shard.comingOffsets(), ({ group }) => group);
+    const pending = groupBy(shard.pendingOffsets(), ({ group }) => group);
     for (const groupId of groupIds) {
       const group = shard.find(groupId);
       const { committed } = shard;
       const retentionMs = this.settings.offsetsRetentionMs;
-      const tombstones = expired({ committed, groupId, group, coming: coming.get(groupId), nowWallMs, retentionMs });
+      const tombstones = expired({ committed, groupId, group, pending: pending.get(groupId), nowWallMs, retentionMs });
       records.push(...tombstones);
       if (tombstones.some(({ kind }) => kind !== 'offset')) shard.endGroup(groupId);
     }
@@ -382,8 +382,8 @@ export class GroupCoordinator {
           if (topics.has(topic)) records.push({ kind: 'offset', group, topic, partition, value: null });
         }
       }
-      for (const coming of shard.comingOffsets())
-        if (topics.has(coming.topic)) records.push({ ...coming, value: null });
+      for (const pending of shard.pendingOffsets())
+        if (topics.has(pending.topic)) records.push({ ...pending, value: null });
       this.#writeTombstones(shard, records, 'removed offsets of deleted topics');
     }
   }

@@ -207,7 +207,7 @@ export class GroupShard {
   }
 
   /** Offsets in the log that may still take effect: their transaction is open, or they are not replicated yet. */
-  comingOffsets(): readonly OffsetRecord[] {
+  pendingOffsets(): readonly OffsetRecord[] {
     const unreplicated = [...this.pendingRecords()].filter((record) => record.kind === 'offset');
     return [...this.committed.undecided.all, ...unreplicated.filter(({ value }) => value !== null)];
   }

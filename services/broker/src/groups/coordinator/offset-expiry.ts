@@ -9,7 +9,7 @@ export interface ExpiryInput {
   /** Undefined for a group that has offsets only. */
   readonly group: Pick<ClassicGroup, 'subscribedTopics' | 'membersCount'> | undefined;
   /** The group's offsets that have not taken effect yet. A tombstone after them would undo their commit. */
-  readonly coming?: readonly OffsetRecord[] | undefined;
+  readonly pending?: readonly OffsetRecord[] | undefined;
   readonly nowWallMs: number;
   /** `offsets.retention.minutes`. */
   readonly retentionMs: number;
@@ -25,7 +25,7 @@ export interface ExpiryInput {
  * Nothing expires while the subscriptions of a group are unknown.
  */
 export function expired(input: ExpiryInput): readonly GroupRecord[] {
-  const { committed, groupId: group, group: machine, coming = [], nowWallMs, retentionMs } = input;
+  const { committed, groupId: group, group: machine, pending = [], nowWallMs, retentionMs } = input;
   const subscribed = machine === undefined ? new Set<string>() : machine.subscribedTopics;
   if (subscribed === undefined) return [];
   const isEmpty = machine === undefined || machine.membersCount === 0;
@@ -35,7 +35,7 @@ export function expired(input: ExpiryInput): readonly GroupRecord[] {
   for (const { topic, partition, value } of committed.allOffsetsOf(group)) {
     const expiresAtMs = value.expireTimestampMs ?? Math.max(value.commitTimestampMs, emptySinceMs) + retentionMs;
     const isOver = !subscribed.has(topic) && expiresAtMs <= nowWallMs;
-    if (isOver && !coming.some((next) => next.topic === topic && next.partition === partition)) {
+    if (isOver && !pending.some((next) => next.topic === topic && next.partition === partition)) {
       records.push({ kind: 'offset', group, topic, partition, value: null });
     } else {
       isSomethingLeft = true;

@@ -84,7 +84,7 @@ export class ServerAssignedGroups {
     this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
-    if (maxWaitMs > 0 && isNoNews(decision, request)) return this.#wait(shard, group, request, maxWaitMs);
+    if (maxWaitMs > 0 && isUnchanged(decision, request)) return this.#wait(shard, group, request, maxWaitMs);
     return this.#execute(shard, group, decision);
   }
 
@@ -101,12 +101,12 @@ export class ServerAssignedGroups {
   async join(shard: GroupShard, group: ServerAssignedGroup, request: JoinRequest): Promise<ClassicResponse<Joined>> {
     const decision = joinClassic(group, request, this.#options.context, this.#options.clock.monotonicMs());
     const memberId = decision.ok ? decision.answer.memberId : '';
-    return this.#carryOutClassic(shard, group, memberId, decision);
+    return this.#executeClassic(shard, group, memberId, decision);
   }
 
   async sync(shard: GroupShard, group: ServerAssignedGroup, request: SyncRequest): Promise<ClassicResponse<Synced>> {
     const decision = syncClassic(group, request, this.#options.clock.monotonicMs());
-    return this.#carryOutClassic(shard, group, request.memberId, decision);
+    return this.#executeClassic(shard, group, request.memberId, decision);
   }
 
   heartbeatOfClassic(group: ServerAssignedGroup, claim: Claim): GroupError | undefined {
@@ -130,7 +130,7 @@ export class ServerAssignedGroups {
     return undefined;
   }
 
-  async #carryOutClassic<Answer extends Joined | Synced>(
+  async #executeClassic<Answer extends Joined | Synced>(
     shard: GroupShard,
     group: ServerAssignedGroup,
     memberId: string,
@@ -281,13 +281,13 @@ export class ServerAssignedGroups {
     maxWaitMs: number,
   ): Promise<HeartbeatResult> {
     return new Promise((resolve) => {
-      this.#waiting.add(group.id, request.memberId, maxWaitMs, (occasion) => {
-        if (occasion === 'over') {
+      this.#waiting.add(group.id, request.memberId, maxWaitMs, (trigger) => {
+        if (trigger === 'over') {
           resolve({ ok: false, error: shard.isActive ? 'STALE_MEMBER_EPOCH' : 'NOT_COORDINATOR' });
           return true;
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
-        if (occasion === 'changed' && isNoNews(decision, request)) return false;
+        if (trigger === 'changed' && isUnchanged(decision, request)) return false;
         void this.#execute(shard, group, decision).then(resolve);
         return true;
       });
@@ -295,7 +295,7 @@ export class ServerAssignedGroups {
   }
 }
 
-function isNoNews(decision: Decision<HeartbeatResponse>, { memberEpoch }: MemberHeartbeat): boolean {
+function isUnchanged(decision: Decision<HeartbeatResponse>, { memberEpoch }: MemberHeartbeat): boolean {
   if (!decision.ok || decision.records.length > 0) return false;
   return decision.answer.assignment === undefined && decision.answer.memberEpoch === memberEpoch;
 }

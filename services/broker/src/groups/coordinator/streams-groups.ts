@@ -65,7 +65,7 @@ export class StreamsGroups {
     if (!group.isOvertaken(request)) this.#waiting.end(groupId, request.memberId);
     const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
     this.#alarm.by(group.nextDeadlineMs);
-    const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.isNews;
+    const isDelayed = maxWaitMs > 0 && decision.ok && !decision.answer.hasChanges;
     const result = await (isDelayed ? this.#wait(found, request, maxWaitMs) : this.#execute(found, decision));
     // The response does not wait for the controller, because a slow controller must not cause sessions to expire.
     if (result.ok && result.memberEpoch > 0) void this.#createMissing(group, createTopics);
@@ -150,13 +150,13 @@ export class StreamsGroups {
   #wait(found: Found, request: StreamsHeartbeat, maxWaitMs: number): Promise<StreamsResult> {
     const { shard, group } = found;
     return new Promise((resolve) => {
-      this.#waiting.add(group.id, request.memberId, maxWaitMs, (occasion) => {
-        if (occasion === 'over') {
+      this.#waiting.add(group.id, request.memberId, maxWaitMs, (trigger) => {
+        if (trigger === 'over') {
           resolve({ ok: false, error: shard.isActive ? 'STALE_MEMBER_EPOCH' : 'NOT_COORDINATOR' });
           return true;
         }
         const decision = group.heartbeat(request, this.#options.clock.monotonicMs());
-        if (occasion === 'changed' && decision.ok && !decision.answer.isNews) return false;
+        if (trigger === 'changed' && decision.ok && !decision.answer.hasChanges) return false;
         resolve(this.#execute(found, decision));
         return true;
       });

@@ -6,13 +6,13 @@ import type { Timer, Timers, TurnEnd } from '@naru/runtime';
  * - `due`: the maximum wait has elapsed.
  * - `over`: the member has sent another request, or this broker is no longer the coordinator.
  */
-export type Occasion = 'changed' | 'due' | 'over';
+export type Trigger = 'changed' | 'due' | 'over';
 
 /**
  * Sends the response, unless the trigger is `changed` and nothing has changed for this member. Returns whether the
  * response was sent.
  */
-type Serve = (occasion: Occasion) => boolean;
+type Serve = (trigger: Trigger) => boolean;
 
 interface Waiter {
   readonly serve: Serve;
@@ -67,14 +67,14 @@ export class WaitingHeartbeats {
     for (const groupId of changed) this.#serveGroup(groupId, 'changed');
   };
 
-  #serveGroup(groupId: string, occasion: Occasion): void {
-    for (const memberId of [...(this.#waiters.get(groupId)?.keys() ?? [])]) this.#serve(groupId, memberId, occasion);
+  #serveGroup(groupId: string, trigger: Trigger): void {
+    for (const memberId of [...(this.#waiters.get(groupId)?.keys() ?? [])]) this.#serve(groupId, memberId, trigger);
   }
 
-  #serve(groupId: string, memberId: string, occasion: Occasion): void {
+  #serve(groupId: string, memberId: string, trigger: Trigger): void {
     const waiters = this.#waiters.get(groupId);
     const waiter = waiters?.get(memberId);
-    if (waiters === undefined || waiter === undefined || !waiter.serve(occasion)) return;
+    if (waiters === undefined || waiter === undefined || !waiter.serve(trigger)) return;
     waiter.timer.cancel();
     if (waiters.get(memberId) === waiter) waiters.delete(memberId);
     if (waiters.size === 0) this.#waiters.delete(groupId);

@@ -197,7 +197,7 @@ describe('upgrade of a classic group to a server-assigned one (KIP-848)', () => 
     ['online upgrade is disabled', classic([member('a', [0])]), { migrationPolicy: 'downgrade' }],
     ['protocol type connect', classic([member('a', [0])], { protocolType: 'connect' }), {}],
     ['more than group.consumer.max.size', classic([member('a', [0]), member('b', [1])]), { membersMax: 1 }],
-    ['do not have the format of Kafka', classic([broken]), {}],
+    ['is not in Kafka', classic([broken]), {}],
     ['sends members user data', classic([{ ...member('a', [0]), assignment: withUserData }]), {}],
     ['to several members', classic([member('a', [0]), member('b', [0])]), {}],
   ])('a group that cannot be upgraded is refused with the reason: %s', (reason, group, changed) => {
@@ -270,7 +270,7 @@ describe('downgrade of a server-assigned group with only classic members to a cl
     expect(again.heartbeat({ ...claim, generation: 5 }, nowMs), 'G4').toBe('ILLEGAL_GENERATION');
   });
 
-  test('if the downgrade is not allowed, the next member that joins gets the partitions of the one that left', () => {
+  test('if the downgrade is not allowed, the next member that joins receives the partitions of the one that left', () => {
     const group = mixed();
     leave(group);
     const onlyUp = { migrationPolicy: 'upgrade' } as const;

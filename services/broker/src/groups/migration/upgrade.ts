@@ -95,7 +95,7 @@ function holderOf(member: Readonly<Member>, protocol: string, catalog: TopicCata
   const subscription = subscriptionOf(metadataFor(member, protocol));
   const assignment = assignmentOf(member.assignment);
   if (subscription === undefined || assignment === undefined) {
-    return `the metadata of member ${member.id} do not have the format of Kafka's consumers`;
+    return `the metadata of member ${member.id} is not in Kafka's consumer protocol format`;
   }
   if ((assignment.userData?.length ?? 0) > 0)
     return `its assignor ${protocol} sends members user data with their partitions`;

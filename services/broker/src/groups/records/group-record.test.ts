@@ -124,7 +124,7 @@ describe('records of __consumer_offsets', () => {
     );
   });
 
-  test('a truncated record, or one with an extra byte, is refused', () => {
+  test('a truncated record, or one with an extra byte, is rejected', () => {
     fc.assert(
       fc.property(record, fc.nat(), (written, at) => {
         const { key, value } = encodeRecord(written);

@@ -93,7 +93,7 @@ function applyTo(world: ServerAssignedGroupWorld, chosen: WorldMember, one: Extr
       world.adopt(chosen);
       return;
     case 'lose':
-      world.loseAnswer(chosen);
+      world.loseResponse(chosen);
       return;
     case 'leave':
     case 'away':

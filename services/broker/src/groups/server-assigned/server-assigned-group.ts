@@ -155,11 +155,11 @@ export class ServerAssignedGroup {
     // count as revoked.
     const isOwnEpoch = request.memberEpoch === before.current.epoch || request.memberEpoch === 0;
     const { records, current } = this.step(caller, metadata, isOwnEpoch ? request.owned : undefined);
-    const isNews =
+    const hasChanges =
       request.memberEpoch === 0 ||
       !isSameSet(current.assigned, before.current.assigned) ||
       (request.owned !== undefined && !isSameSet(request.owned, current.assigned));
-    const assignment = isNews ? current.assigned : undefined;
+    const assignment = hasChanges ? current.assigned : undefined;
     return { ok: true, records, answer: { memberId: before.id, memberEpoch: current.epoch, assignment } };
   }
 

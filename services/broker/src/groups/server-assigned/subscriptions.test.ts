@@ -87,7 +87,7 @@ describe('a pattern', () => {
     expect([...alice, ...boss].sort()).toEqual([...audit, ...orders]);
   });
 
-  test('follows the rights while the group runs, although others have the same topics', () => {
+  test('follows permission changes while the group runs, although others have the same topics', () => {
     members.settle('alice', 'boss');
     setRights({ alice: [] });
     expect(members.settle('alice', 'boss')).toEqual({ alice: [], boss: [...audit, ...orders] });

@@ -73,7 +73,7 @@ export interface StreamsResponse {
   /** Undefined if unchanged. */
   readonly endpoints: EndpointPartitions[] | undefined;
   /** The response contains a change that the member has not seen yet. */
-  readonly isNews: boolean;
+  readonly hasChanges: boolean;
   /** The member is waiting for tasks that it should receive soon. */
   readonly isWaiting: boolean;
 }

@@ -36,7 +36,7 @@ test('from any earlier assignment, the next is complete, balanced and stable, wi
   );
 });
 
-test('a new member gets its share, and no other task moves', () => {
+test('a new member receives its share, and no other task moves', () => {
   const before = assignTasks(members(['a', 'b', 'c']), groups(12), 0);
   const after = assignTasks(members(['a', 'b', 'c', 'd'], before), groups(12), 0);
   const moved = [...after].map(([id, keys]) => active(keys).filter((key) => !before.get(id)?.has(key)).length);

@@ -25,7 +25,7 @@ const action = fc.oneof(
   { weight: 3, arbitrary: fc.constantFrom(...(Object.keys(actions) as (keyof typeof actions)[])) },
 );
 
-test('through lost answers, late requests and torn writes, a task has one owner, and in the end each has one', () => {
+test('through lost responses, late requests and torn writes, a task has one owner, and in the end each has one', () => {
   const steps = fc.array(fc.tuple(action, slot, fate, fc.nat(4)), { maxLength: 150, size: 'max' });
   const property = fc.property(steps, (all) => {
     const world = new GroupWorld();

@@ -54,7 +54,7 @@ const left: StreamsResponse = {
   status: [],
   endpointInformationEpoch: 0,
   endpoints: undefined,
-  isNews: true,
+  hasChanges: true,
   isWaiting: false,
 };
 
@@ -238,7 +238,7 @@ export class StreamsGroup {
       status,
       endpointInformationEpoch: endpoints.epoch,
       endpoints: knowsEndpoints ? undefined : endpoints.list,
-      isNews: isChanged || !knowsTasks || !knowsEndpoints || !knowsStatus,
+      hasChanges: isChanged || !knowsTasks || !knowsEndpoints || !knowsStatus,
       isWaiting: state === memberStates.unreleased || (isPreparing && this.creationProblem === undefined),
     };
   }
@@ -250,7 +250,7 @@ export class StreamsGroup {
       status.push({ ...obstacle, detail: `${obstacle.detail}${progress}` });
     }
     if (this.#delayEndMs !== undefined) {
-      status.push({ name: 'ASSIGNMENT_DELAYED', detail: 'The first assignment waits for more members.' });
+      status.push({ name: 'ASSIGNMENT_DELAYED', detail: 'The first assignment is delayed while more members join.' });
     }
     const stoppedBy = this.#stoppedBy(request);
     if (stoppedBy !== '') {

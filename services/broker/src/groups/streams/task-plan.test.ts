@@ -13,7 +13,7 @@ const joined = (sourceTopics: number[], repartitionSourceTopics: number[] = []) 
   repartitionSourceTopics,
 });
 
-test('a repartition topic gets the largest number upstream unless it has its own, a changelog that of the tasks', () => {
+test('a repartition topic receives the largest number upstream unless it has its own, a changelog that of the tasks', () => {
   const topology = topologyOf(
     { repartitionSourceTopics: [internal('last')], stateChangelogTopics: [internal('log')] },
     { repartitionSourceTopics: [internal('fixed', { partitions: 2 })], repartitionSinkTopics: ['last'] },

@@ -54,7 +54,7 @@ export function planTasks(topology: Topology, existing: PartitionsOf): TaskPlan 
   }));
   const tasks = taskGroups.reduce((sum, { count }) => sum + count, 0);
   if (tasks > tasksMax) {
-    return blocked('INCORRECTLY_PARTITIONED_TOPICS', `The topics make ${tasks} tasks. The limit is ${tasksMax}.`);
+    return blocked('INCORRECTLY_PARTITIONED_TOPICS', `The topics require ${tasks} tasks. The limit is ${tasksMax}.`);
   }
   const missing = subtopologies
     .flatMap(internalTopicsOf)

@@ -23,7 +23,7 @@ export function registerReplicaMetrics(metrics: Metrics, { replicas, publisher }
   metrics.gauge('naru_leaders', 'Partitions that this broker leads', countOf(isLeader));
   metrics.gauge(
     'naru_under_min_isr_partitions',
-    'Led partitions with fewer replicas in sync than min.insync.replicas',
+    'Leader partitions with fewer in-sync replicas than min.insync.replicas',
     countOf(isUnderMinIsr),
   );
   const damaged = countOf(({ isDamaged }) => isDamaged);
@@ -33,29 +33,29 @@ export function registerReplicaMetrics(metrics: Metrics, { replicas, publisher }
   metrics.gauge(`${bean}LeaderCount`, 'Partitions that this broker leads', countOf(isLeader));
   metrics.gauge(
     `${bean}UnderReplicatedPartitions`,
-    'Led partitions of which a replica is not in sync',
+    'Leader partitions with at least one replica out of sync',
     countOf((hosted) => isLeader(hosted) && isUnderReplicated(imageOf(hosted))),
   );
   metrics.gauge(
     `${bean}UnderMinIsrPartitionCount`,
-    'Led partitions with fewer replicas in sync than min.insync.replicas: writes with acks=all are refused',
+    'Leader partitions with fewer in-sync replicas than min.insync.replicas: writes with acks=all are rejected',
     countOf(isUnderMinIsr),
   );
   metrics.gauge(
     `${bean}AtMinIsrPartitionCount`,
-    'Led partitions with exactly min.insync.replicas replicas in sync',
+    'Leader partitions with exactly min.insync.replicas in-sync replicas',
     countOf(({ partition }) => partition && isAtMinInSync(partition)),
   );
   metrics.gauge(
     `${bean}ReassigningPartitions`,
-    'Led partitions that are being moved',
+    'Leader partitions that are being reassigned',
     countOf((hosted) => {
       const { adding = [], removing = [] } = imageOf(hosted) ?? {};
       return isLeader(hosted) && adding.length + removing.length > 0;
     }),
   );
   metrics.gauge(`${bean}OfflineReplicaCount`, 'Replicas whose log is damaged and cannot be used', damaged);
-  metrics.gauge('naru_producer_ids', 'Idempotent producers that are remembered, over all partitions', () => {
+  metrics.gauge('naru_producer_ids', 'Tracked idempotent producers, summed over all partitions', () => {
     let total = 0;
     for (const { partition } of replicas.hosted) total += partition?.log.producers.size ?? 0;
     return total;
@@ -94,7 +94,7 @@ export function registerDiskMetrics(
   );
   metrics.gauge(
     'kafka.log:type=LogManager,name=OfflineLogDirectoryCount',
-    'Log directories that have failed. The broker stops then, so that others lead its partitions',
+    'Log directories that have failed. The broker then stops, so that other brokers lead its partitions',
     () => Number([...logs.logs].some(({ state }) => state.kind === 'failed')),
   );
 }
@@ -102,7 +102,7 @@ export function registerDiskMetrics(
 /** Connections, and the memory of their requests. */
 export function registerConnectionMetrics(metrics: Metrics, listeners: ListenerSet, budget: RequestBudget): void {
   metrics.gauge('naru_connections', 'Open connections on all listeners', () => listeners.quota.count);
-  metrics.gauge('naru_queued_request_bytes', 'Bytes of requests that are not answered yet', () => budget.bytes);
+  metrics.gauge('naru_queued_request_bytes', 'Bytes of requests that are waiting for a response', () => budget.bytes);
   metrics.table({
     labelNames: ['listener'],
     rows: () => listeners.connections,
@@ -124,7 +124,7 @@ export function registerConnectionMetrics(metrics: Metrics, listeners: ListenerS
       {
         name: 'kafka.server:type=socket-server-metrics:connection-accept-throttle-time',
         kind: 'gauge',
-        help: 'Mean time for which new connections wait when there are too many, ms',
+        help: 'Mean time for which new connections are throttled by the connection rate limit, ms',
         isSummable: false,
         read: ({ arrivals }) => arrivals.throttleMs,
       },
@@ -145,14 +145,22 @@ export function registerConnectionMetrics(metrics: Metrics, listeners: ListenerS
 
 export function registerCleanerMetrics(metrics: Metrics, counts: Readonly<CleanerCounts> | undefined): void {
   if (counts === undefined) return;
-  metrics.gauge('naru_cleaner_passes', 'Logs that were compacted since the start', () => counts.passes);
+  metrics.gauge('naru_cleaner_passes', 'Logs compacted since the broker started', () => counts.passes);
   metrics.gauge('naru_cleaner_read_bytes', 'Bytes that compaction has read', () => counts.readBytes);
-  metrics.gauge('naru_cleaner_bytes_before', 'Bytes of compacted segments before', () => counts.bytesBefore);
-  metrics.gauge('naru_cleaner_bytes_after', 'Bytes of compacted segments after', () => counts.bytesAfter);
+  metrics.gauge(
+    'naru_cleaner_bytes_before',
+    'Size of compacted segments before compaction, bytes',
+    () => counts.bytesBefore,
+  );
+  metrics.gauge(
+    'naru_cleaner_bytes_after',
+    'Size of compacted segments after compaction, bytes',
+    () => counts.bytesAfter,
+  );
   metrics.gauge(
     'naru_uncleanable_logs',
-    'Logs that cannot be compacted until the next start',
+    'Logs that cannot be compacted until the broker restarts',
     () => counts.uncleanable,
   );
-  metrics.gauge('naru_cleaner_max_dirty_ratio', 'Dirty share of the dirtiest log', () => counts.maxDirtyRatio);
+  metrics.gauge('naru_cleaner_max_dirty_ratio', 'Dirty ratio of the dirtiest log', () => counts.maxDirtyRatio);
 }

@@ -76,7 +76,7 @@ export class EndOffsets {
         await channel.close();
       }
     } catch (error) {
-      logger.debug({ err: error, leaderId }, 'could not ask a leader for its latest offsets');
+      logger.debug({ err: error, leaderId }, 'could not fetch the latest offsets from a leader');
     }
   }
 }

@@ -47,7 +47,7 @@ const stateOf = { starting: 1, recovery: 2, running: 3, leaving: 6, stopping: 7 
 export function registerBrokerState(metrics: Metrics, health: BrokerHealth): void {
   metrics.gauge(
     'kafka.server:type=KafkaServer,name=BrokerState',
-    '1 starting, 2 recovering its logs, 3 running, 6 moving its leaders away to stop, 7 stopping',
+    '1 starting, 2 recovering its logs, 3 running, 6 in controlled shutdown, 7 stopping',
     () => stateOf[health.phase],
   );
 }

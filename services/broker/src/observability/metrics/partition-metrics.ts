@@ -108,13 +108,13 @@ const inSyncColumns: readonly Column<Row>[] = [
   {
     name: 'kafka.cluster:type=Partition,name=UnderMinIsr',
     kind: 'gauge',
-    help: '1 if fewer replicas than min.insync.replicas are in sync: writes with acks=all are refused',
+    help: '1 if fewer replicas than min.insync.replicas are in sync: writes with acks=all are rejected',
     read: ({ replica }) => flag(replica?.state.leader?.isUnderMinInSync),
   },
   {
     name: 'kafka.cluster:type=Partition,name=AtMinIsr',
     kind: 'gauge',
-    help: '1 if exactly min.insync.replicas replicas are in sync: no other one may fail',
+    help: '1 if exactly min.insync.replicas replicas are in sync, so one more failure blocks writes with acks=all',
     read: ({ replica }) => flag(replica && isAtMinInSync(replica)),
   },
   {
@@ -133,7 +133,7 @@ const exporterColumns: readonly Column<Row>[] = [
   {
     name: 'kafka_topic_partition_current_offset',
     kind: 'gauge',
-    help: 'High watermark of a partition: the offset that the next committed record gets',
+    help: 'High watermark of a partition: the offset of the next committed record',
     read: ({ replica }) => (replica?.isLeader ? replica.highWatermark : undefined),
   },
   {
@@ -164,7 +164,7 @@ const exporterColumns: readonly Column<Row>[] = [
   {
     name: 'kafka_topic_partition_leader_is_preferred',
     kind: 'gauge',
-    help: '1 if the first replica leads the partition',
+    help: '1 if the preferred replica leads the partition',
     read: ({ isDescribed, image }) => (isDescribed ? flag(image?.state?.leader === image?.replicas[0]) : undefined),
   },
   {

@@ -32,7 +32,7 @@ function register(
     {
       name: `kafka.server:type=${type}:throttle-time`,
       kind: 'gauge',
-      help: 'Mean time for which the client is held back when it exceeds the quota, ms',
+      help: 'Mean time for which the client is throttled when it exceeds the quota, ms',
       isSummable: false,
       read: (entry) => ledger.throttleMsOf(entry),
     },

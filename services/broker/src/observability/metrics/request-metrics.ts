@@ -11,7 +11,7 @@ export function registerRequestMetrics(metrics: Metrics, requests: RequestMetric
       {
         name: 'kafka.network:type=RequestMetrics,name=RequestsPerSec',
         kind: 'counter',
-        help: 'Answered requests by version of the API; "grpc" is the protocol of Naru\'s SDK and between brokers',
+        help: 'Completed requests by API version; "grpc" is the protocol of Naru\'s SDK and between brokers',
         read: ({ meter }) => meter,
       },
     ],
@@ -24,7 +24,7 @@ export function registerRequestMetrics(metrics: Metrics, requests: RequestMetric
       {
         name: 'kafka.network:type=RequestMetrics,name=ErrorsPerSec',
         kind: 'counter',
-        help: 'Errors in responses, for each topic, partition or group that they are about',
+        help: 'Errors in responses, for each topic, partition or group that they affect',
         read: ({ meter }) => meter,
       },
     ],
@@ -82,7 +82,7 @@ const times: readonly Column<RequestStats>[] = [
     (of) => of.responseQueue,
   ),
   time('ResponseSendTimeMs', 'Part of the total time: writing the response', (of) => of.responseSend),
-  time('ThrottleTimeMs', 'Time for which the client is held back by a quota after the request', (of) => of.throttle),
+  time('ThrottleTimeMs', 'Time for which the client is throttled by a quota after the request', (of) => of.throttle),
 ];
 
 function time(name: string, part: string, read: (stats: RequestStats) => Distribution): Column<RequestStats> {

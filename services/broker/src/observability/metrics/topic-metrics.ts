@@ -40,11 +40,11 @@ const columns: readonly Column<TopicTraffic>[] = [
   bean('MessagesInPerSec', 'Records that producers have written', (of) => of.messagesIn),
   bean('BytesInPerSec', 'Bytes of records that producers have written, as compressed by them', (of) => of.bytesIn),
   bean('BytesOutPerSec', 'Bytes of records that consumers have read', (of) => of.bytesOut),
-  bean('BytesRejectedPerSec', 'Bytes of records that the leader refused', (of) => of.bytesRejected),
+  bean('BytesRejectedPerSec', 'Bytes of records that the leader rejected', (of) => of.bytesRejected),
   bean('TotalProduceRequestsPerSec', 'Writes to a partition', (of) => of.produceRequests),
-  bean('FailedProduceRequestsPerSec', 'Writes that the leader refused', (of) => of.failedProduceRequests),
-  bean('TotalFetchRequestsPerSec', 'Positions from which consumers asked to read', (of) => of.fetchRequests),
-  bean('FailedFetchRequestsPerSec', 'Reads that the leader refused', (of) => of.failedFetchRequests),
+  bean('FailedProduceRequestsPerSec', 'Writes that the leader rejected', (of) => of.failedProduceRequests),
+  bean('TotalFetchRequestsPerSec', 'Partition reads that consumers have requested', (of) => of.fetchRequests),
+  bean('FailedFetchRequestsPerSec', 'Reads that the leader rejected', (of) => of.failedFetchRequests),
 ];
 
 function bean<Row>(name: string, help: string, read: Column<Row>['read']): Column<Row> {

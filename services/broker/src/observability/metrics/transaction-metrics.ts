@@ -15,7 +15,7 @@ export interface MeasuredTransactions {
 }
 
 /** A margin, as in Kafka, because coordinators check for timeouts periodically and writing the markers takes time. */
-const patienceMs = 300_000;
+const marginMs = 300_000;
 
 export function registerTransactionMetrics(
   metrics: Metrics,
@@ -23,9 +23,9 @@ export function registerTransactionMetrics(
 ): void {
   metrics.gauge(
     'kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount',
-    'Led partitions with a transaction that its coordinator should have ended: consumers with read_committed wait',
+    'Leader partitions with an overdue transaction, which blocks read_committed consumers',
     () => {
-      const sinceMs = clock.wallMs() - timeoutMsMax - patienceMs;
+      const sinceMs = clock.wallMs() - timeoutMsMax - marginMs;
       let total = 0;
       for (const { partition } of replicas.hosted) {
         if (partition?.isLeader && partition.log.producers.hasOpenTransactionBefore(sinceMs)) total++;

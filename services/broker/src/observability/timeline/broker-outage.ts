@@ -114,7 +114,8 @@ export class BrokerOutage implements EntrySource {
 
   #title(nowMs: number): string {
     const name = `Broker ${this.brokerId}`;
-    if (this.#awaySinceMs !== undefined) return `${name} has been away for ${durationText(nowMs - this.#awaySinceMs)}`;
+    if (this.#awaySinceMs !== undefined)
+      return `${name} has been offline for ${durationText(nowMs - this.#awaySinceMs)}`;
     if (this.#restarts > 1) return `${name} restarted ${this.#restarts} times`;
     if (this.#restarts === 1) {
       const away = this.#awayMs === 0 ? '' : `, away for ${durationText(this.#awayMs)}`;
@@ -124,7 +125,7 @@ export class BrokerOutage implements EntrySource {
     if (this.#behind.size === 0 && this.#lapses === 0) return `${name} is stopping`;
     const lasted = durationText((this.#endedMs ?? nowMs) - this.startedMs);
     const often = this.#lapses > 1 ? ` ${this.#lapses} times` : '';
-    return this.isOpen ? `${name} has been behind for ${lasted}` : `${name} fell behind${often}, for ${lasted}`;
+    return this.isOpen ? `${name} has been out of sync for ${lasted}` : `${name} fell behind${often}, for ${lasted}`;
   }
 
   #textOf(kind: StepKind, partitions: Tally): string {
@@ -139,7 +140,7 @@ export class BrokerOutage implements EntrySource {
       case 'leaders-lost':
         return `other brokers lead ${what}`;
       case 'no-leader':
-        return `nobody could lead ${what}`;
+        return `no broker could lead ${what}`;
       case 'left-isr':
         return `it left the ISR of ${what}`;
       case 'joined-isr':

@@ -103,9 +103,9 @@ test('a broker that falls behind, a partition without a leader, a broker that st
     { brokers: { 2: 1, 3: 1 }, topics: { a: [-1, 1] }, controller: 2 },
   );
   expect(away[0]).toEqual([
-    'Broker 1 has been away for 0.0 s',
+    'Broker 1 has been offline for 0.0 s',
     'it left the cluster without being stopped',
-    'nobody could lead one partition (a-0)',
+    'no broker could lead one partition (a-0)',
     'broker 2 became the controller',
   ]);
 });

@@ -18,7 +18,7 @@ class TimedRequest {
   }
 }
 
-test('what a request waits for after its handler is remote time', () => {
+test('waiting after the handler counts as remote time', () => {
   expect(new TimedRequest().answer()).toEqual({ local: 2, remote: 18, busy: 2 });
 });
 

@@ -27,7 +27,7 @@ export const unlimitedRate = 0x7fff_ffff;
  * The maximum queueing time. Clients give up after about this time, so a longer queue would only delay later
  * connections.
  */
-const lineMsMax = 30_000;
+const queueMsMax = 30_000;
 /**
  * How long a connection that does not fit into the queue stays open, because its client would otherwise retry
  * immediately.
@@ -37,8 +37,8 @@ const refusedMs = 1_000;
 /** Limits the rate of new connections per broker, per listener and per IP address (KIP-612). */
 export class ConnectionRates {
   readonly #options: ConnectionRatesOptions;
-  readonly #all = new Line();
-  readonly #lines = new Map<string, Line>();
+  readonly #all = new ConnectionQueue();
+  readonly #queues = new Map<string, ConnectionQueue>();
 
   constructor(options: ConnectionRatesOptions) {
     this.#options = options;
@@ -64,29 +64,32 @@ export class ConnectionRates {
     return common.refusal === undefined && common.waitMs < arrival.waitMs ? arrival : common;
   }
 
-  #lineOf(name: string): Line {
-    const line = this.#lines.get(name) ?? new Line();
-    this.#lines.set(name, line);
-    return line;
+  #lineOf(name: string): ConnectionQueue {
+    const queue = this.#queues.get(name) ?? new ConnectionQueue();
+    this.#queues.set(name, queue);
+    return queue;
   }
 
-  #enter(line: Line, perSecond: number): Arrival {
+  #enter(queue: ConnectionQueue, perSecond: number): Arrival {
     const { windowMs, nowMs } = this.#options;
     if (perSecond >= unlimitedRate) return atOnce;
-    const waitMs = line.enter({ perSecond, windowMs }, nowMs());
+    const waitMs = queue.enter({ perSecond, windowMs }, nowMs());
     if (waitMs !== undefined) return { waitMs };
-    return { waitMs: refusedMs, refusal: `max.connection.creation.rate (${perSecond}) keeps too many others waiting` };
+    return {
+      waitMs: refusedMs,
+      refusal: `max.connection.creation.rate (${perSecond}) is exceeded, and too many connections are already waiting`,
+    };
   }
 }
 
 /** A rate-limited queue of new connections. */
-class Line {
+class ConnectionQueue {
   #account: TokenBucket | undefined;
 
   /** Returns how long another connection must wait, or undefined if the queue is full. */
   enter(allowance: Allowance, nowMs: number): number | undefined {
     this.#account ??= new TokenBucket(allowance, nowMs);
-    if (this.#account.waitMs(allowance, nowMs) > lineMsMax) return undefined;
+    if (this.#account.waitMs(allowance, nowMs) > queueMsMax) return undefined;
     this.#account.use(1, allowance, nowMs);
     return Math.ceil(this.#account.waitMs(allowance, nowMs));
   }

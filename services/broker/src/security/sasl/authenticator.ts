@@ -113,7 +113,7 @@ export class Authenticator {
     const { timers, onRefused } = this.#options;
     await sleep(timers, this.rules.refusalDelayMs);
     // Reported before the challenge is sent, because some clients disconnect without responding to it.
-    onRefused(`the login with ${mechanism} failed: ${reason}`);
+    onRefused(`authentication with ${mechanism} failed: ${reason}`);
     if (challenge !== undefined) return { kind: 'challenge', token: challenge };
     this.#exchange = undefined;
     return { kind: 'refused' };

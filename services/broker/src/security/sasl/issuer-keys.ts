@@ -108,7 +108,7 @@ export class IssuerKeys {
       this.#keys = createLocalJWKSet(keySetOf(text));
       this.#text = text;
       const ids = this.#keys.jwks().keys.map(({ kid }) => kid);
-      logger.info({ source, keys: ids }, 'logins use these keys of the issuer');
+      logger.info({ source, keys: ids }, "loaded the issuer's keys for authentication");
     } else if (this.#failures > 0) logger.info({ source }, "the issuer's keys can be fetched again");
     this.#failures = 0;
     this.#logged = undefined;
@@ -119,9 +119,8 @@ export class IssuerKeys {
     const nowMs = clock.monotonicMs();
     if (this.#logged?.reason === reason && nowMs - this.#logged.atMs < logIntervalMs) return;
     this.#logged = { reason, atMs: nowMs };
-    const effect =
-      this.#keys === undefined ? 'until then, logins with tokens are refused' : 'the last keys stay in use';
-    logger.error({ source, reason }, `cannot get the issuer's keys; trying again, ${effect}`);
+    const effect = this.#keys === undefined ? 'until then, token authentication fails' : 'the last keys stay in use';
+    logger.error({ source, reason }, `cannot fetch the issuer's keys; retrying, ${effect}`);
   }
 }
 

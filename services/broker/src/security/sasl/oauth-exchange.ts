@@ -17,7 +17,7 @@ export class OauthExchange implements Exchange {
     if ('reason' in result) return { ...refused(result.reason), challenge: Buffer.from(bearerRefusal) };
     if (given.identity !== undefined && given.identity !== result.user) {
       return refused(
-        `it wants to be ${JSON.stringify(given.identity)} with the token of ${JSON.stringify(result.user)}`,
+        `it requested the identity ${JSON.stringify(given.identity)} with the token of ${JSON.stringify(result.user)}`,
       );
     }
     return { kind: 'authenticated', user: result.user, token: new Uint8Array(), validMs: result.validMs };

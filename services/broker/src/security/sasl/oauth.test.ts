@@ -47,7 +47,7 @@ async function setUp(fetch: () => Promise<string> = async () => issuer.keySet, l
   return { simulation, clock, timers, keys, validator, token, counted };
 }
 
-test('a token of the issuer names the user, until it ends', async () => {
+test('a token of the issuer identifies the user until it expires', async () => {
   const { validator, token } = await setUp();
   expect(await validator.validate(await token('alice', { seconds: 300 }))).toEqual({
     user: 'alice',
@@ -60,23 +60,27 @@ test('a token of the issuer names the user, until it ends', async () => {
   expect(forever).toEqual({ user: 'alice', validMs: 365 * 86_400_000 });
 });
 
-describe('refused is a token', () => {
+describe('a token is rejected', () => {
   const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const claimsOf = (token: string): string => token.split('.')[1] as string;
 
   test.each<[string, Partial<TokenOptions>, string]>([
-    ['that has ended', { seconds: -31 }, 'the token of "alice" ended at 20'],
+    ['that has ended', { seconds: -31 }, 'the token of "alice" expired at 20'],
     ['that is not valid yet', { claims: { nbf: 9_999_999_999 } }, 'is not valid before 2286'],
     ['that was issued in the future', { claims: { iat: 9_999_999_999 } }, 'compare the clocks'],
-    ['of another issuer', { claims: { iss: 'https://other.example' } }, 'of issuer "https://other.example", not of'],
+    [
+      'of another issuer',
+      { claims: { iss: 'https://other.example' } },
+      'from issuer "https://other.example", not from',
+    ],
     ['for another audience', { claims: { aud: 'billing' } }, 'is for "billing", not for "other", "naru"'],
     ['without an audience', { claims: { aud: undefined } }, "no claim 'aud'"],
     ['without an issuer', { claims: { iss: undefined } }, "no claim 'iss'"],
     ['without an end', { claims: { exp: undefined } }, "no claim 'exp'"],
     ['without the time of issue', { claims: { iat: undefined } }, "no claim 'iat'"],
     ['without a user', { claims: { sub: undefined } }, "no claim 'sub'"],
-    ['with an empty user', { claims: { sub: '' } }, 'is no name'],
-    ['with a list as user', { claims: { sub: ['alice'] } }, 'is no name'],
+    ['with an empty user', { claims: { sub: '' } }, 'is not a valid name'],
+    ['with a list as user', { claims: { sub: ['alice'] } }, 'is not a valid name'],
     ['of an unknown key', { kid: 'key-99' }, 'no key "key-99"'],
   ])('%s', async (_, options, reason) => {
     const { validator, token } = await setUp();
@@ -85,10 +89,12 @@ describe('refused is a token', () => {
     });
   });
 
-  test('that another key has signed under the name of the right one', async () => {
+  test('that another key has signed under the name of the correct key', async () => {
     const { validator, token } = await setUp();
     const forged = await token('alice', { kid: issuer.key.kid }, stranger);
-    expect(await validator.validate(forged)).toEqual({ reason: expect.stringContaining('signed with another key') });
+    expect(await validator.validate(forged)).toEqual({
+      reason: expect.stringContaining('was not signed with the issuer'),
+    });
   });
 
   test('without a signature, signed with the public key as a secret, or changed', async () => {
@@ -149,7 +155,7 @@ describe('the keys of the issuer', () => {
     expect(await validator.validate(old)).toEqual({ reason: expect.stringContaining('has no key') });
   });
 
-  test('while the issuer does not answer, the last keys serve, and the log says it once a minute', async () => {
+  test('while the issuer does not respond, the last keys stay in use, and the failure is logged once a minute', async () => {
     const lines: string[] = [];
     const logger = { ...silentLogger, error: (fields: object) => void lines.push(JSON.stringify(fields)) } as Logger;
     let isUp = true;
@@ -167,7 +173,7 @@ describe('the keys of the issuer', () => {
   });
 
   test.each(['', '<html>', 'null', '{"keys":[]}', '{"keys":{}}', '{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}'])(
-    'a start with %j in their place refuses logins until there are keys',
+    'a start with %j in their place rejects authentication until there are keys',
     async (text) => {
       let answer = text;
       const { simulation, keys, validator, token } = await setUp(async () => answer);
@@ -188,7 +194,7 @@ function immediately(_: number, callback: () => void): Timer {
   return { cancel: () => {} };
 }
 
-test('a refused client is told so first, then gets the error; the reason is logged once', async () => {
+test('a rejected client first receives an error challenge, then receives the error; the reason is logged once', async () => {
   const { clock, validator, token } = await setUp();
   const events: string[] = [];
   const authenticator = new Authenticator({
@@ -241,7 +247,7 @@ describe('the message with the token', () => {
     expect(parseBearer(Buffer.from(text))).toBeUndefined();
   });
 
-  test('whatever else arrives is refused, at once', () => {
+  test('whatever else arrives is rejected, immediately', () => {
     const part = fc.constantFrom('n,', 'n,,', 'a=', ',', '\x01', 'auth=', 'Bearer ', 'a.b.c', 'x=y', '=', '\0', 'é');
     const message = fc.oneof(
       fc.array(part, { maxLength: 2_000 }).map((parts) => Buffer.from(parts.join(''))),

@@ -18,7 +18,7 @@ export function sessionLifetimeMs(credentialMs: number | undefined, reauthMsMax:
 /** Rejects a re-authentication that changes the mechanism or the user. Returns every other step unchanged. */
 export function checkReauthentication(session: SaslSession | undefined, mechanism: string, step: Step): Step {
   if (step.kind !== 'authenticated' || session === undefined) return step;
-  if (mechanism !== session.mechanism) return refused('it changed the mechanism');
+  if (mechanism !== session.mechanism) return refused('the client re-authenticated with a different mechanism');
   const isSame = userPrincipal(step.user) === session.principal;
-  return isSame ? step : refused('it logged in again as another user');
+  return isSame ? step : refused('the client re-authenticated as another user');
 }

@@ -94,7 +94,7 @@ describe.each(scramMechanismNames)('%s', (mechanism) => {
     return { exchange, challenge: text(step.token) };
   };
 
-  test('a user with the right password is let in, and the client can check the broker', () => {
+  test('a user with the correct password is authenticated, and the client can check the broker', () => {
     const { exchange, challenge } = begin('a=b,ü');
     const step = exchange.respond(Buffer.from(finalMessage(mechanism, 'a=b,ü', 'pässword', challenge)));
     expect(step).toMatchObject({ kind: 'authenticated', user: 'a=b,ü' });
@@ -116,7 +116,7 @@ describe.each(scramMechanismNames)('%s', (mechanism) => {
     }
   });
 
-  test('a final message of another login is refused, even with a nonce that only ends the same', () => {
+  test('a final message from another exchange is rejected, even with a nonce that only ends the same', () => {
     const { exchange, challenge } = begin('a=b,ü');
     const final = finalMessage(mechanism, 'a=b,ü', 'pässword', challenge);
     for (const changed of [
@@ -129,7 +129,7 @@ describe.each(scramMechanismNames)('%s', (mechanism) => {
   });
 });
 
-test('delegation tokens, channel binding and other identities are refused', () => {
+test('delegation tokens, channel binding and other identities are rejected', () => {
   const exchange = () => new ScramExchange('SCRAM-SHA-256', usersOf({}), random);
   const [token, binding, other, none] = [
     'n,,n=a,r=x,tokenauth=true',
@@ -158,7 +158,7 @@ describe('PLAIN', () => {
   });
 });
 
-test('whatever a client sends is refused or answered, at once', () => {
+test('whatever a client sends is rejected or receives a response, immediately', () => {
   const parts = fc.constantFrom(
     'n,,',
     'n=',
@@ -193,7 +193,7 @@ test('whatever a client sends is refused or answered, at once', () => {
   );
 });
 
-describe('the login of a connection', () => {
+describe('the authentication of a connection', () => {
   const rules: AuthenticationRules = {
     mechanisms: new Map([['PLAIN', () => new PlainExchange((user, password) => user === password)]]),
     validMsMax: 5_000,
@@ -231,14 +231,14 @@ describe('the login of a connection', () => {
     expect([authenticator.isDue, events]).toEqual([true, ['User:alice', 'User:alice']]);
   });
 
-  test('ends when another user logs in on the same connection', async () => {
+  test('fails when another user re-authenticates on the same connection', async () => {
     const { authenticator, events, authenticate } = start();
     await authenticate('alice');
     expect(await authenticate('bob')).toEqual({ kind: 'refused' });
     expect([authenticator.isDue, events]).toEqual([true, ['User:alice', expect.stringContaining('as another user')]]);
   });
 
-  test('a refused client cannot try again', async () => {
+  test('a rejected client cannot try again', async () => {
     const { authenticator, authenticate } = start();
     expect(await authenticate('alice', 'wrong')).toEqual({ kind: 'refused' });
     expect(await authenticate('alice')).toEqual({ kind: 'refused' });

@@ -47,7 +47,7 @@ export class ScramExchange implements Exchange {
   #begin(token: Uint8Array): Step {
     const first = parseClientFirst(token);
     if (first === undefined) return refused('its first SCRAM message is malformed');
-    if (first.isToken) return refused('there are no delegation tokens');
+    if (first.isToken) return refused('delegation tokens are not supported');
     const { credential, isUser } = this.#users.find(this.#mechanism, first.user);
     const nonce = first.nonce + Buffer.from(this.#random.nextBytes(nonceBytes)).toString('base64');
     const text = formatServerFirst({ nonce, salt: credential.salt, iterations: credential.iterations });
@@ -61,11 +61,11 @@ export class ScramExchange implements Exchange {
     // Both values must belong to this exchange, so that a recorded exchange cannot be replayed or continued by another
     // client. librdkafka before 2.6.1 prepends its own nonce a second time.
     const isOfThis = final.nonce === nonce || final.nonce === first.nonce + nonce;
-    if (!isOfThis || final.header !== first.header) return refused('its final message is of another login');
+    if (!isOfThis || final.header !== first.header) return refused('its final message belongs to another exchange');
     const signed = authMessageOf(first.bare, text, final.withoutProof);
     const isProved = isClientProof(this.#mechanism, credential, signed, final.proof);
     if (!isUser) return refused(`there is no user ${JSON.stringify(first.user)} with ${this.#mechanism}`);
-    if (!isProved) return refused(`wrong password of user ${JSON.stringify(first.user)}`);
+    if (!isProved) return refused(`wrong password for user ${JSON.stringify(first.user)}`);
     const signature = serverSignature(this.#mechanism, credential, signed);
     return { kind: 'authenticated', user: first.user, token: Buffer.from(formatServerFinal(signature)) };
   }

@@ -55,7 +55,8 @@ export class TokenValidator {
     const { userClaim, skewMs } = this.#rules;
     const { exp = 0, iat = 0, [userClaim]: user } = payload;
     const nowMs = this.#clock.wallMs();
-    if (typeof user !== 'string' || user === '') return { reason: `the claim '${userClaim}' of its token is no name` };
+    if (typeof user !== 'string' || user === '')
+      return { reason: `the claim '${userClaim}' of its token is not a valid name` };
     if (!(iat * 1_000 <= nowMs + skewMs)) {
       return {
         reason: `the token of ${shown(user)} was issued in the future: compare the clocks of issuer and broker`,
@@ -70,7 +71,7 @@ export class TokenValidator {
 /** Describes why the token is invalid, without including the token. */
 function reasonOf(error: unknown, token: string, rules: TokenRules): string {
   if (error instanceof errors.JWTExpired) {
-    return `the token of ${shown(error.payload[rules.userClaim])} ended at ${timeOf(error.payload.exp)}`;
+    return `the token of ${shown(error.payload[rules.userClaim])} expired at ${timeOf(error.payload.exp)}`;
   }
   if (error instanceof errors.JWTClaimValidationFailed) return claimReason(error, rules);
   const { alg, kid } = headerOf(token);
@@ -78,7 +79,7 @@ function reasonOf(error: unknown, token: string, rules: TokenRules): string {
     return `its token is signed with ${shown(alg)}; the broker accepts ${algorithms.join(', ')}`;
   }
   if (error instanceof errors.JWSSignatureVerificationFailed) {
-    return `its token was changed, or signed with another key than ${shown(kid)} of the issuer`;
+    return `its token was modified, or was not signed with the issuer's key ${shown(kid)}`;
   }
   if (error instanceof errors.JWKSNoMatchingKey) return `the issuer has no key ${shown(kid)} for ${shown(alg)}`;
   if (error instanceof errors.JWKSMultipleMatchingKeys) return "its token does not name one of the issuer's keys (kid)";
@@ -88,7 +89,7 @@ function reasonOf(error: unknown, token: string, rules: TokenRules): string {
 
 function claimReason({ claim, reason, payload }: errors.JWTClaimValidationFailed, rules: TokenRules): string {
   if (reason === 'missing') return `its token has no claim '${claim}'`;
-  if (claim === 'iss') return `its token is of issuer ${shown(payload.iss)}, not of ${shown(rules.issuer)}`;
+  if (claim === 'iss') return `its token is from issuer ${shown(payload.iss)}, not from ${shown(rules.issuer)}`;
   if (claim === 'aud')
     return `its token is for ${shown(payload.aud)}, not for ${rules.audiences.map(shown).join(', ')}`;
   if (claim === 'nbf')

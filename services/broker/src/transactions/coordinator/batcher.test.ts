@@ -25,7 +25,7 @@ function make() {
   return { groups, ends, turn, fire };
 }
 
-test('items flush with their turn, or together when the group before is done', () => {
+test('items are sent at the end of the turn, or together when the previous batch completes', () => {
   const { groups, ends, turn } = make();
   turn('a', 'b');
   turn('c');

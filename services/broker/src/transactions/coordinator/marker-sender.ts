@@ -88,7 +88,10 @@ export class MarkerSender {
         // If the producer has written with a later epoch, the partition must already have received the marker.
         if (errorCode === errorCodes.NONE || errorCode === errorCodes.INVALID_PRODUCER_EPOCH) return;
         const { topic, partition, producerId } = marker;
-        logger.debug({ topic, partition, producerId, reason: kafkaError(errorCode).name }, 'a marker was not written');
+        logger.debug(
+          { topic, partition, producerId, reason: kafkaError(errorCode).name },
+          'could not write a transaction marker',
+        );
       }
       const isLeaderless = Number(leader.id === noLeader);
       this.#leaderless += isLeaderless;

@@ -301,8 +301,8 @@ export class TransactionCoordinator {
       const action = checkTimeout(transaction, this.#nowMs, settings.expirationMs, openMs);
       if (action.kind === 'keep' || shard.isChanging(transactionalId)) continue;
       const { startedMs, timeoutMs } = transaction;
-      if (action.kind === 'expire') logger.info({ transactionalId }, 'removes a transactional id that was not used');
-      else logger.warn({ transactionalId, startedMs, timeoutMs }, 'aborts a transaction that took too long');
+      if (action.kind === 'expire') logger.info({ transactionalId }, 'removing an expired transactional id');
+      else logger.warn({ transactionalId, startedMs, timeoutMs }, 'aborting a timed-out transaction');
       void shard.write(transactionalId, action.kind === 'abort' ? action.next : null);
     }
   }

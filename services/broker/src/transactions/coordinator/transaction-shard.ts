@@ -26,7 +26,7 @@ export interface TransactionShardOptions {
   readonly onClosed: (shard: TransactionShard) => void;
 }
 
-interface GatheredWrite {
+interface QueuedWrite {
   readonly record: TransactionRecord;
   readonly resolve: (outcome: WriteOutcome) => void;
 }
@@ -54,7 +54,7 @@ export class TransactionShard implements Shard {
   readonly #waiting = new Map<string, Set<() => void>>();
   readonly #options: TransactionShardOptions;
   readonly #log: StateLog<TransactionRecord>;
-  readonly #batcher: Batcher<GatheredWrite>;
+  readonly #batcher: Batcher<QueuedWrite>;
 
   constructor(options: TransactionShardOptions) {
     const { partition, hasReturned, clock, logger } = options;
@@ -139,7 +139,7 @@ export class TransactionShard implements Shard {
     });
   }
 
-  #append(writes: readonly GatheredWrite[], onDone?: () => void): void {
+  #append(writes: readonly QueuedWrite[], onDone?: () => void): void {
     const appended = new Set<TransactionRecord>();
     const done = (outcome: WriteOutcome): void => {
       onDone?.();

@@ -25,7 +25,7 @@ export function endTransaction(
 ): Decision<Producer> {
   if (current === undefined) return refuse('INVALID_PRODUCER_ID_MAPPING');
   if (request.protocol === 1) return endInFirstProtocol(current, request, nowMs);
-  if (isSame(request.producer, current.previous)) return endAgain(current, request);
+  if (isSame(request.producer, current.previous)) return endRetried(current, request);
   const error = fencing(current, request.producer);
   if (error !== undefined) return refuse(error);
   if (isEnding(current)) return wait;
@@ -68,7 +68,7 @@ function endInFirstProtocol(
 }
 
 /** The epoch identifies the request as a retry, so the outcome of the transaction is already decided. */
-function endAgain(current: Transaction, { isCommit }: EndTransaction): Decision<Producer> {
+function endRetried(current: Transaction, { isCommit }: EndTransaction): Decision<Producer> {
   if (current.status === 'empty') return refuse('PRODUCER_FENCED');
   return hasEnded(current, isCommit) ? answer(clientOf(current)) : refuse('INVALID_TXN_STATE');
 }

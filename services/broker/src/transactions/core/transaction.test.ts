@@ -34,7 +34,7 @@ function summary(decision: Decision<unknown>): string {
   return typeof answer === 'object' && answer !== null && 'error' in answer ? String(answer.error) : '0';
 }
 
-describe('EndTxn in the second protocol: the epoch tells a repeated request from a new one', () => {
+describe('EndTxn in the second protocol: the epoch distinguishes a retry from a new request', () => {
   const [repeated, current] = [4, 5];
   const undecided = 'INVALID_TXN_STATE';
   test.each([
@@ -88,7 +88,7 @@ describe('InitProducerId', () => {
     },
   );
 
-  test('an unknown transactional id gets a new producer id; one that claims to be an old producer does not', () => {
+  test('an unknown transactional id receives a new producer id; one that claims to be an old producer does not', () => {
     expect(init(undefined)).toEqual({ kind: 'take-producer-id' });
     expect(init(undefined, undefined, 7)).toMatchObject({ kind: 'write', answer: { id: 7, epoch: 0 } });
     expect(summary(init(undefined, { id: 1, epoch: 0 }, 7))).toBe('INVALID_PRODUCER_ID_MAPPING');
@@ -115,7 +115,7 @@ test('an idle transactional id expires, an ongoing transaction is aborted and it
   expect(checkTimeout(transaction('complete-abort'), 101, 101).kind).toBe('expire');
 });
 
-test('the next transaction is registered while the markers of the one before are written', () => {
+test('the next transaction is registered while the markers of the previous transaction are written', () => {
   const producer = { id: 1, epoch: 5 };
   const prepared = transaction('prepare-commit');
   const added = addPartitions(prepared, { producer, topics: [orders], protocol: 2 }, 0);

@@ -23,7 +23,7 @@ const retryMs = 20;
 const waitMsMax = 1_500;
 
 /** Transient errors: the coordinator is moving, loading, or completing the previous transaction. */
-const passing: ReadonlySet<KafkaErrorName> = new Set([
+const transientErrors: ReadonlySet<KafkaErrorName> = new Set([
   'COORDINATOR_LOAD_IN_PROGRESS',
   'COORDINATOR_NOT_AVAILABLE',
   'NOT_COORDINATOR',
@@ -52,7 +52,7 @@ export class TransactionLinks {
       const error = await this.#ask(request, epochMin);
       // A fenced producer aborts its transaction after this error, and stops at the next request to the coordinator.
       if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH';
-      if (error === undefined || !passing.has(error)) return error;
+      if (error === undefined || !transientErrors.has(error)) return error;
       // Every client retries after this error, whereas some clients give up after the other errors.
       if (clock.monotonicMs() >= untilMs) return 'NOT_ENOUGH_REPLICAS';
       await sleep(timers, retryMs);

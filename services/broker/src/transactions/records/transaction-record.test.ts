@@ -62,7 +62,7 @@ test("Kafka's records of version 0 are read", () => {
   });
 });
 
-test('an unknown kind of key is skipped, an unknown state refused', () => {
+test('an unknown kind of key is skipped, an unknown state rejected', () => {
   expect(transactionRecords.decode(Buffer.from('0009', 'hex'), null)).toBeUndefined();
   const { key, value } = transactionRecords.encode({ transactionalId: 'a', value: transaction });
   const bytes = Uint8Array.from(value as Uint8Array);

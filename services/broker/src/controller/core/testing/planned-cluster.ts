@@ -53,7 +53,7 @@ export async function set(cluster: ClusterModel, state: Partial<PartitionState>)
 }
 
 /** Writes a decision as the controller would. */
-export async function carryOut(cluster: ClusterModel, write: PartitionWrite | undefined): Promise<void> {
+export async function execute(cluster: ClusterModel, write: PartitionWrite | undefined): Promise<void> {
   if (write !== undefined) await cluster.setState(write.topic, write.partition, write.after);
 }
 

@@ -195,7 +195,7 @@ export class ServerAssignedGroupWorld {
   }
 
   /** The client abandons its request and will ignore the response. */
-  loseAnswer(member: WorldMember): void {
+  loseResponse(member: WorldMember): void {
     if (!member.waiting) return;
     member.waiting = false;
     this.#writes = this.#writes.map((write) => (write.member === member ? { ...write, member: undefined } : write));
@@ -203,7 +203,7 @@ export class ServerAssignedGroupWorld {
 
   leave(member: WorldMember, forAWhile: boolean): void {
     if (member.isGone || member.epoch === 0) return;
-    this.loseAnswer(member);
+    this.loseResponse(member);
     const isAway = forAWhile && member.instanceId !== '' && member.classic === undefined;
     member.isGone = true;
     member.owned = noPartitions;
@@ -212,7 +212,7 @@ export class ServerAssignedGroupWorld {
 
   /** The client stops without leaving the group. */
   vanish(member: WorldMember): void {
-    this.loseAnswer(member);
+    this.loseResponse(member);
     member.isGone = true;
     member.owned = noPartitions;
   }
