@@ -112,7 +112,7 @@ test('kafka-configs shows, sets and removes quotas of clients', async () => {
   );
   expect(await configs('--user', 'alice', '--describe')).not.toContain('producer_byte_rate');
   expect(await configs('--client', 'x', '--alter', '--add-config', 'producer_byte_rat=1')).toContain(
-    "'producer_byte_rat' is no quota of users and client ids",
+    "'producer_byte_rat' is not a valid quota for users and client ids",
   );
   const remove = ['--alter', '--delete-config', 'producer_byte_rate,request_percentage'];
   expect(await configs(...both, ...remove)).toBe('Completed updating config for user alice.\n');

@@ -100,8 +100,8 @@ test('the log level changes immediately', async () => {
   await setLevel('info');
   await ask('broker-1', '/v1/maintenance', 'DELETE');
   const logged = (await readFile(logFile, 'utf8')).slice(before);
-  expect(logged).toContain('maintenance mode ends');
-  expect(logged).not.toContain('maintenance mode begins');
+  expect(logged).toContain('leaving maintenance mode');
+  expect(logged).not.toContain('entering maintenance mode');
 });
 
 test('naru doctor is calm about a healthy cluster and names a broker that was killed', async () => {

@@ -147,8 +147,8 @@ test('all rejected tokens receive the same response; the audit log has the reaso
   }
   await new Promise((resolve) => setTimeout(resolve, 500));
   const audit = readFileSync(path('broker/audit.log'), 'utf8');
-  expect(audit).toContain('its token is of issuer \\"https://other.example\\", not of');
-  expect(audit).toContain('the token of \\"mallory\\" ended at');
+  expect(audit).toContain('its token is from issuer \\"https://other.example\\", not from');
+  expect(audit).toContain('the token of \\"mallory\\" expired at');
   for (const token of tokens) expect(audit).not.toContain(token.split('.')[1]);
 });
 

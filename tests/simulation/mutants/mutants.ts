@@ -151,8 +151,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'elect-anybody-alive',
     file: decision,
-    line: 'const unclean = candidate.unclean ? (returned ?? leastReluctant(candidate, liveReplicas(candidate))) : undefined;',
-    wrong: 'const unclean = leastReluctant(candidate, liveReplicas(candidate));',
+    line: 'const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;',
+    wrong: 'const unclean = bestCandidate(candidate, liveReplicas(candidate));',
     guard: 'row 7: R1',
     known: { seed: 8, taken: 8 },
   },

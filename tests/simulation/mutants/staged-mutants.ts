@@ -358,7 +358,7 @@ export const stagedMutants: readonly Mutant[] = [
   {
     name: 'expire-an-offset-that-is-being-replaced',
     file: `${groups}offset-expiry.ts`,
-    line: 'if (isOver && !coming.some((next) => next.topic === topic && next.partition === partition)) {',
+    line: 'if (isOver && !pending.some((next) => next.topic === topic && next.partition === partition)) {',
     wrong: 'if (isOver) {',
     guard: 'T17',
     test: tests.offsets,
