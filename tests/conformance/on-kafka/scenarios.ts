@@ -29,6 +29,14 @@ const topics: Scenario = async (stage, name) => {
   await assert.rejects(admin.describeAcls(), { name: 'UnsupportedVersionError', message: /translate DescribeAcls/ });
 };
 
+const metadataQuorum: Scenario = async (stage) => {
+  await using admin = stage.client.admin();
+  const { leaderId, highWatermark, voters, nodes } = await admin.describeMetadataQuorum();
+  assert.ok(highWatermark > 0n);
+  assert.ok(voters.some(({ replicaId }) => replicaId === leaderId));
+  assert.ok(nodes.some(({ nodeId, endpoints }) => nodeId === leaderId && endpoints.length > 0));
+};
+
 const settings: Scenario = async (stage, name) => {
   await createTopic(stage, name, 1);
   await using admin = stage.client.admin();
@@ -173,7 +181,10 @@ export const scenarios = {
   ...transactionScenarios,
 };
 
-export const scenariosSinceKafka4 = { 'group.protocol=consumer': group({ groupProtocol: 'consumer' }) };
+export const scenariosSinceKafka4 = {
+  'group.protocol=consumer': group({ groupProtocol: 'consumer' }),
+  'metadata quorum': metadataQuorum,
+};
 
 /** A commit increments the producer epoch only with `transaction.version=2`. */
 export function usesTransactionVersion(level: 1 | 2): Scenario {
