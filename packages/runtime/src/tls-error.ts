@@ -1,18 +1,21 @@
 import { type Address, formatAddress, NetworkError } from './network.ts';
 
-const untrusted = 'no trusted authority has signed the certificate of the other side';
-const refused = "the other side does not accept this side's certificate";
-const plaintext = 'the other side does not speak TLS';
-const noCommonProtocol = 'both sides have no TLS version or cipher suite in common';
+const untrusted = 'the certificate of the peer is not signed by a trusted CA';
+const refused = 'the peer does not accept the local certificate';
+const plaintext = 'the peer does not use TLS';
+const noCommonProtocol = 'the two sides have no TLS version or cipher suite in common';
 
 /** The error codes of Node and OpenSSL, without the part that depends on the TLS version. */
 const causes: readonly (readonly [code: RegExp, text: string])[] = [
-  [/^UNABLE_TO_GET_ISSUER_CERT$/, 'the trusted CA is not a root CA; a truststore may hold one from Node 20.18 on'],
+  [
+    /^UNABLE_TO_GET_ISSUER_CERT$/,
+    'the trusted CA is not a root CA; intermediate CAs in a truststore require Node 20.18 or later',
+  ],
   [/SELF_SIGNED_CERT|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE|INVALID_CA/, untrusted],
-  [/^CERT_HAS_EXPIRED$/, 'the certificate of the other side has expired'],
-  [/^CERT_NOT_YET_VALID$/, 'the certificate of the other side is not valid yet; compare the clocks'],
-  [/DID_NOT_RETURN_A_CERTIFICATE/, 'the client has shown no certificate'],
-  [/ALERT_CERTIFICATE_REQUIRED/, 'the other side requires a certificate'],
+  [/^CERT_HAS_EXPIRED$/, 'the certificate of the peer has expired'],
+  [/^CERT_NOT_YET_VALID$/, 'the certificate of the peer is not valid yet; compare the clocks'],
+  [/DID_NOT_RETURN_A_CERTIFICATE/, 'the client presented no certificate'],
+  [/ALERT_CERTIFICATE_REQUIRED/, 'the peer requires a certificate'],
   [/ALERT_(UNKNOWN_CA|BAD_CERTIFICATE|CERTIFICATE_\w+|UNSUPPORTED_CERTIFICATE)/, refused],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST|RECORD_LAYER_FAILURE/, plaintext],
   [
@@ -22,7 +25,7 @@ const causes: readonly (readonly [code: RegExp, text: string])[] = [
   [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, 'no TLS handshake in time'],
   // Node does not distinguish these two causes.
   [/^CLOSED_OR_REFUSED$/, 'the client has closed the connection, or has a certificate that is not accepted'],
-  [/^ECONNRESET$/, 'the other side closed the connection in the TLS handshake'],
+  [/^ECONNRESET$/, 'the peer closed the connection during the TLS handshake'],
 ];
 
 /** Returns the cause of an error that a TLS socket has reported, with a readable description for known errors. */

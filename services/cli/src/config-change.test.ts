@@ -17,6 +17,6 @@ test('malformed settings are rejected, and a key in both flags', () => {
   expect(() => configChange(['a=1'], undefined, ['b,a'])).toThrow("'a' is in both --add-config and --delete-config");
 });
 
-test('--delete-config takes several keys, and may be repeated', () => {
+test('--delete-config accepts several keys, and may be repeated', () => {
   expect(configChange([], undefined, ['a, b', 'c']).remove).toEqual(['a', 'b', 'c']);
 });

@@ -23,8 +23,11 @@ const commands: Readonly<Record<string, { summary: string; load: () => Promise<{
     summary: 'Create, renew and check the certificates of nodes',
     load: () => import('./commands/certificates.ts'),
   },
-  'add-user': { summary: 'Add the first user, before brokers serve', load: () => import('./commands/add-user.ts') },
-  acls: { summary: 'Show and change which clients may do what', load: () => import('./commands/acls.ts') },
+  'add-user': {
+    summary: 'Add the first user before any broker is running',
+    load: () => import('./commands/add-user.ts'),
+  },
+  acls: { summary: 'List, add and remove ACLs', load: () => import('./commands/acls.ts') },
   'console-producer': {
     summary: 'Send the lines of standard input to a topic',
     load: () => import('./commands/console-producer.ts'),

@@ -24,7 +24,7 @@ export function readBer(bytes: Buffer, depth = 0): BerValue {
   if (lengthBytes > 4 || (isOpen && (tag & constructed) === 0)) throw new RangeError('not BER: an invalid length');
   const start = 2 + lengthBytes;
   let end = isOpen ? bytes.length : start + (lengthBytes === 0 ? first : bytes.readUIntBE(2, lengthBytes));
-  if (end > bytes.length) throw new RangeError('not BER: a value is cut off');
+  if (end > bytes.length) throw new RangeError('not BER: a value is truncated');
   const fields: BerValue[] = [];
   if ((tag & constructed) !== 0) {
     let at = start;

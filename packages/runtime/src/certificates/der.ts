@@ -44,7 +44,7 @@ function extentOf(bytes: Buffer, at: number): { readonly start: number; readonly
   if (lengthBytes > 4 || first === 0x80) throw new RangeError('not DER: a length of unknown form');
   const start = at + 2 + lengthBytes;
   const end = start + (lengthBytes === 0 ? first : bytes.readUIntBE(at + 2, lengthBytes));
-  if (end > bytes.length) throw new RangeError('not DER: a value is cut off');
+  if (end > bytes.length) throw new RangeError('not DER: a value is truncated');
   return { start, end };
 }
 

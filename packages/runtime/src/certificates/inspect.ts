@@ -49,7 +49,7 @@ function checkOrder({ certificate }: TlsSettings): void {
     if (authority === undefined || issued.checkIssued(authority)) continue;
     throw new SslError(
       'ssl.keystore.location',
-      `the certificates are not in order: after '${subjectOf(issued.raw)}' must come the one of its authority, ` +
+      `the certificates are not in order: after '${subjectOf(issued.raw)}' must come the certificate of its issuer, ` +
         `but there is '${subjectOf(authority.raw)}'`,
     );
   }

@@ -50,8 +50,8 @@ export function loadError(error: unknown, location: string | undefined): SslErro
   const { code = '', message } = error as { readonly code?: string; readonly message: string };
   if (code === 'ERR_CRYPTO_UNSUPPORTED_OPERATION' && location !== undefined) {
     const reason = 'is encrypted in a way that is no longer safe (RC2), as by an old Java';
-    const cure = `openssl pkcs12 -legacy -nodes -in ${location} -out ${location}.pem`;
-    return new SslError('ssl.keystore.location', `${location} ${reason}. Convert it, and name the new file: ${cure}`);
+    const fix = `openssl pkcs12 -legacy -nodes -in ${location} -out ${location}.pem`;
+    return new SslError('ssl.keystore.location', `${location} ${reason}. Convert it, and specify the new file: ${fix}`);
   }
   const [, key, text] = loadProblems.find(([pattern]) => pattern.test(`${code} ${message}`)) ?? [];
   if (key === undefined) {
@@ -94,7 +94,7 @@ function identityIn(values: SslValues, read: ReadStore): Identity {
   }
   if (chain || key) {
     const other = chain ? 'ssl.keystore.certificate.chain' : 'ssl.keystore.key';
-    throw new SslError(other, `'${other}' and 'ssl.keystore.location' exclude each other: remove one of them`);
+    throw new SslError(other, `'${other}' and 'ssl.keystore.location' are mutually exclusive: remove one of them`);
   }
   const store = readStore('ssl.keystore.location', location, read);
   if (store.kind === 'pem') return pemIdentity(store.text, values, 'ssl.keystore.location');
@@ -102,7 +102,7 @@ function identityIn(values: SslValues, read: ReadStore): Identity {
   const target = location.replace(/\.(jks|keystore)$/, '');
   throw new SslError(
     'ssl.keystore.location',
-    `${location} is a JKS keystore, which only Java reads. Convert it, and name the new file: ` +
+    `${location} is a JKS keystore, which only Java reads. Convert it, and specify the new file: ` +
       `keytool -importkeystore -srckeystore ${location} -destkeystore ${target}.p12 -deststoretype PKCS12`,
   );
 }
@@ -139,14 +139,14 @@ function authoritiesIn(values: SslValues, read: ReadStore): string | undefined {
   if (location === undefined && given === undefined) return undefined;
   if (location !== undefined && given !== undefined) {
     const keys = "'ssl.truststore.certificates' and 'ssl.truststore.location'";
-    throw new SslError('ssl.truststore.certificates', `${keys} exclude each other: remove one of them`);
+    throw new SslError('ssl.truststore.certificates', `${keys} are mutually exclusive: remove one of them`);
   }
   const key = location === undefined ? 'ssl.truststore.certificates' : 'ssl.truststore.location';
   const store = location === undefined ? undefined : readStore(key, location, read);
   if (store !== undefined && store.kind !== 'pem') {
     throw new SslError(
       key,
-      `${location} is a truststore that only Java reads. Write its certificates to a PEM file, and name that: ` +
+      `${location} is a truststore that only Java reads. Write its certificates to a PEM file, and specify that file: ` +
         `keytool -list -rfc -keystore ${location} > ${location}.pem`,
     );
   }

@@ -54,7 +54,7 @@ describe("the subject of a certificate, as Java 17's X500Principal.getName() wri
     expect(subjectOf(Buffer.from(twoInOne, 'base64'))).toBe('OU=x+CN=a b,O=A\\, Inc,L=Mü,ST=By,C=DE');
   });
 
-  test('bytes that are no certificate, or cut off anywhere, are an error and end', () => {
+  test('a certificate that is truncated anywhere causes an error', () => {
     const bytes = Buffer.from(twoInOne, 'base64');
     for (let length = 0; length < 200; length++) {
       expect(() => subjectOf(Buffer.from(bytes.subarray(0, length)))).toThrow(RangeError);
@@ -62,7 +62,7 @@ describe("the subject of a certificate, as Java 17's X500Principal.getName() wri
   });
 });
 
-test('identifiers made of a UUID are exact', () => {
+test('identifiers based on a UUID are exact', () => {
   const uuid = (last: string): Buffer => Buffer.from(`698282fda3e1b8d3b4a9e6d0c7b2a1e4f3${last}`, 'hex');
   const [one, other] = [readOid(uuid('01')), readOid(uuid('02'))];
   expect(one).toMatch(/^2\.25\.\d{30,}$/);

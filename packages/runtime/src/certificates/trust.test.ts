@@ -90,8 +90,8 @@ test('a request for a token follows the same rules', async () => {
   const ask = (values: SslValues) =>
     httpRequest(url, { tls: new RenewableTls(values).source(), timeoutMs: 30_000, responseBytesMax: 100 });
   expect(await ask({ ...pkcs12(), ...trusting('issuing') })).toEqual({ status: 200, body: 'token' });
-  await expect(ask({ ...pkcs12(), ...trusting('sibling') })).rejects.toThrow('no trusted authority');
-  await expect(ask(pkcs12())).rejects.toThrow('no trusted authority');
+  await expect(ask({ ...pkcs12(), ...trusting('sibling') })).rejects.toThrow('not signed by a trusted CA');
+  await expect(ask(pkcs12())).rejects.toThrow('not signed by a trusted CA');
 });
 
 test.each([
@@ -139,7 +139,7 @@ test('a wrong password is named', () => {
   );
 });
 
-test('values without a length are read, and malformed ones are refused', () => {
+test('values of indefinite length are read, and malformed values are rejected', () => {
   const read = (hex: string): BerValue => readBer(Buffer.from(hex, 'hex'));
   expect(read('30802480040161040162000002010500000500').fields.map(({ bytes }) => bytes.toString('hex'))).toEqual([
     '24800401610401620000',

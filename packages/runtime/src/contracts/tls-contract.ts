@@ -6,7 +6,7 @@ import { inWorld } from './in-world.ts';
 import type { MakeWorld, World } from './world.ts';
 
 /** A listener that responds to every message with the subject and the names in the client's certificate. */
-class Door {
+class Endpoint {
   readonly listener: Listener;
   readonly handshakes: string[];
 
@@ -19,7 +19,7 @@ class Door {
     world: World,
     settings: () => TlsSettings,
     { admits = true, allowsPlaintext = false, waits = false } = {},
-  ): Promise<Door> {
+  ): Promise<Endpoint> {
     const handshakes: string[] = [];
     const accept = (connection: Connection): void => {
       const onData = (): void => {
@@ -31,7 +31,7 @@ class Door {
     const onHandshake = () => (waits ? sleep(world.runtime.timers, 20).then(() => end) : end);
     const options = { tls: settings, allowsPlaintext, onHandshake };
     const listener = await world.settle(world.runtime.network.listen({ host: world.host, port: 0 }, accept, options));
-    return new Door(listener, handshakes);
+    return new Endpoint(listener, handshakes);
   }
 
   /** Returns the response to a message, or the reason why there was no response. */
@@ -42,19 +42,19 @@ class Door {
       network.connect(this.listener.address, options).catch((error: { code: NetworkErrorCode }) => error.code),
     );
     if (typeof outcome === 'string') return outcome;
-    let answer = '';
+    let response = '';
     outcome.handle({
       onData: (bytes) => {
-        answer += Buffer.from(bytes).toString();
+        response += Buffer.from(bytes).toString();
       },
       onClose: () => {
-        answer ||= 'closed';
+        response ||= 'closed';
       },
     });
     outcome.write([Buffer.from('who am I?')]);
-    for (let step = 0; step < 1_000 && answer === ''; step++) await world.pass(2);
+    for (let step = 0; step < 1_000 && response === ''; step++) await world.pass(2);
     outcome.destroy();
-    return answer;
+    return response;
   }
 }
 
@@ -74,90 +74,90 @@ function certificateContract(make: MakeWorld): void {
 
   test('the certificate of a client is known where it is requested', async (world) => {
     const settings = server(world);
-    const none = await Door.open(world, () => settings);
+    const none = await Endpoint.open(world, () => settings);
     const requested = { ...settings, clientCertificate: 'requested' } as const;
-    const door = await Door.open(world, () => requested);
+    const endpoint = await Endpoint.open(world, () => requested);
     expect(await none.ask(world, world.tls(alice))).toBe('unknown');
-    expect(await door.ask(world, world.tls(alice))).toBe(aliceAsSeen);
-    expect(await door.ask(world, world.tls(unnamed))).toBe('unknown');
-    expect(door.handshakes).toEqual(['done', 'done']);
-    await world.settle(Promise.all([none.listener.close(), door.listener.close()]));
+    expect(await endpoint.ask(world, world.tls(alice))).toBe(aliceAsSeen);
+    expect(await endpoint.ask(world, world.tls(unnamed))).toBe('unknown');
+    expect(endpoint.handshakes).toEqual(['done', 'done']);
+    await world.settle(Promise.all([none.listener.close(), endpoint.listener.close()]));
   });
 
-  test('the client knows the server', async (world) => {
+  test('the client identifies the server', async (world) => {
     const settings = server(world);
-    const door = await Door.open(world, () => settings);
+    const endpoint = await Endpoint.open(world, () => settings);
     const tls = (): TlsSettings => world.tls(unnamed);
-    const connection = await world.settle(world.runtime.network.connect(door.listener.address, { tls }));
+    const connection = await world.settle(world.runtime.network.connect(endpoint.listener.address, { tls }));
     expect(connection.peer).toEqual({ subject: 'CN=server,O=Test', names: [world.host] });
     connection.destroy();
-    await world.settle(door.listener.close());
+    await world.settle(endpoint.listener.close());
   });
 
-  test('new connections get the renewed certificate, and old ones go on', async (world) => {
+  test('new connections use the renewed certificate, and existing connections continue', async (world) => {
     let settings = server(world);
-    const door = await Door.open(world, () => settings);
+    const endpoint = await Endpoint.open(world, () => settings);
     const old = await world.settle(
-      world.runtime.network.connect(door.listener.address, { tls: () => world.tls(unnamed) }),
+      world.runtime.network.connect(endpoint.listener.address, { tls: () => world.tls(unnamed) }),
     );
     settings = world.tls({ authority: 'new', trusts: 'new', name: 'server', hosts: [world.host] });
-    expect(await door.ask(world, world.tls(unnamed))).toBe('tls');
-    expect(await door.ask(world, world.tls({ ...unnamed, trusts: 'new' }))).toBe('unknown');
-    let answer = '';
-    old.handle({ onData: (bytes) => (answer += Buffer.from(bytes)), onClose: () => {} });
+    expect(await endpoint.ask(world, world.tls(unnamed))).toBe('tls');
+    expect(await endpoint.ask(world, world.tls({ ...unnamed, trusts: 'new' }))).toBe('unknown');
+    let response = '';
+    old.handle({ onData: (bytes) => (response += Buffer.from(bytes)), onClose: () => {} });
     old.write([Buffer.from('still there?')]);
-    for (let step = 0; step < 1_000 && answer === ''; step++) await world.pass(2);
-    expect(answer).toBe('unknown');
+    for (let step = 0; step < 1_000 && response === ''; step++) await world.pass(2);
+    expect(response).toBe('unknown');
     old.destroy();
-    await world.settle(door.listener.close());
+    await world.settle(endpoint.listener.close());
   });
 }
 
 function refusalContract(make: MakeWorld): void {
   const test = inWorld(make);
 
-  test('a client refuses a certificate of a foreign authority or for another name, unless told', async (world) => {
+  test('a client rejects a certificate from an unknown CA or for another name, unless configured otherwise', async (world) => {
     const foreign = world.tls({ ...alice, authority: 'foreign', hosts: [world.host] });
     const other = world.tls(alice);
     const client = world.tls(unnamed);
     for (const settings of [foreign, other]) {
-      const door = await Door.open(world, () => settings);
-      expect(await door.ask(world, client)).toBe('tls');
+      const endpoint = await Endpoint.open(world, () => settings);
+      expect(await endpoint.ask(world, client)).toBe('tls');
       const isForeign = settings === foreign;
-      expect(await door.ask(world, { ...client, checksName: false })).toBe(isForeign ? 'tls' : 'unknown');
-      await world.settle(door.listener.close());
+      expect(await endpoint.ask(world, { ...client, checksName: false })).toBe(isForeign ? 'tls' : 'unknown');
+      await world.settle(endpoint.listener.close());
     }
   });
 
   test('a listener turns away clients without, or with a foreign certificate, and those without TLS', async (world) => {
     const identity = world.tls({ ...alice, hosts: [world.host] });
     const settings = { ...identity, clientCertificate: 'required' } as const;
-    const door = await Door.open(world, () => settings);
-    expect(await door.ask(world, world.tls(alice))).toBe(aliceAsSeen);
+    const endpoint = await Endpoint.open(world, () => settings);
+    expect(await endpoint.ask(world, world.tls(alice))).toBe(aliceAsSeen);
     const refused = [world.tls(unnamed), world.tls({ ...alice, authority: 'foreign' }), undefined];
-    for (const client of refused) expect(['tls', 'closed']).toContain(await door.ask(world, client));
-    expect(door.handshakes).toHaveLength(4);
-    expect(door.handshakes.filter((text) => text !== 'done')).toHaveLength(3);
-    await world.settle(door.listener.close());
+    for (const client of refused) expect(['tls', 'closed']).toContain(await endpoint.ask(world, client));
+    expect(endpoint.handshakes).toHaveLength(4);
+    expect(endpoint.handshakes.filter((text) => text !== 'done')).toHaveLength(3);
+    await world.settle(endpoint.listener.close());
   });
 
   test('a listener that allows both serves clients without TLS, and the others as before', async (world) => {
     const identity = world.tls({ ...alice, hosts: [world.host] });
     const settings = { ...identity, clientCertificate: 'required' } as const;
-    const door = await Door.open(world, () => settings, { allowsPlaintext: true });
-    expect(await door.ask(world, undefined)).toBe('unknown');
-    expect(await door.ask(world, world.tls(alice))).toBe(aliceAsSeen);
-    expect(['tls', 'closed']).toContain(await door.ask(world, world.tls(unnamed)));
-    await world.settle(door.listener.close());
+    const endpoint = await Endpoint.open(world, () => settings, { allowsPlaintext: true });
+    expect(await endpoint.ask(world, undefined)).toBe('unknown');
+    expect(await endpoint.ask(world, world.tls(alice))).toBe(aliceAsSeen);
+    expect(['tls', 'closed']).toContain(await endpoint.ask(world, world.tls(unnamed)));
+    await world.settle(endpoint.listener.close());
   });
 
-  test('where a certificate is only requested, a foreign one is refused all the same', async (world) => {
+  test('an untrusted certificate is rejected even if a certificate is only requested', async (world) => {
     const identity = world.tls({ ...alice, hosts: [world.host] });
     const settings = { ...identity, clientCertificate: 'requested' } as const;
-    const door = await Door.open(world, () => settings);
+    const endpoint = await Endpoint.open(world, () => settings);
     const foreign = world.tls({ ...alice, authority: 'foreign' });
-    expect(['tls', 'closed']).toContain(await door.ask(world, foreign));
-    await world.settle(door.listener.close());
+    expect(['tls', 'closed']).toContain(await endpoint.ask(world, foreign));
+    await world.settle(endpoint.listener.close());
   });
 
   test('a client with TLS fails at a listener without it', async (world) => {
@@ -172,20 +172,20 @@ function refusalContract(make: MakeWorld): void {
     await world.settle(listener.close());
   });
 
-  test('a connection that is not admitted is closed before its handshake, at once or after a wait', async (world) => {
+  test('a connection that is not admitted is closed before its handshake, immediately or after a delay', async (world) => {
     const settings = world.tls({ ...alice, hosts: [world.host] });
     for (const waits of [false, true]) {
-      const door = await Door.open(world, () => settings, { admits: false, waits });
-      expect(['tls', 'closed']).toContain(await door.ask(world, world.tls(unnamed)));
-      await world.settle(door.listener.close());
+      const endpoint = await Endpoint.open(world, () => settings, { admits: false, waits });
+      expect(['tls', 'closed']).toContain(await endpoint.ask(world, world.tls(unnamed)));
+      await world.settle(endpoint.listener.close());
     }
   });
 
   test('a handshake can wait until the connection is admitted', async (world) => {
     const settings = world.tls({ ...alice, hosts: [world.host] });
-    const door = await Door.open(world, () => settings, { waits: true });
-    expect(await door.ask(world, world.tls(unnamed))).toBe('unknown');
-    expect(door.handshakes).toEqual(['done']);
-    await world.settle(door.listener.close());
+    const endpoint = await Endpoint.open(world, () => settings, { waits: true });
+    expect(await endpoint.ask(world, world.tls(unnamed))).toBe('unknown');
+    expect(endpoint.handshakes).toEqual(['done']);
+    await world.settle(endpoint.listener.close());
   });
 }

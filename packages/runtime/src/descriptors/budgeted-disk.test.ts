@@ -78,7 +78,7 @@ test.each([1, 2, 3, 4, 5])('synced writes to many busy files survive a power los
   expect(files.map((file) => text(node.disk.contentOf(file.path)))).toEqual(expected);
 });
 
-test('a sync that fails while the descriptor is taken away fails the next sync and write (row 56)', async () => {
+test('a sync that fails while the descriptor is reclaimed fails the next sync and write (row 56)', async () => {
   const { node, settle, openOne, crowdOut } = await stage();
   const file = await openOne('/data/log', 'unsynced');
   node.disk.failSyncs('/data/log');
@@ -87,7 +87,7 @@ test('a sync that fails while the descriptor is taken away fails the next sync a
   expect(() => file.append([Buffer.from('more')])).toThrow('input/output error');
 });
 
-test('a write without a descriptor reports a full disk at once, and works when there is room', async () => {
+test('a write without a descriptor reports a full disk immediately, and succeeds when there is space', async () => {
   const { node, settle, open } = await stage();
   const files = await open(10);
   for (const file of files) file.append([Buffer.from('a')]);

@@ -10,7 +10,7 @@ function connect(admit: AdmitConnection, isIdle: boolean) {
   return { state, release: admit({ isIdle: () => isIdle, close }) };
 }
 
-test('a new connection replaces the oldest idle one, and is refused if none is idle', () => {
+test('a new connection replaces the oldest idle connection, and is rejected if none is idle', () => {
   let shortages = 0;
   const share = new ConnectionShare(
     () => 10,

@@ -57,7 +57,7 @@ export class DescriptorBudget {
     );
     this.http = new ConnectionShare(
       () => this.#shares.http,
-      () => this.noteRefusal(`the HTTP port has used up its ${this.#shares.http} file descriptors`),
+      () => this.noteRefusal(`the HTTP port has exhausted its ${this.#shares.http} file descriptors`),
     );
   }
 
@@ -90,7 +90,7 @@ export class DescriptorBudget {
   }
 
   /** Counts a connection that is rejected or closed for lack of descriptors. */
-  noteRefusal(cause = 'clients have used up their share of the file descriptors'): void {
+  noteRefusal(cause = 'clients have exhausted their share of the file descriptors'): void {
     this.#refusedCount++;
     this.#noteShortage(`connections are refused: ${cause}`);
   }

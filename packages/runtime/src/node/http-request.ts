@@ -41,7 +41,7 @@ export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpReq
     const fail = (error: unknown): void => {
       const { name, code } = error as { readonly name?: string; readonly code?: string };
       if (name === 'AbortError' || name === 'TimeoutError') {
-        reject(new NetworkError('timeout', `${url.host} did not answer within ${limits.timeoutMs} ms`));
+        reject(new NetworkError('timeout', `${url.host} did not respond within ${limits.timeoutMs} ms`));
       } else if (isEncrypted && /CERT|SSL|TLS|VERIFY|CA$/.test(code ?? '')) {
         reject(new NetworkError('tls', `cannot connect to ${url.host}: ${tlsCauseOf(error)}`, { cause: error }));
       } else reject(toNetworkError(error, 'cannot connect to', address));
@@ -54,7 +54,7 @@ export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpReq
         chunks.push(chunk);
         size += chunk.length;
         if (size > limits.responseBytesMax)
-          sent.destroy(new Error(`the answer is longer than ${limits.responseBytesMax} bytes`));
+          sent.destroy(new Error(`the response is longer than ${limits.responseBytesMax} bytes`));
       });
       response.on('error', fail);
       response.on('end', () =>

@@ -16,9 +16,9 @@ import {
 import { toTlsError } from '../tls-error.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
-import { separate } from './tls/either-door.ts';
+import { routeByProtocol } from './tls/protocol-detection.ts';
+import { TlsAcceptor } from './tls/tls-acceptor.ts';
 import { secure } from './tls/tls-client.ts';
-import { TlsDoor } from './tls/tls-door.ts';
 
 /** The number of connections that the kernel queues until this process accepts them. */
 const backlogMax = 1_024;
@@ -40,19 +40,19 @@ async function listen(
 ): Promise<Listener> {
   const acceptPlain = (socket: Socket): void => onConnection(new NodeConnection(socket));
   if (tls === undefined) return listenRaw(address, true, admitted(admit, acceptPlain));
-  let door: TlsDoor;
+  let acceptor: TlsAcceptor;
   try {
-    door = new TlsDoor(tls, onConnection, onHandshake);
+    acceptor = new TlsAcceptor(tls, onConnection, onHandshake);
   } catch (error) {
     throw toTlsError(error, 'cannot listen on', address);
   }
-  const shakeHands = (socket: Socket): void => door.accept(socket);
-  const accept = (socket: Socket): void => separate(socket, shakeHands, acceptPlain);
+  const shakeHands = (socket: Socket): void => acceptor.accept(socket);
+  const accept = (socket: Socket): void => routeByProtocol(socket, shakeHands, acceptPlain);
   const listener = await listenRaw(address, false, admitted(admit, allowsPlaintext ? accept : shakeHands));
   return {
     address: listener.address,
     close: () => {
-      door.close();
+      acceptor.close();
       return listener.close();
     },
   };

@@ -144,7 +144,7 @@ describe('the network of the Node runtime', () => {
     await listener.close();
   });
 
-  test('while the settings of TLS cannot be used, connections are refused; then the listener works again', async () => {
+  test('while the TLS settings cannot be used, connections are rejected; then the listener works again', async () => {
     const authority = new CertificateAuthority();
     const good = authority.issue({ subject: [['CN', 'node']], names: ['127.0.0.1'] });
     let settings: TlsSettings = good;
@@ -163,7 +163,7 @@ describe('the network of the Node runtime', () => {
     await listener.close();
   });
 
-  test('a connection attempt ends after its timeout', async () => {
+  test('a connection attempt fails after its timeout', async () => {
     // TEST-NET-1. Most machines have no route to it, and the others receive no response.
     const attempt = network.connect({ host: '192.0.2.1', port: 9 }, { timeoutMs: 50 });
     await expect(attempt).rejects.toMatchObject({ code: expect.stringMatching(/timeout|unreachable|refused/) });

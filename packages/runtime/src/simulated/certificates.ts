@@ -59,7 +59,7 @@ export function shakeHands(
   server: TlsSettings | undefined,
 ): HandshakeResult {
   if (client === undefined && server === undefined) return { client: undefined, server: undefined };
-  const notTls = 'the other side does not speak TLS';
+  const notTls = 'the peer does not use TLS';
   if (client === undefined) return { refusedBy: 'server', reason: notTls };
   if (server === undefined) return { refusedBy: 'client', reason: notTls };
   const shown = certificateIn(server);
@@ -76,9 +76,9 @@ export function shakeHands(
 }
 
 function problemOf(certificate: SimulatedCertificate | undefined, settings: TlsSettings): string | undefined {
-  if (certificate === undefined) return 'the other side has shown no certificate';
+  if (certificate === undefined) return 'the peer presented no certificate';
   const isTrusted = authoritiesIn(settings).includes(certificate.authority);
-  return isTrusted ? undefined : 'no trusted authority has signed the certificate of the other side';
+  return isTrusted ? undefined : 'the certificate of the peer is not signed by a trusted CA';
 }
 
 function identityOf(certificate: SimulatedCertificate | undefined): PeerCertificate | undefined {

@@ -200,7 +200,7 @@ describe('peers of a node that stops', () => {
     expect([...results].sort()).toEqual(['closed: reset', 'refused']);
   });
 
-  test('a machine that silently loses power does not answer; after a restart it resets unknown connections', async () => {
+  test('a machine that silently loses power does not respond; after a restart it resets unknown connections', async () => {
     const { simulation, a, b, connection, eventsOfA } = await connectPair();
     b.losePower({ silent: true });
     connection.write(text('are you there?'));

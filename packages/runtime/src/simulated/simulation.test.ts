@@ -83,7 +83,7 @@ describe('determinism', () => {
 });
 
 describe('virtual time', () => {
-  test('a year without events passes at once', async () => {
+  test('a year without events passes immediately', async () => {
     const simulation = createSimulation({ seed: 1 });
     const { runtime } = simulation.addNode('a');
     let fired = 0;
@@ -268,7 +268,7 @@ describe('processes', () => {
     ).toBeUndefined();
   });
 
-  test('locks of directories and stores end with the process', async () => {
+  test('locks of directories and stores are released when the process exits', async () => {
     const simulation = createSimulation({ seed: 1 });
     const node = simulation.addNode('a');
     await simulation.complete(node.runtime.disk.makeDirectory('/d'));
@@ -280,7 +280,7 @@ describe('processes', () => {
     await simulation.complete(stores.open('/s'));
   });
 
-  test('a paused process does nothing; on resume all due events run at once and in order', async () => {
+  test('a paused process does nothing; on resume all due events run immediately and in order', async () => {
     const simulation = createSimulation({ seed: 1 });
     const node = simulation.addNode('a');
     const seen: string[] = [];

@@ -11,28 +11,32 @@ import { type FlagValues, UsageError } from '../flags.ts';
 export const flags = {
   ...bootstrapFlags,
   add: { kind: 'switch', doc: 'Create ACLs' },
-  remove: { kind: 'switch', doc: 'Delete ACLs: the given ones, or without principals all of the resources' },
+  remove: { kind: 'switch', doc: 'Delete the given ACLs, or all ACLs of the resources if no principal is given' },
   list: { kind: 'switch', doc: 'Show the ACLs of the given resources, or all' },
-  topic: { kind: 'list', value: 'name', doc: "Topic that the ACLs are about; '*': all" },
-  group: { kind: 'list', value: 'id', doc: "Consumer group that the ACLs are about; '*': all" },
-  cluster: { kind: 'switch', doc: 'The ACLs are about the cluster' },
-  'transactional-id': { kind: 'list', value: 'id', doc: "Transactional id that the ACLs are about; '*': all" },
+  topic: { kind: 'list', value: 'name', doc: "Topic to which the ACLs apply; '*': all" },
+  group: { kind: 'list', value: 'id', doc: "Consumer group to which the ACLs apply; '*': all" },
+  cluster: { kind: 'switch', doc: 'The ACLs apply to the cluster' },
+  'transactional-id': { kind: 'list', value: 'id', doc: "Transactional id to which the ACLs apply; '*': all" },
   'resource-pattern-type': {
     kind: 'value',
     value: 'literal|prefixed|any|match',
     default: 'literal',
     doc: 'prefixed: all names that begin with the given one; with --list and --remove also any: ACLs with exactly this name or prefix, and match: all that apply to the name',
   },
-  'allow-principal': { kind: 'list', value: 'User:name', doc: "Who is allowed; 'User:*': all" },
+  'allow-principal': { kind: 'list', value: 'User:name', doc: "Principal to allow; 'User:*': all" },
   'allow-host': { kind: 'list', value: 'address', doc: "With --allow-principal: from this address only; '*': all" },
-  'deny-principal': { kind: 'list', value: 'User:name', doc: 'Who is denied, whatever other ACLs allow' },
+  'deny-principal': {
+    kind: 'list',
+    value: 'User:name',
+    doc: 'Principal to deny, even if other ACLs allow the operation',
+  },
   'deny-host': { kind: 'list', value: 'address', doc: 'With --deny-principal: from this address only' },
   operation: { kind: 'list', value: 'name', doc: 'Read, Write, DescribeConfigs, … (default: All)' },
-  producer: { kind: 'switch', doc: 'What producers need: Write, Describe and Create on --topic' },
+  producer: { kind: 'switch', doc: 'The permissions of a producer: Write, Describe and Create on --topic' },
   idempotent: { kind: 'switch', doc: 'With --producer: also IdempotentWrite on the cluster, for clients before 2.8' },
-  consumer: { kind: 'switch', doc: 'What consumers need: Read and Describe on --topic, Read on --group' },
+  consumer: { kind: 'switch', doc: 'The permissions of a consumer: Read and Describe on --topic, Read on --group' },
   principal: { kind: 'list', value: 'User:name', doc: 'With --list: only the ACLs of this principal' },
-  force: { kind: 'switch', doc: 'With --remove: do not ask' },
+  force: { kind: 'switch', doc: 'With --remove: do not ask for confirmation' },
   'bootstrap-controller': { kind: 'value', value: 'host:port', doc: 'Not supported; use --bootstrap-server' },
   'delegation-token': { kind: 'value', value: 'id', doc: 'Not supported: there are no delegation tokens' },
   'user-principal': { kind: 'value', value: 'User:name', doc: 'Not supported: there are no delegation tokens' },
@@ -68,7 +72,7 @@ export function checkFlags(values: Values): void {
     throw new UsageError(`${unsupported}: ${doc.charAt(0).toLowerCase()}${doc.slice(1)}`);
   }
   if ([add, remove, list].filter(Boolean).length !== 1)
-    throw new UsageError('give exactly one of --list, --add, --remove');
+    throw new UsageError('specify exactly one of --list, --add, --remove');
   const entry = ['allow-principal', 'allow-host', 'deny-principal', 'deny-host', 'producer', 'consumer'] as const;
   const [changing, denying] = [list && isGiven(entry), isGiven(['operation', 'deny-principal', 'deny-host'])];
   if (changing) throw new UsageError(`--list and ${changing} cannot be combined; --principal selects a principal`);
@@ -108,7 +112,8 @@ function patternTypeOf(text: string): PatternFilter['patternType'] {
 /** The ACLs to add or remove. */
 export function selectedOf(values: Values): readonly Selected[] {
   const patterns = patternsOf(values);
-  if (patterns.length === 0) throw new UsageError('give a resource: --topic, --group, --transactional-id or --cluster');
+  if (patterns.length === 0)
+    throw new UsageError('specify a resource: --topic, --group, --transactional-id or --cluster');
   const { producer, consumer, idempotent } = values;
   if (!producer && !consumer) {
     const operations = values.operation.length === 0 ? (['all'] as const) : values.operation.map(operationOf);

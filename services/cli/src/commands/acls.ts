@@ -17,7 +17,7 @@ import { parseFlags, UsageError } from '../flags.ts';
 
 export const command: Command<typeof flags> = {
   name: 'acls',
-  summary: 'Shows and changes ACLs, which say which clients may do what.',
+  summary: 'Shows and changes ACLs, which grant or deny permissions to clients.',
   usage:
     'kafka-acls.sh --bootstrap-server <host:port> --add|--remove|--list [--topic <name>] [--group <id>] [--cluster] [--allow-principal User:<name>] [--operation <name>|--producer|--consumer]',
   flags,
@@ -93,7 +93,7 @@ function questionFor(pattern: PatternFilter, entries: readonly AccessControlEntr
 async function confirms(question: string, answers: AsyncIterator<string>): Promise<boolean> {
   process.stdout.write(`${question}\n`);
   const { value, done } = await answers.next();
-  if (done) throw new CommandError('there was no answer; with --force, ACLs are removed without a question');
+  if (done) throw new CommandError('no confirmation was received; use --force to remove ACLs without a prompt');
   return value.trim().toLowerCase() === 'y';
 }
 

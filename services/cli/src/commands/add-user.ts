@@ -21,7 +21,7 @@ const flags = {
 
 export const command: Command<typeof flags> = {
   name: 'add-user',
-  summary: 'Adds a user while no broker serves, such as the first one. The coordinators must be running.',
+  summary: 'Adds a user, such as the first user, without a running broker. The coordinators must be running.',
   usage: "naru add-user --config FILE --add-scram 'SCRAM-SHA-256=[name=alice,password=…]'",
   flags,
   run: async (argv) => {

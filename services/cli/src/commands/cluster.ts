@@ -32,7 +32,7 @@ const flags = {
     default: '0',
     doc: 'With start: added to every port (9092, 2181, …)',
   },
-  secure: { kind: 'switch', doc: 'With start: connections use TLS, and clients log in; only for a new data directory' },
+  secure: { kind: 'switch', doc: 'With start: enable TLS and client authentication; only for a new data directory' },
   rolling: { kind: 'switch', doc: 'With restart: every node, one at a time, without an interruption for clients' },
   override: { kind: 'list', value: 'key=value', doc: 'With start: a setting of every broker' },
 } as const;
@@ -53,7 +53,7 @@ export const command: Command<typeof flags> = {
     const [action, node, more] = positional.filter((word) => !isSetting(word));
     const unexpected = action === 'restart' ? more : node;
     if (unexpected !== undefined) {
-      const hint = unexpected.includes('=') ? '; a setting comes after --override' : '';
+      const hint = unexpected.includes('=') ? '; settings must follow --override' : '';
       throw new UsageError(`unexpected argument '${unexpected}'${hint}`);
     }
     switch (action) {
@@ -113,7 +113,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
   process.stdout.write(
     layout.isSecure
       ? clientSettingsText(dataDirectory, bootstrapServers(layout))
-      : `Look at it in a browser: ${consoleUrl(layout)}\n`,
+      : `Web console: ${consoleUrl(layout)}\n`,
   );
   const requested = await Promise.race([signal, stopRequest]);
   if (requested !== undefined) process.stderr.write(`${requested}: stopping\n`);

@@ -62,7 +62,7 @@ function wordsOf(argv: readonly string[]): readonly (readonly [name: string, val
 /** Shows and changes the quotas of clients, with the output of Kafka's tool. */
 export async function runForClients(argv: readonly string[]): Promise<number> {
   const { values } = parseFlags(flags, argv);
-  if (values.describe === values.alter) throw new UsageError('give exactly one of --describe, --alter');
+  if (values.describe === values.alter) throw new UsageError('specify exactly one of --describe, --alter');
   const named = entitiesIn(argv);
   const { set, remove } = configChange(values['add-config'], values['add-config-file'], values['delete-config']);
   const isChange = Object.keys(set).length + remove.length > 0;
@@ -109,9 +109,9 @@ function entitiesIn(argv: readonly string[]): readonly Named[] {
     else if (word === '--entity-default') names.push(null);
     else if (word === '--entity-type') types.push(typeNamed(value));
   }
-  if (names.length > types.length) throw new UsageError('more names than types of entities are given');
+  if (names.length > types.length) throw new UsageError('there are more entity names than entity types');
   const all = [...types.map((of, i) => ({ of, name: names[i] })), ...named];
-  if (new Set(all.map(({ of }) => of)).size < all.length) throw new UsageError('a type of entity is given twice');
+  if (new Set(all.map(({ of }) => of)).size < all.length) throw new UsageError('an entity type is specified twice');
   if (all.length > 1 && all.some(({ of }) => of.type === 'ips')) {
     throw new UsageError('--entity-type ips cannot be combined with users or clients');
   }

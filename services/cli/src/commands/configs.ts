@@ -72,7 +72,7 @@ export const command: Command<typeof flags> = {
     const { values } = parseFlags(flags, argv);
     if (values.zookeeper !== undefined)
       throw new UsageError('--zookeeper was removed in Kafka 3.0; use --bootstrap-server <host:port>');
-    if (values.describe === values.alter) throw new UsageError('give exactly one of --describe, --alter');
+    if (values.describe === values.alter) throw new UsageError('specify exactly one of --describe, --alter');
     const entity = entityOf(values);
     const change = configChange(values['add-config'], values['add-config-file'], values['delete-config']);
     const isChange = Object.keys(change.set).length + change.remove.length > 0;
@@ -124,7 +124,7 @@ function entityOf(values: Values): Entity {
   const named = [topic, broker, group, subscription].map((name) => name !== undefined);
   const ways = [type !== undefined, ...named, values['broker-defaults']];
   if (ways.filter(Boolean).length !== 1)
-    throw new UsageError('give exactly one of --topic, --broker, --broker-defaults, --entity-type');
+    throw new UsageError('specify exactly one of --topic, --broker, --broker-defaults, --entity-type');
   if (group !== undefined) return { type: 'group', name: group, isDefault: false };
   if (subscription !== undefined) return { type: 'client-metrics', name: subscription, isDefault: false };
   if (type === undefined) {
@@ -141,7 +141,7 @@ function entityOf(values: Values): Entity {
     );
   }
   const [name, isDefault] = [values['entity-name'], values['entity-default']];
-  if (name !== undefined && isDefault) throw new UsageError('give --entity-name or --entity-default, not both');
+  if (name !== undefined && isDefault) throw new UsageError('specify --entity-name or --entity-default, not both');
   if (isDefault && singular !== 'broker')
     throw new UsageError(`--entity-default needs --entity-type brokers: ${type} take their defaults from the brokers`);
   return {

@@ -17,7 +17,7 @@ const flags = {
   ...bootstrapFlags,
   topic: { kind: 'value', value: 'name', doc: 'Topic to read' },
   include: { kind: 'value', value: 'regex', doc: 'Read every topic whose whole name matches, instead of --topic' },
-  whitelist: { kind: 'value', value: 'regex', doc: 'Old name of --include' },
+  whitelist: { kind: 'value', value: 'regex', doc: 'Former name of --include' },
   partition: { kind: 'value', value: 'number', doc: 'Read only this partition (default: all)' },
   offset: { kind: 'value', value: 'n|earliest|latest', doc: 'Offset to start from in --partition (default: latest)' },
   'from-beginning': {
@@ -131,10 +131,10 @@ function withErrors(format: RecordFormat, isLenient: boolean): RecordFormat {
 
 function checkStart(values: Values): void {
   if ((values.topic === undefined) === (values.include === undefined))
-    throw new UsageError('give --topic or --include');
+    throw new UsageError('specify --topic or --include');
   if (values.offset !== undefined && values.partition === undefined) throw new UsageError('--offset needs --partition');
   if (values.offset !== undefined && values['from-beginning'])
-    throw new UsageError('give --offset or --from-beginning, not both');
+    throw new UsageError('specify --offset or --from-beginning, not both');
   if (values.offset !== undefined && !/^(?:\d+|earliest|latest)$/.test(values.offset))
     throw new UsageError(`--offset must be a whole number of at least 0, earliest or latest, not '${values.offset}'`);
   if (values.partition !== undefined && values.include !== undefined) throw new UsageError('--partition needs --topic');
@@ -167,7 +167,7 @@ function consumerSettings(values: Values): Record<string, string> {
     throw new UsageError(`--group is '${values.group}', but the properties of the consumer set group.id=${groupId}`);
   }
   if (groupId !== undefined && values.partition !== undefined) {
-    throw new UsageError('give --group or --partition, not both: a group assigns all partitions to its members');
+    throw new UsageError('specify --group or --partition, not both: a group assigns all partitions to its members');
   }
   if (values['from-beginning'] && reset !== undefined && reset !== 'earliest') {
     throw new UsageError(`--from-beginning contradicts auto.offset.reset=${reset}`);

@@ -16,7 +16,7 @@ import { Progress } from '../progress.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   topic: { kind: 'value', value: 'name', required: true, doc: 'Topic to write to' },
   sync: { kind: 'switch', doc: 'Wait for the acknowledgement of each record before sending the next' },
   'request-required-acks': { kind: 'value', value: '0|1|all', doc: producerSettingDoc('acks') },
@@ -27,7 +27,7 @@ const flags = {
   },
   'batch-size': { kind: 'value', value: 'bytes', doc: producerSettingDoc('batch.size') },
   timeout: { kind: 'value', value: 'ms', doc: producerSettingDoc('linger.ms') },
-  'max-partition-memory-bytes': { kind: 'value', value: 'bytes', doc: 'Old name of --batch-size' },
+  'max-partition-memory-bytes': { kind: 'value', value: 'bytes', doc: 'Former name of --batch-size' },
   'metadata-expiry-ms': { kind: 'value', value: 'ms', doc: producerSettingDoc('metadata.max.age.ms') },
   'request-timeout-ms': { kind: 'value', value: 'ms', doc: producerSettingDoc('request.timeout.ms') },
   'max-block-ms': { kind: 'value', value: 'ms', doc: producerSettingDoc('max.block.ms') },

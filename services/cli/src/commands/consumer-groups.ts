@@ -19,7 +19,7 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
     const chosen = actions.filter((action) => values[action] !== undefined && values[action] !== false);
-    if (chosen.length !== 1) throw new UsageError(`give exactly one of --${actions.join(', --')}`);
+    if (chosen.length !== 1) throw new UsageError(`specify exactly one of --${actions.join(', --')}`);
     const [action] = chosen as [Action];
     if (action === 'validate-regex') return validateRegex(values['validate-regex'] as string);
     checkFlags(action, values);
@@ -28,12 +28,13 @@ export const command: Command<typeof flags> = {
 };
 
 function checkFlags(action: Action, values: Values): void {
-  if (values['all-groups'] && values.group.length > 0) throw new UsageError('give --group or --all-groups, not both');
+  if (values['all-groups'] && values.group.length > 0)
+    throw new UsageError('specify --group or --all-groups, not both');
   if (action !== 'list' && values.group.length === 0 && !values['all-groups']) {
     throw new UsageError(`--${action} needs --group or --all-groups`);
   }
   const views = [values.members, values.offsets, values.state !== undefined].filter(Boolean);
-  if (views.length > 1) throw new UsageError('give one of --members, --offsets, --state');
+  if (views.length > 1) throw new UsageError('specify one of --members, --offsets, --state');
   if (action !== 'list' && values.type !== undefined) throw new UsageError('--type needs --list');
   if (action === 'describe' && values.state) throw new UsageError('--state takes no value with --describe');
 }

@@ -4,10 +4,10 @@ import { keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   topic: { kind: 'value', value: 'name', required: true, doc: 'Topic to read' },
   'num-records': { kind: 'value', value: 'count', doc: 'Number of records to consume (required)' },
-  messages: { kind: 'value', value: 'count', doc: 'Old name of --num-records' },
+  messages: { kind: 'value', value: 'count', doc: 'Former name of --num-records' },
   group: {
     kind: 'value',
     value: 'id',
@@ -17,7 +17,7 @@ const flags = {
     kind: 'value',
     value: 'bytes',
     default: '1048576',
-    doc: 'Bytes of one partition in one answer (max.partition.fetch.bytes)',
+    doc: 'Maximum bytes per partition in one response (max.partition.fetch.bytes)',
   },
   'socket-buffer-size': { kind: 'value', value: 'bytes', doc: 'No effect' },
   'from-latest': { kind: 'switch', doc: 'Start from the latest record instead of the earliest' },

@@ -10,14 +10,14 @@ import {
 } from '../local-cluster/layout.ts';
 
 const flags = {
-  'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'A cluster to look at as its clients do' },
+  'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'A cluster to check as a client' },
   'command-config': bootstrapFlags['command-config'],
   config: { kind: 'list', value: 'file', doc: 'Properties file of a broker or coordinator on this host' },
   'data-dir': {
     kind: 'value',
     value: 'directory',
     default: defaultDataDirectory,
-    doc: 'Directory of the local cluster, which is looked at without other flags',
+    doc: 'Directory of the local cluster, which is checked if no other flag is given',
   },
   json: { kind: 'switch', doc: 'Print one JSON object' },
 } as const;
@@ -58,7 +58,7 @@ function whatToExamine(values: FlagValues<typeof flags>): Subject {
   const layout = readLayout(dataDirectory);
   if (layout === undefined) {
     throw new UsageError(
-      `there is no local cluster in ${dataDirectory}: give --bootstrap-server, --config or --data-dir`,
+      `there is no local cluster in ${dataDirectory}: specify --bootstrap-server, --config or --data-dir`,
     );
   }
   return {

@@ -26,7 +26,7 @@ const flags = {
     kind: 'value',
     value: 'bytes',
     default: '2147483647',
-    doc: 'Print only the batches in this many first bytes of a segment',
+    doc: 'Print only the batches within this number of bytes from the start of a segment',
   },
 } as const;
 

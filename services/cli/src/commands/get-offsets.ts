@@ -5,7 +5,7 @@ import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   topic: { kind: 'value', value: 'name', doc: 'Regular expression for the names of topics (default: all topics)' },
   partitions: {
     kind: 'value',

@@ -6,7 +6,7 @@ import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 
 const flags = {
   ...bootstrapFlags,
-  config: { kind: 'value', value: 'file', doc: 'Old name of --command-config' },
+  config: { kind: 'value', value: 'file', doc: 'Former name of --command-config' },
   id: { kind: 'value', value: 'broker', doc: 'With unregister: id of the stopped broker that will not return' },
 } as const;
 
@@ -15,13 +15,13 @@ const actions = ['cluster-id', 'unregister', 'list-endpoints'] as const;
 export const command: Command<typeof flags> = {
   name: 'kafka-cluster',
   summary:
-    'Prints the cluster id or the running brokers, or unregisters a broker that will not return, so that it gets no replicas of new partitions.',
+    'Prints the cluster id or the running brokers, or unregisters a broker that will not return, so that it is assigned no replicas of new partitions.',
   usage: 'kafka-cluster.sh cluster-id|unregister|list-endpoints --bootstrap-server <host:port> [--id <broker>]',
   flags,
   run: async (argv) => {
     const { values, positional } = parseFlags(flags, argv, 1);
     const action = actions.find((name) => name === positional[0]);
-    if (action === undefined) throw new UsageError(`give one of ${actions.join(', ')}`);
+    if (action === undefined) throw new UsageError(`specify one of ${actions.join(', ')}`);
     if ((action === 'unregister') !== (values.id !== undefined)) {
       throw new UsageError('unregister needs --id, and the other actions do not take it');
     }

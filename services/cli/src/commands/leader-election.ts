@@ -13,7 +13,7 @@ import { partitionName, partitionNames } from '../partitions.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'admin.config': { kind: 'value', value: 'file', doc: 'Old name of --command-config' },
+  'admin.config': { kind: 'value', value: 'file', doc: 'Former name of --command-config' },
   'election-type': {
     kind: 'value',
     value: 'preferred|unclean',
@@ -59,10 +59,10 @@ function partitionsOf(values: Values): readonly TopicPartition[] | undefined {
   const file = values['path-to-json-file'];
   const ways = [topic !== undefined, values['all-topic-partitions'], file !== undefined].filter((given) => given);
   if (ways.length !== 1) {
-    throw new UsageError('give exactly one of --topic, --all-topic-partitions, --path-to-json-file');
+    throw new UsageError('specify exactly one of --topic, --all-topic-partitions, --path-to-json-file');
   }
   if ((topic === undefined) !== (partition === undefined)) {
-    throw new UsageError('--topic and --partition need each other');
+    throw new UsageError('--topic and --partition must be used together');
   }
   if (values['all-topic-partitions']) return undefined;
   if (topic !== undefined) return [{ topic, partition: wholeNumber('partition', partition ?? '', 0) }];

@@ -77,7 +77,7 @@ test('the last lines of all nodes together are printed, also if they are far fro
   expect(messages(await logs(['--since', '2026-03-01T00:33:28Z']))).toEqual(['m2008', 'm2009']);
 });
 
-test('what users wrote cannot command the terminal', async () => {
+test('user input cannot control the terminal', async () => {
   const evil = '\u001b]0;title\u0007\u009b2J\u202e\r\n';
   logOf('broker-1', `${line('broker-1', 1, { topic: evil, [evil]: 1, name: evil })}\u001b[2J plain\n`);
   for (const output of [await logs([]), await logs(['--json'])]) {
@@ -87,7 +87,7 @@ test('what users wrote cannot command the terminal', async () => {
   }
 });
 
-test('lines that are no JSON keep their place; a fragment does not hide the line that was written behind it', async () => {
+test('lines that are not JSON keep their position; a fragment does not hide the line that follows it', async () => {
   logOf('broker-1', `${line('broker-1', 1)}out of memory\n{"level":"info","ti${line('broker-1', 3)}{"level":"inf`);
   logOf('broker-2', line('broker-2', 2));
   const found = messages(await logs([]));
@@ -141,7 +141,7 @@ test.each([
   [['--lines', '-3'], '--lines must be a whole number'],
   [['--data-dir', 'FOLDER/empty'], 'no logs in FOLDER/empty; start a cluster'],
   [['FOLDER/old.log'], 'old.log is compressed; use: zcat FOLDER/old.log | naru logs -'],
-])('%j is refused: %s', async (argv, message) => {
+])('%j is rejected: %s', async (argv, message) => {
   logOf('broker-1', line('broker-1', 1));
   mkdirSync(join(folder, 'empty'));
   writeFileSync(join(folder, 'old.log'), Buffer.from([0x1f, 0x8b, 8, 0]));

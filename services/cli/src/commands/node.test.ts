@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-test('the process exits when the node has ended, even with open handles: after a fatal error it must not keep serving', async () => {
+test('the process exits when the node has stopped, even with open handles: after a fatal error it must not keep serving', async () => {
   const script = `
     import { nodeCommand } from ${JSON.stringify(new URL('node.ts', import.meta.url).href)};
     const main = async () => {

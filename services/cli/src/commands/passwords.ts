@@ -10,7 +10,7 @@ const flags = {
   'entity-name': { kind: 'value', value: 'name', doc: 'Name of the user' },
   user: { kind: 'value', value: 'name', doc: 'Same as --entity-type users --entity-name <name>' },
   'add-config': { kind: 'list', value: 'SCRAM-SHA-256=[…]', doc: 'The password' },
-  'delete-config': { kind: 'list', value: 'SCRAM-SHA-256', doc: 'The password that is removed' },
+  'delete-config': { kind: 'list', value: 'SCRAM-SHA-256', doc: 'The password to remove' },
   force: { kind: 'switch', doc: 'No effect' },
 } as const;
 
@@ -55,7 +55,7 @@ function mechanismOf(text: string): ScramCredentialAlteration['mechanism'] {
   if (scramName.test(name)) return name as ScramCredentialAlteration['mechanism'];
   // The text may contain a password.
   const known = 'SCRAM-SHA-256=[password=…] and SCRAM-SHA-512=[password=…]';
-  throw new UsageError(`passwords are set alone, as ${known}: change quotas in a command of their own`);
+  throw new UsageError(`passwords must be set separately, as ${known}; change quotas with a separate command`);
 }
 
 /** Prints the mechanisms with which a user can authenticate. Without a name, prints them for all users. */

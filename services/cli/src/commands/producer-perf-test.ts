@@ -89,7 +89,7 @@ export const command: Command<typeof flags> = {
 };
 
 function payloads(size: string | undefined, file: string | undefined, delimiter: string): (i: number) => Uint8Array {
-  if ((size === undefined) === (file === undefined)) throw new UsageError('give --record-size or --payload-file');
+  if ((size === undefined) === (file === undefined)) throw new UsageError('specify --record-size or --payload-file');
   if (size !== undefined) {
     const value = randomBytes(wholeNumber('record-size', size, 0));
     for (let i = 0; i < value.length; i++) value[i] = 65 + ((value[i] as number) % 26);

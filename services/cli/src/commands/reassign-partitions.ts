@@ -39,7 +39,7 @@ const flags = {
     doc: 'With --execute: reject moves that change the number of replicas',
   },
   'preserve-throttles': { kind: 'switch', doc: 'With --verify and --cancel: keep the throttle' },
-  timeout: { kind: 'value', value: 'ms', default: '10000', doc: 'Time limit for the answers of the brokers' },
+  timeout: { kind: 'value', value: 'ms', default: '10000', doc: 'Timeout for the responses of the brokers' },
   throttle: {
     kind: 'value',
     value: 'bytes/s',

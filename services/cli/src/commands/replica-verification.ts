@@ -8,9 +8,9 @@ import { ReplicaReader } from '../replica-verification/replica-reader.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   'topics-include': { kind: 'value', value: 'regex', doc: 'Topics to verify (default: all topics)' },
-  'topic-white-list': { kind: 'value', value: 'regex', doc: 'Old name of --topics-include' },
+  'topic-white-list': { kind: 'value', value: 'regex', doc: 'Former name of --topics-include' },
   time: {
     kind: 'value',
     value: 'time',
@@ -27,7 +27,7 @@ const flags = {
     kind: 'value',
     value: 'ms',
     default: '15000',
-    doc: 'How long to wait for a replica that is unavailable or behind before it is reported',
+    doc: 'How long to wait for a replica that is unavailable or lagging before it is reported',
   },
 } as const;
 

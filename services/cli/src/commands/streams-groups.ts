@@ -37,12 +37,12 @@ export const command: Command<typeof flags> = {
 };
 
 function checkFlags(values: Values): void {
-  if (values.list === values.describe) throw new UsageError('give exactly one of --list, --describe');
+  if (values.list === values.describe) throw new UsageError('specify exactly one of --list, --describe');
   if (values.list) return;
   const isNamed = values.group.length > 0;
   if (values['all-groups'] === isNamed) throw new UsageError('--describe needs either --group or --all-groups');
   const views = [values.members, values.offsets, values.state !== undefined].filter(Boolean);
-  if (views.length > 1) throw new UsageError('give one of --members, --offsets, --state');
+  if (views.length > 1) throw new UsageError('specify one of --members, --offsets, --state');
   if (values.state) throw new UsageError('--state takes no value with --describe');
 }
 

@@ -62,7 +62,7 @@ export const command: Command<typeof flags> = {
     const { values } = parseFlags(flags, argv);
     const actions = (['create', 'delete', 'describe', 'list', 'alter'] as const).filter((action) => values[action]);
     if (actions.length !== 1)
-      throw new UsageError('give exactly one of --create, --delete, --describe, --list, --alter');
+      throw new UsageError('specify exactly one of --create, --delete, --describe, --list, --alter');
     if (values.zookeeper !== undefined)
       throw new UsageError('--zookeeper was removed in Kafka 3.0; use --bootstrap-server <host:port>');
     checkCreateFlags(values);

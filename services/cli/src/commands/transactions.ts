@@ -63,7 +63,7 @@ function describe(values: Values) {
 async function describeOne(admin: Admin, transactionalId: string) {
   const [found] = await admin.describeTransactions([transactionalId]);
   if (found !== undefined && found.error === undefined) return found;
-  throw new CommandError(`transactional id '${transactionalId}': ${found?.error?.message ?? 'no answer'}`);
+  throw new CommandError(`transactional id '${transactionalId}': ${found?.error?.message ?? 'no response'}`);
 }
 
 function describeProducers(values: Values) {
@@ -104,9 +104,9 @@ function abort(values: Values) {
     const owner = found && (await coordinated(admin, [found]))(found);
     if (owner !== undefined) {
       const { transactionalId, state } = owner;
-      const cure = `kafka-transactions.sh forceTerminateTransaction --transactionalId ${transactionalId}`;
+      const fix = `kafka-transactions.sh forceTerminateTransaction --transactionalId ${transactionalId}`;
       throw new CommandError(
-        `the transaction belongs to transactional id '${transactionalId}' and is not hanging (${state}): its coordinator ends it after its timeout, or at once with ${cure}`,
+        `the transaction belongs to transactional id '${transactionalId}' and is not hanging (${state}): its coordinator aborts it after its timeout, or immediately with ${fix}`,
       );
     }
     await admin.abortTransaction(named ?? toAbort(found as OpenTransaction));

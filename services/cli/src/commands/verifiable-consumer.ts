@@ -7,7 +7,7 @@ import { type FlagValues, keyValues, parseFlags, wholeNumber } from '../flags.ts
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   topic: { kind: 'value', value: 'name', required: true, doc: 'Topic to read' },
   'group-id': { kind: 'value', value: 'id', required: true, doc: 'Group to join' },
   'group-instance-id': {

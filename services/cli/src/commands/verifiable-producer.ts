@@ -7,7 +7,7 @@ import { Throttle } from '../perf/throttle.ts';
 
 const flags = {
   ...bootstrapFlags,
-  'broker-list': { kind: 'value', value: 'host:port', doc: 'Old name of --bootstrap-server' },
+  'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
   topic: { kind: 'value', value: 'name', required: true, doc: 'Topic to write to; created if it does not exist' },
   'max-messages': {
     kind: 'value',

@@ -37,7 +37,7 @@ export const flags = {
     doc: 'Check whether a regular expression is valid for a subscription',
   },
   verbose: { kind: 'switch', doc: 'With --describe: also show leader epochs, assignments or group epochs' },
-  timeout: { kind: 'value', value: 'ms', default: '5000', doc: 'Time limit for the answers of the brokers' },
+  timeout: { kind: 'value', value: 'ms', default: '5000', doc: 'Timeout for the responses of the brokers' },
   'dry-run': { kind: 'switch', doc: 'With --reset-offsets: show the new offsets without setting them (the default)' },
   execute: { kind: 'switch', doc: 'With --reset-offsets: set the new offsets' },
   export: { kind: 'switch', doc: 'With --reset-offsets: print the new offsets as CSV' },

@@ -36,7 +36,7 @@ const dryRunNotice =
 export async function resetOffsets(admin: Admin, groupIds: readonly string[], values: Values): Promise<number> {
   const chosen = scenarios.filter((name) => values[name] !== undefined && values[name] !== false);
   if (chosen.length !== 1) throw new UsageError(`--reset-offsets needs exactly one of --${scenarios.join(', --')}`);
-  if (values.execute && values['dry-run']) throw new UsageError('give --dry-run or --execute, not both');
+  if (values.execute && values['dry-run']) throw new UsageError('specify --dry-run or --execute, not both');
   if (!values.execute && !values['dry-run']) process.stderr.write(dryRunNotice);
   const scenario = chosen[0] as Scenario;
   const timeoutMs = timeoutOf(values);

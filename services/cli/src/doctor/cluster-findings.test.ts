@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { findingsOf } from './cluster-findings.ts';
 import type { BrokerView, ClusterView, TopicView } from './cluster-view.ts';
-import { leastSkew } from './health-answer.ts';
+import { leastSkew } from './health-response.ts';
 
 const health = { conditions: [], skewMs: 0 };
 const broker = (id: number, extra: Partial<BrokerView> = {}): BrokerView => {
@@ -38,7 +38,7 @@ test.each<[string, Partial<ClusterView>]>([
   ['error: 1 partition has no leader: t-0', { topics: [topic('t', [1, 2, 3], { leader: undefined })] }],
   ['warning: 1 partition has replicas that are not in sync: t-0', { topics: [topic('t', [1, 2, 3], { isr: [1, 2] })] }],
   [
-    'error: 1 partition has replicas that are not in sync; 1 of them refuse',
+    'error: 1 partition has replicas that are not in sync; 1 of them reject',
     { topics: [topic('t', [1, 2, 3], { isr: [1] })] },
   ],
   ['warning: 1 topic has a single replica: t', { topics: [topic('t', [1])] }],
@@ -51,7 +51,7 @@ test.each<[string, Partial<ClusterView>]>([
   expect(whatIn(change)).toEqual([expect.stringContaining(what)]);
 });
 
-test('a clock is called wrong only by what is certain', () => {
+test('clock skew is reported only as far as it is certain', () => {
   // The node reported 10 s, so its clock was between 10 and 11.5 s.
   expect(leastSkew(10_000, 10_900, 11_000)).toBe(0);
   expect(leastSkew(10_000, 13_000, 13_100)).toBe(-1_500);

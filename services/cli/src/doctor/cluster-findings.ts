@@ -22,9 +22,8 @@ export function findingsOf({ cluster, brokers, topics, quorum }: ClusterView): r
 const missingController: Finding = {
   severity: 'error',
   what: 'the cluster has no controller',
-  why: 'no leader is elected and no topic created.',
-  remedy:
-    'look at the coordinators, for which a majority must run: /readyz or the log of a broker names what is missing.',
+  why: 'no leaders can be elected and no topics can be created.',
+  fix: 'check that a majority of the coordinators is running. /readyz or the log of a broker reports the cause.',
 };
 
 function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonly Finding[] {
@@ -34,8 +33,8 @@ function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonl
     {
       severity: 'error',
       what: `broker ${id} cannot be reached at its advertised address ${host}:${port}: ${unreachable}`,
-      why: `clients learn this address from the cluster and use it for every partition that broker ${id} leads, whatever bootstrap servers they have.${own}`,
-      remedy: `set advertised.listeners of broker ${id} to a name and port that this machine can reach, or open the port in between.`,
+      why: `clients learn this address from the cluster and use it for every partition that broker ${id} leads, regardless of their bootstrap servers.${own}`,
+      fix: `set advertised.listeners of broker ${id} to a name and port that this machine can reach, or open the port in the firewall.`,
     },
   ];
 }
@@ -46,8 +45,10 @@ function ownConditions({ id, health }: BrokerView): readonly Finding[] {
     severity,
     what: `broker ${id} reports: ${text}`,
     why:
-      severity === 'error' ? 'the broker does not serve as it should.' : 'the broker serves, but not everything works.',
-    remedy: `see the condition ${name} in docs/operations/monitoring.md.`,
+      severity === 'error'
+        ? 'the broker cannot serve requests normally.'
+        : 'the broker serves requests, but is degraded.',
+    fix: `see the condition ${name} in docs/operations/monitoring.md.`,
   }));
 }
 
@@ -59,7 +60,7 @@ function clock({ id, health }: BrokerView): readonly Finding[] {
       severity: 'warning',
       what: `the clock of broker ${id} is at least ${(Math.abs(skewMs) / 1_000).toFixed(1)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the clock of this machine`,
       why: 'timestamps of records, retention by time and the order of merged logs depend on clocks.',
-      remedy: 'let chrony or systemd-timesyncd run on every host: timedatectl shows whether it does.',
+      fix: 'run chrony or systemd-timesyncd on every host. timedatectl shows whether the clock is synchronized.',
     },
   ];
 }
@@ -80,17 +81,16 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       severity: 'error',
       what: `${countText(offline.length, 'partition')} no leader: ${listed(offline.map(({ name }) => name))}`,
       why: 'clients cannot write to them or read from them.',
-      remedy:
-        'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
+      fix: 'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
     });
   }
   if (behind.length > 0) {
-    const refused = refusing.length > 0 ? `; ${refusing.length} of them refuse writes with acks=all` : '';
+    const refused = refusing.length > 0 ? `; ${refusing.length} of them reject writes with acks=all` : '';
     findings.push({
       severity: refusing.length > 0 ? 'error' : 'warning',
       what: `${countText(behind.length, 'partition')} replicas that are not in sync${refused}: ${listed(behind.map(({ name }) => name))}`,
       why: 'they survive fewer failures than planned.',
-      remedy: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
+      fix: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
     });
   }
   return findings;
@@ -111,7 +111,7 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: brokers > 1 ? 'warning' : 'note',
       what: `${countText(single.length, 'topic')} a single replica: ${listed(single)}`,
       why: 'their partitions cannot be used while that broker is down, and are lost with its disk.',
-      remedy: 'add replicas with kafka-reassign-partitions.sh; default.replication.factor=3 applies to new topics.',
+      fix: 'add replicas with kafka-reassign-partitions.sh; default.replication.factor=3 applies to new topics.',
     });
   }
   if (tight.length > 0) {
@@ -119,7 +119,7 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: 'warning',
       what: `min.insync.replicas needs every replica of ${tight.length === 1 ? 'a topic' : `${tight.length} topics`}: ${listed(tight.map(({ name }) => name))}`,
       why: 'writes with acks=all stop whenever one broker restarts.',
-      remedy: 'set min.insync.replicas to one less than the number of replicas, for example 2 of 3.',
+      fix: 'set min.insync.replicas to one less than the number of replicas, for example 2 of 3.',
     });
   }
   return findings;
@@ -134,7 +134,7 @@ function racks(brokers: readonly BrokerView[]): readonly Finding[] {
         severity: 'warning',
         what: `broker ${without.join(', ')} has no rack, and the others have one`,
         why: 'replicas are spread over racks only if every broker has one.',
-        remedy: 'set broker.rack on every broker, for example to its zone.',
+        fix: 'set broker.rack on every broker, for example to its zone.',
       },
     ];
   }
@@ -146,7 +146,7 @@ function racks(brokers: readonly BrokerView[]): readonly Finding[] {
       severity: 'warning',
       what: `the racks are uneven: ${sizes.map(({ rack, size }) => `${rack} has ${size}`).join(', ')} brokers`,
       why: 'each rack gets about as many replicas as the others, so brokers of small racks store and serve more.',
-      remedy: 'add brokers to the small racks.',
+      fix: 'add brokers to the small racks.',
     },
   ];
 }
@@ -159,7 +159,7 @@ function hosts(brokers: readonly BrokerView[]): readonly Finding[] {
       severity: isLoopback(host) ? 'note' : 'warning',
       what: `all ${brokers.length} brokers run on one host, ${host}`,
       why: 'a failure of this host stops the cluster, however many replicas there are.',
-      remedy: 'for anything but tests, run the brokers on three hosts or more.',
+      fix: 'for anything but tests, run the brokers on three hosts or more.',
     },
   ];
 }
@@ -171,7 +171,7 @@ export function coordinators(count: number): readonly Finding[] {
       severity: 'warning',
       what: `there are ${count} coordinators, an even number`,
       why: `${count} survive no more failures than ${count - 1}, because a majority must run.`,
-      remedy: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md has how to add one.`,
+      fix: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md explains how to add a coordinator.`,
     },
   ];
 }

@@ -1,7 +1,7 @@
 import type { Admin, Client, ClusterDescription, TopicDescription } from '@naru/client';
 import { type CoordinatorStatus, coordinatorStatus } from '@naru/coordinator-client';
 import type { Address, Runtime } from '@naru/runtime';
-import { type HealthAnswer, healthAt } from './health-answer.ts';
+import { type HealthResponse, healthAt } from './health-response.ts';
 
 const connectTimeoutMs = 2_000;
 /** The number of topics in one request for settings. */
@@ -15,7 +15,7 @@ export interface BrokerView {
   /** The reason why this machine cannot connect to the advertised address. */
   readonly unreachable: string | undefined;
   /** Undefined when its HTTP port cannot be reached from here. */
-  readonly health: HealthAnswer | undefined;
+  readonly health: HealthResponse | undefined;
 }
 
 export interface TopicView extends TopicDescription {

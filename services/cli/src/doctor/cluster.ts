@@ -23,9 +23,9 @@ export async function examineCluster(connection: Connection): Promise<Examinatio
     if (!(error instanceof Error) || error.name === 'UsageError' || error.name === 'ConfigError') throw error;
     const finding: Finding = {
       severity: 'error',
-      what: `no broker answers at ${servers.join(', ')}: ${error.message}`,
+      what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
       why: 'clients cannot start.',
-      remedy: 'check the address and port, that the brokers run, and that no firewall is in between.',
+      fix: 'check the address and port, that the brokers are running, and that no firewall blocks the connection.',
     };
     return { seen: [], findings: [finding], notChecked: [] };
   }
@@ -42,8 +42,8 @@ function unreachableServer(server: string, problem: string | undefined): readonl
     {
       severity: 'warning',
       what: `the bootstrap server ${server} cannot be reached: ${problem}`,
-      why: 'clients start only while one of the others runs.',
-      remedy: 'start it, or remove it from bootstrap.servers of the clients.',
+      why: 'clients can start only while another bootstrap server is running.',
+      fix: 'start it, or remove it from bootstrap.servers of the clients.',
     },
   ];
 }
@@ -61,6 +61,6 @@ function missingIn({ brokers, quorum }: ClusterView): readonly string[] {
     ...(silent.length > 0
       ? [`clock and conditions of broker ${ids}, whose metrics.port is not open to this machine`]
       : []),
-    ...(quorum === undefined ? ['the coordinators, which do not answer to this machine'] : []),
+    ...(quorum === undefined ? ['the coordinators, which do not respond to this machine'] : []),
   ];
 }

@@ -51,8 +51,8 @@ function nearlyFull(names: string, directory: string, state: string): Finding {
   return {
     severity: 'warning',
     what: `the disk of ${names} is nearly full: ${directory} has ${state}`,
-    why: 'without space a broker refuses records, and a coordinator ends.',
-    remedy: 'lower retention.ms or retention.bytes of large topics, or enlarge the disk.',
+    why: 'on a full disk, a broker rejects records and a coordinator exits.',
+    fix: 'lower retention.ms or retention.bytes of large topics, or enlarge the disk.',
   };
 }
 
@@ -60,7 +60,7 @@ function slowSyncs(names: string, directory: string, syncMs: number): Finding {
   return {
     severity: 'warning',
     what: `syncs on the disk of ${names} are slow: ${syncMs.toFixed(0)} ms for 4 KiB in ${directory}`,
-    why: 'every acknowledgement with acks=all, and every change in the coordinators, waits for one.',
-    remedy: 'use a local SSD that no other program writes to; docs/operations/recovery.md has more under Disks.',
+    why: 'every acknowledgement with acks=all, and every change in the coordinators, waits for a sync.',
+    fix: 'use a local SSD that no other program writes to; see Disks in docs/operations/recovery.md.',
   };
 }

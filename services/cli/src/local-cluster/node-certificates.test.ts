@@ -27,7 +27,7 @@ test('certificates are kept while they are valid for a year, and then replaced',
   expect(startAt(nowMs + 17 * yearMs)).toEqual(second);
 });
 
-test('a node without a certificate of the authority gets one', () => {
+test('a node without a certificate from the CA receives one', () => {
   const before = startAt(nowMs);
   expect(startAt(nowMs, ['broker-1', 'broker-2', 'coordinator-1'])).toHaveLength(before.length + 1);
   const authority = readFileSync(authorityFile(data), 'utf8');

@@ -126,7 +126,7 @@ export class NodeProcess {
 function describeEnd(code: number | null, signal: NodeJS.Signals | null, lastLine: string): string {
   if (signal !== null) return `killed by ${signal}`;
   const detail = code !== 0 && lastLine !== '' ? `: ${lastLine}` : '';
-  return `ended with status ${code}${detail}`;
+  return `exited with status ${code}${detail}`;
 }
 
 /**

@@ -13,7 +13,7 @@ import { RpcError } from '@naru/rpc';
 import { type Disk, isDiskError, type Runtime, sleep } from '@naru/runtime';
 import { CommandError } from '../command.ts';
 
-const answerTimeoutMs = 2_000;
+const responseTimeoutMs = 2_000;
 const retryMs = 200;
 /** Time limit for one membership change. The promotion includes the transfer of the complete state. Milliseconds. */
 const changeTimeoutMs = 60_000;
@@ -65,7 +65,7 @@ export async function replaceCoordinator(
   } finally {
     await node.close();
   }
-  report(`coordinator ${id} is a voter again; start it as before`);
+  report(`coordinator ${id} is a voter again; start it as usual`);
 }
 
 async function lockedDirectory(disk: Disk, directory: string, id: number): ReturnType<Disk['lock']> {
@@ -127,7 +127,7 @@ function isDone(kind: 'add-learner' | 'promote' | 'remove', found: { readonly vo
 async function leaderOf(runtime: Runtime, others: readonly Member[]): Promise<CoordinatorStatus | undefined> {
   const statuses = await Promise.all(
     others.map(({ clientAddress }) =>
-      coordinatorStatus(runtime, clientAddress, { timeoutMs: answerTimeoutMs }).catch(() => undefined),
+      coordinatorStatus(runtime, clientAddress, { timeoutMs: responseTimeoutMs }).catch(() => undefined),
     ),
   );
   const leaders = statuses.filter((status) => status?.role === 'leader');

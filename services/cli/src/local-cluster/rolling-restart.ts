@@ -5,18 +5,18 @@ import { httpAddress, type NodeLayout, nodesOf } from './layout.ts';
 
 const pollMs = 500;
 /** The time limit for a node to become safe to restart, and then to become ready again. */
-const patienceMs = 180_000;
-const answerTimeoutMs = 10_000;
+const waitMsMax = 180_000;
+const responseTimeoutMs = 10_000;
 
 /** The response of a node's `/v1/can-restart` endpoint. */
-interface Answer {
+interface RestartCheck {
   readonly canRestart: boolean;
   readonly reasons: readonly string[];
   readonly isLeader?: boolean;
   readonly isController?: boolean;
 }
 
-const noAnswer: Answer = { canRestart: false, reasons: ['it does not answer on its HTTP port'] };
+const noAnswer: RestartCheck = { canRestart: false, reasons: ['it does not respond on its HTTP port'] };
 
 /**
  * Restarts the nodes of a local cluster one at a time, each when the cluster can tolerate its absence. The coordinators
@@ -27,7 +27,9 @@ export async function restartRolling(dataDirectory: string): Promise<number> {
   const { layout, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);
   const down = nodes.filter(({ state }) => state === 'down').map(({ name }) => name);
   if (down.length > 0) {
-    throw new CommandError(`${down.join(', ')} must run first; start what is down with: naru cluster restart all`);
+    throw new CommandError(
+      `${down.join(', ')} must be running first; start the stopped nodes with: naru cluster restart all`,
+    );
   }
   const address = (node: NodeLayout): string => httpAddress(node, layout);
   for (const kind of ['coordinator', 'broker'] as const) {
@@ -54,7 +56,7 @@ async function followerAmong(left: readonly NodeLayout[], address: (node: NodeLa
 }
 
 async function waitUntilAllowed({ name }: NodeLayout, address: string): Promise<void> {
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + waitMsMax;
   let shown = '';
   for (;;) {
     const { canRestart, reasons } = await restartAnswer(address);
@@ -68,7 +70,7 @@ async function waitUntilAllowed({ name }: NodeLayout, address: string): Promise<
 }
 
 async function waitUntilReady({ name }: NodeLayout, address: string): Promise<void> {
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + waitMsMax;
   for (;;) {
     const response = await get(`http://${address}/readyz`);
     if (response?.ok) return;
@@ -81,11 +83,11 @@ async function waitUntilReady({ name }: NodeLayout, address: string): Promise<vo
   }
 }
 
-async function restartAnswer(address: string): Promise<Answer> {
+async function restartAnswer(address: string): Promise<RestartCheck> {
   const response = await get(`http://${address}/v1/can-restart`);
-  return response === undefined ? noAnswer : ((await response.json()) as Answer);
+  return response === undefined ? noAnswer : ((await response.json()) as RestartCheck);
 }
 
 function get(url: string): Promise<Response | undefined> {
-  return fetch(url, { signal: AbortSignal.timeout(answerTimeoutMs) }).catch(() => undefined);
+  return fetch(url, { signal: AbortSignal.timeout(responseTimeoutMs) }).catch(() => undefined);
 }

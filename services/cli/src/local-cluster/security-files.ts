@@ -79,7 +79,7 @@ export function securityProperties(
 export function clientSettingsText(dataDirectory: string, servers: string): string {
   const read = (file: string): string => `readFileSync(${JSON.stringify(resolve(file))}, "utf8")`;
   const mechanism = firstUserMechanism.toLowerCase();
-  return `Connections use TLS, and clients log in. The user ${firstUser} may do everything.
+  return `Connections use TLS, and clients must authenticate. The user ${firstUser} has all permissions.
 Tools of Naru and Kafka:
   --bootstrap-server ${servers} --command-config ${clientFile(dataDirectory)}
 Programs in Java: load ${clientFile(dataDirectory)} into the Properties of the client.

@@ -10,7 +10,7 @@ import type { NodeStatus } from './node-process.ts';
 import { clientFile } from './security-files.ts';
 
 /** How long to wait for the response of a node, in milliseconds. */
-const answerTimeoutMs = 2_000;
+const responseTimeoutMs = 2_000;
 
 /**
  * Prints the processes, the roles of the coordinators, the brokers, the controller and the under-replicated partitions.
@@ -58,7 +58,7 @@ async function coordinatorLines(
       const name = `coordinator-${i + 1}`;
       const left = `${name.padEnd(15)}${address.padEnd(18)}${processText(nodes, name)}`;
       try {
-        const status = await coordinatorStatus(runtime, address, { timeoutMs: answerTimeoutMs });
+        const status = await coordinatorStatus(runtime, address, { timeoutMs: responseTimeoutMs });
         if (status.role === 'leader') leaders++;
         const sessions = status.role === 'leader' ? `, ${status.sessions} sessions` : '';
         const role = `${status.role}, term ${status.term}, zxid ${status.appliedZxid}${sessions}`;
@@ -83,7 +83,7 @@ async function brokerReport(
   const line = ([name, address]: readonly [string, string], rest: string) =>
     withConditions(`${name.padEnd(15)}${address.padEnd(18)}${processText(nodes, name)}${rest}`, nodes, name);
   try {
-    const admin = client.admin({ 'default.api.timeout.ms': answerTimeoutMs });
+    const admin = client.admin({ 'default.api.timeout.ms': responseTimeoutMs });
     const cluster = await admin.describeCluster();
     const topics = await admin.listTopics({ includeInternal: true });
     const described = await describeTopics(
@@ -118,7 +118,7 @@ async function brokerReport(
     };
   } catch (error) {
     return {
-      lines: [...names.map((name) => line(name, '  no answer')), `no broker answers: ${(error as Error).message}`],
+      lines: [...names.map((name) => line(name, '  no answer')), `no broker responds: ${(error as Error).message}`],
       healthy: false,
     };
   } finally {

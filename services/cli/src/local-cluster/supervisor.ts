@@ -223,12 +223,12 @@ export class Supervisor {
 function checkLayout(dataDirectory: string, layout: ClusterLayout): void {
   const previous = readLayout(dataDirectory);
   if (isSecured(dataDirectory) && !layout.isSecure) {
-    throw new CommandError(`${dataDirectory} holds a cluster with TLS and logins, which starts only with them`);
+    throw new CommandError(`${dataDirectory} holds a cluster with TLS and authentication, which cannot be disabled`);
   }
   if (previous === undefined) return;
   if (layout.isSecure && !isSecured(dataDirectory)) {
     throw new CommandError(
-      `${dataDirectory} holds a cluster without TLS and logins, and --secure does not change it; use another --data-dir`,
+      `${dataDirectory} holds a cluster without TLS and authentication, and --secure does not change it; use another --data-dir`,
     );
   }
   // The members of a quorum are in its log, so a start with another number of coordinators cannot resize it.

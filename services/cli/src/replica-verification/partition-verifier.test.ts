@@ -93,7 +93,7 @@ describe('a difference is reported once, with its offset', () => {
   });
 });
 
-test('a replica that is unavailable or stays behind is reported, and the others are still compared', async () => {
+test('a replica that is unavailable or keeps lagging is reported, and the others are still compared', async () => {
   const differing = { batches: [...whole.slice(0, 3), batch(6, ['g', 'x'])] };
   expect(await problemsOf({ batches: whole }, 'it is down', { batches: whole.slice(0, 1) }, differing)).toEqual([
     'partition t-0: replica 2 is not verified: it is down',

@@ -15,6 +15,6 @@ test.each([
   [['abort', ...partition], 'name the transaction by --start-offset'],
   [['abort', ...partition, '--producer-id', '7'], 'missing required flag --producer-epoch'],
   [['forceTerminateTransaction', '--transactionalId', ''], 'missing required flag --transactionalId'],
-])('%j is refused before anything is asked', async (argv, reason) => {
+])('%j is rejected before any request is sent', async (argv, reason) => {
   await expect(command.run(argv)).rejects.toThrow(reason);
 });

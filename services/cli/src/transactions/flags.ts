@@ -16,17 +16,17 @@ export type Action = keyof typeof flagsOf;
 
 export const flags = {
   ...bootstrapFlags,
-  'duration-filter': { kind: 'value', value: 'ms', doc: 'list: only what is open for longer' },
+  'duration-filter': { kind: 'value', value: 'ms', doc: 'list: only transactions that have been open for longer' },
   'transactional-id-pattern': { kind: 'value', value: 'regex', doc: 'list: only ids that match the whole pattern' },
   'transactional-id': { kind: 'value', value: 'id', doc: 'describe, forceTerminateTransaction: this transactional id' },
-  transactionalId: { kind: 'value', value: 'id', doc: "Kafka's other name of --transactional-id" },
+  transactionalId: { kind: 'value', value: 'id', doc: "Kafka's alias for --transactional-id" },
   topic: { kind: 'value', value: 'name', doc: 'describe-producers, abort, find-hanging: this topic' },
   partition: { kind: 'value', value: 'number', doc: 'Partition of --topic' },
   'broker-id': { kind: 'value', value: 'id', doc: 'describe-producers, find-hanging: replicas on this broker' },
   'max-transaction-timeout': {
     kind: 'value',
     value: 'minutes',
-    doc: 'find-hanging: only producers that have been silent for longer (default: 15)',
+    doc: 'find-hanging: only producers that have been idle for longer (default: 15)',
   },
   'start-offset': { kind: 'value', value: 'offset', doc: 'abort: the transaction that begins at this offset' },
   'producer-id': { kind: 'value', value: 'id', doc: 'abort: the transaction of this producer, with both epochs' },

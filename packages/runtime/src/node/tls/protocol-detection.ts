@@ -5,7 +5,7 @@ import { handshakeTimeoutMs } from '../../tls.ts';
 const handshakeRecord = 0x16;
 
 /** Routes an accepted socket by its first bytes, without consuming them. A socket that sends nothing is closed. */
-export function separate(
+export function routeByProtocol(
   socket: Socket,
   onTls: (socket: Socket) => void,
   onPlain: (socket: Socket, head: Buffer) => void,

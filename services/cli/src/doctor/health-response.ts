@@ -5,7 +5,7 @@ const timeoutMs = 2_000;
 const dateStepMs = 1_000;
 const dateDelayMs = 500;
 
-export interface HealthAnswer {
+export interface HealthResponse {
   readonly conditions: readonly Pick<Condition, 'name' | 'severity' | 'text'>[];
   /**
    * The minimum amount by which the node's clock is ahead of this machine's clock. The value is negative if the node's
@@ -17,7 +17,7 @@ export interface HealthAnswer {
 /**
  * Queries the HTTP port of a node. Returns undefined if there is no response, or if the response is not from a node.
  */
-export async function healthAt(address: string): Promise<HealthAnswer | undefined> {
+export async function healthAt(address: string): Promise<HealthResponse | undefined> {
   const sentMs = Date.now();
   try {
     const response = await fetch(`http://${address}/readyz`, {
@@ -25,7 +25,7 @@ export async function healthAt(address: string): Promise<HealthAnswer | undefine
       signal: AbortSignal.timeout(timeoutMs),
     });
     const receivedMs = Date.now();
-    const { conditions } = (await response.json()) as HealthAnswer;
+    const { conditions } = (await response.json()) as HealthResponse;
     const dateMs = Date.parse(response.headers.get('date') ?? '');
     if (!Array.isArray(conditions) || Number.isNaN(dateMs)) return undefined;
     return { conditions, skewMs: leastSkew(dateMs, sentMs, receivedMs) };

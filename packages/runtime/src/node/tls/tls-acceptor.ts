@@ -4,7 +4,7 @@ import type { Address, HandshakeEnd, OnHandshake } from '../../network.ts';
 import { handshakeTimeoutMs, type TlsSettings, type TlsSource } from '../../tls.ts';
 import { toTlsError } from '../../tls-error.ts';
 import { NodeConnection, remoteOf } from '../connection.ts';
-import { separate } from './either-door.ts';
+import { routeByProtocol } from './protocol-detection.ts';
 import { allowPartialTrustChain, contextOptions } from './tls-context.ts';
 
 /** The protocol of gRPC. Clients of Kafka's protocol negotiate none. */
@@ -12,7 +12,7 @@ const applicationProtocols = ['h2'];
 
 const http2Start = Buffer.from('PRI ');
 /** A rejected client is disconnected after this time, unless it closes the connection first. */
-const farewellMs = 1_000;
+const lingerMs = 1_000;
 
 interface Handshake {
   readonly raw: Socket;
@@ -21,12 +21,12 @@ interface Handshake {
 }
 
 /** Performs the TLS handshakes for the accepted sockets of a listener. */
-export class TlsDoor {
+export class TlsAcceptor {
   readonly #source: TlsSource;
   readonly #onHandshake: OnHandshake;
   readonly #onConnection: (connection: NodeConnection) => void;
   /** Keyed by the addresses of both ends, because Node reports a secured socket without its underlying socket. */
-  readonly #underWay = new Map<string, Handshake>();
+  readonly #inProgress = new Map<string, Handshake>();
   /** Sockets whose handshakes have not started. */
   readonly #waiting = new Set<Socket>();
   #settings: TlsSettings;
@@ -64,18 +64,18 @@ export class TlsDoor {
     }
     const key = keyOf(raw);
     const handshake = { raw, remote, end };
-    this.#underWay.set(key, handshake);
+    this.#inProgress.set(key, handshake);
     raw.once('close', () => {
-      if (this.#underWay.get(key) !== handshake) return;
+      if (this.#inProgress.get(key) !== handshake) return;
       const isRequired = this.#settings.clientCertificate === 'required';
       this.#fail(key, { code: isRequired ? 'CLOSED_OR_REFUSED' : 'ECONNRESET' });
     });
-    separate(
+    routeByProtocol(
       raw,
       () => this.#shakeHands(key, raw),
       (_, head) => {
         this.#fail(key, { code: 'ERR_SSL_WRONG_VERSION_NUMBER' });
-        turnAway(raw, head);
+        rejectPlaintext(raw, head);
       },
     );
   }
@@ -93,7 +93,7 @@ export class TlsDoor {
   /** Closes the connections whose handshakes are incomplete. */
   close(): void {
     for (const raw of this.#waiting) raw.destroy();
-    for (const { raw } of this.#underWay.values()) raw.destroy();
+    for (const { raw } of this.#inProgress.values()) raw.destroy();
   }
 
   #currentServer(): Server {
@@ -124,7 +124,7 @@ export class TlsDoor {
 
   #secured(socket: TLSSocket): void {
     const key = keyOf(socket);
-    const handshake = this.#underWay.get(key);
+    const handshake = this.#inProgress.get(key);
     // If a certificate is requested but not required, Node accepts any certificate. An untrusted certificate is
     // rejected here, as in Java.
     const isUntrusted = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
@@ -133,14 +133,14 @@ export class TlsDoor {
       socket.on('error', () => {}).destroy();
       return;
     }
-    this.#underWay.delete(key);
+    this.#inProgress.delete(key);
     handshake.end(undefined);
     this.#onConnection(new NodeConnection(socket, handshake.raw));
   }
 
   #fail(key: string, error: unknown): void {
-    const handshake = this.#underWay.get(key);
-    this.#underWay.delete(key);
+    const handshake = this.#inProgress.get(key);
+    this.#inProgress.delete(key);
     handshake?.end(toTlsError(error, 'TLS handshake with', handshake.remote));
   }
 }
@@ -150,12 +150,12 @@ export class TlsDoor {
  * If the connection were only closed, the client would assume that the node is stopping and would retry. Clients of
  * Kafka's protocol receive no response, because they would interpret it as the length of a large message.
  */
-function turnAway(raw: Socket, head: Buffer): void {
+function rejectPlaintext(raw: Socket, head: Buffer): void {
   if (!head.subarray(0, http2Start.length).equals(http2Start)) {
     raw.destroy();
     return;
   }
-  const deadline = setTimeout(() => raw.destroy(), farewellMs);
+  const deadline = setTimeout(() => raw.destroy(), lingerMs);
   raw.once('close', () => clearTimeout(deadline)).resume();
   raw.end('This port uses TLS.\n');
 }
