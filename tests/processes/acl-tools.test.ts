@@ -57,7 +57,10 @@ test('--remove asks, and removes nothing without a yes', async () => {
   const filter = resource('CLUSTER', 'kafka-cluster');
   const question = `Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`;
   expect(await remove('n\n')).toMatchObject(printed(question));
-  expect(await remove('')).toMatchObject({ status: 1, stderr: expect.stringContaining('there was no answer') });
+  expect(await remove('')).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('no confirmation was received'),
+  });
   expect((await acls('--list', '--cluster')).stdout).toContain(entry('User:ops', 'DESCRIBE_CONFIGS'));
   expect(await remove('y\n')).toMatchObject(printed(question));
   expect(await acls('--list', '--cluster')).toMatchObject(printed());

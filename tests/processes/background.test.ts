@@ -56,7 +56,7 @@ test('several settings may follow one --override of naru cluster start; other ar
   const strange = await runTool('naru', ['cluster', 'start', ...directory, 'a=1']);
   expect([strange.status, strange.stderr]).toEqual([
     1,
-    expect.stringContaining("'a=1'; a setting comes after --override"),
+    expect.stringContaining("'a=1'; settings must follow --override"),
   ]);
   const many = await runTool('naru', ['cluster', 'start', ...directory, '--brokers', '0', '--override', 'a=1', 'b=2']);
   expect(many.stderr).toContain('--brokers must be');

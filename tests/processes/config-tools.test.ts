@@ -91,7 +91,7 @@ test('errors are one line', async () => {
     failed('broker 9 is not running; the running brokers are 1'),
   );
   const hint = '(naru configs --help shows the flags)';
-  expect(await configs('--topic', 't')).toEqual(failed(`give exactly one of --describe, --alter ${hint}`));
+  expect(await configs('--topic', 't')).toEqual(failed(`specify exactly one of --describe, --alter ${hint}`));
   expect(await configs('--entity-type', 'user', '--describe')).toEqual(
     failed(
       `--entity-type must be topics, brokers, groups, client-metrics, users, clients or ips here, not 'user' ${hint}`,

@@ -110,8 +110,8 @@ test('a flag overrides a property, which overrides a file', async () => {
 });
 
 test.each([
-  [['--topic', 't', '--include', 'u'], /give --topic or --include/],
-  [['--topic', 't', '--partition', '0', '--group', 'g'], /give --group or --partition/],
+  [['--topic', 't', '--include', 'u'], /specify --topic or --include/],
+  [['--topic', 't', '--partition', '0', '--group', 'g'], /specify --group or --partition/],
   [
     ['--topic', 't', '--from-beginning', '--consumer-property', 'auto.offset.reset=latest'],
     /contradicts auto\.offset\.reset=latest/,

@@ -160,7 +160,7 @@ describe('a client that cannot connect fails immediately, and the error names th
 
   test('the audit log has the connections that the broker rejected', async () => {
     const reasons = (): string => ['PLAINTEXT', 'SSL', 'MUTUAL'].flatMap(audited).join();
-    const expected = ['without TLS', 'does not speak TLS', 'a certificate that is not accepted', 'has shown no'];
+    const expected = ['without TLS', 'does not use TLS', 'a certificate that is not accepted', 'presented no'];
     for (const part of expected) await expect.poll(reasons, { timeout: 5_000 }).toContain(part);
   });
 });

@@ -23,7 +23,7 @@ export const trustMutants: readonly Mutant[] = [
   },
   {
     name: 'accept-only-clients-of-a-root-ca',
-    file: `${runtime}node/tls/tls-door.ts`,
+    file: `${runtime}node/tls/tls-acceptor.ts`,
     line: 'if (settings.authorities !== undefined) allowPartialTrustChain(server);',
     wrong: '',
     guard: 'every certificate of a truststore is a trust anchor',

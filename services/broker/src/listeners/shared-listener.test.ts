@@ -243,7 +243,7 @@ test('with TLS, a rejected certificate and one without a user are logged, and no
   expect(peers.map((peer) => peer.isClosed)).toEqual([false, true, true]);
   expect(listeners.quota.count).toBe(1);
   expect(log.map(({ reason }) => reason)).toEqual([
-    expect.stringContaining('no trusted authority has signed the certificate'),
+    expect.stringContaining('is not signed by a trusted CA'),
     "no rule in ssl.principal.mapping.rules matches 'CN=bob'",
   ]);
   await connect('CN=alice');
