@@ -1,6 +1,5 @@
 export {
   CertificateAuthority,
-  CertificateAuthority as TestAuthority,
   type CertificateOptions,
   type KeyPair,
   newPrivateKey,
