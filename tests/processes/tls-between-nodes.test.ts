@@ -125,7 +125,7 @@ test('naru doctor asks the coordinators with the certificate of its --command-co
   const argv = ['--bootstrap-server', `localhost:${tlsPort(1)}`, '--command-config', connection];
   const { stdout } = await runTool('naru', ['doctor', ...argv]);
   expect(stdout).toContain('brokers 1, 2');
-  expect(stdout).not.toContain('the coordinators, which do not answer');
+  expect(stdout).not.toContain('the coordinators, which do not respond');
 });
 
 test('a broker can register only as itself', async () => {
