@@ -1,11 +1,11 @@
 /**
- * A golden file has one or more runs of a topology. Apache Kafka wrote what follows from each input:
+ * A golden file has one or more runs of a topology. Apache Kafka produced the output that follows each input:
  *
  *     # what it shows
  *     topology count                 `topology count cached` runs it with the record cache
  *     > in a=x@5 #trace=7            an input: topic, key, value, time, headers; `∅` is null
  *     out a=|0000000000000001@5      a record that was written, in the order of topics; other bytes follow `|`
- *     > wait 1000                    the wall clock goes on
+ *     > wait 1000                    the wall clock advances
  *     ! fails                        the application stops here
  *     store counts a=1@5             the rows of the stores at the end
  *     Topologies: …                  the text of `describe()`, if the run begins with a comment
@@ -49,7 +49,7 @@ export function play(run: readonly string[], topologyNamed: (name: string) => To
     }
     lines.push(...written(driver as TopologyTestDriver));
   }
-  // The stores of Java that are ordered by time also list some windows that are forgotten.
+  // Java's time-ordered stores also list some expired windows.
   if (!run.some((line) => line.startsWith('topology tumbling-emit-on-close')))
     lines.push(...rowsOf(driver as TopologyTestDriver, topology as Topology));
   if (run[0]?.startsWith('#')) lines.push((topology as Topology).describe());

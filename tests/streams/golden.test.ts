@@ -6,7 +6,7 @@ import { topologyNamed } from './topologies.ts';
 
 const folder = join(import.meta.dirname, 'golden');
 
-/** File → a line of ours that Java does not write, and the line before it. See `docs/streams/from-java.md`. */
+/** Maps a file to a line that only Naru writes, and the line before it. See `docs/streams/from-java.md`. */
 const additions: Readonly<Record<string, readonly [before: string, added: string]>> = {
   'emit-on-close-after-a-gap.txt': [
     'app-KSTREAM-AGGREGATE-STATE-STORE-0000000001-changelog b|000000000000006400000000=|0000000000000001@100',

@@ -1,8 +1,8 @@
 /**
- * `npm run streams:golden`: plays the inputs of the golden files through Apache Kafka Streams and writes the results.
- * With `--check` it writes nothing and exits with 1 if an answer differs. `--random SEED` draws new inputs for the
- * files in `golden/random`. `--only PATTERN` limits all that to the files whose paths match. `golden/cached` repeats
- * the cases and some random runs with the record cache. Needs Java and Maven.
+ * `npm run streams:golden` runs the inputs of the golden files through Apache Kafka Streams and writes the results.
+ * With `--check` it writes nothing and exits with 1 if a result differs. `--random SEED` generates new inputs for the
+ * files in `golden/random`. `--only PATTERN` selects the files whose paths match. `golden/cached` repeats the cases and
+ * some random runs with the record cache. Requires Java and Maven.
  */
 import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -21,9 +21,9 @@ const sources = ['Oracle.java', 'Topologies.java', 'LookupTopologies.java', 'Opt
   join(import.meta.dirname, 'oracle', name),
 );
 const timeoutMs = 1_800_000;
-/** Random runs of each topology. */
+/** The number of random runs of each topology. */
 const runsEach = 10;
-/** So many runs of each file are repeated with the cache. */
+/** The number of runs of each file that are repeated with the cache. */
 const cachedRunsEach = 3;
 /** These differ from Java on purpose, as the handwritten files show, or do not depend on the records. */
 const withoutRandomRuns: ReadonlySet<string> = new Set([

@@ -1,4 +1,4 @@
-// Threads of an application on a simulated cluster. They process nothing, and note what their membership tells them.
+// Threads of an application on a simulated cluster. They process nothing, and record their membership notifications.
 import { type Admin, Client, serdes } from '@naru/client';
 import { sleep } from '@naru/runtime';
 import { StreamsBuilder, type Topology } from '@naru/streams';
@@ -150,7 +150,7 @@ export class TestGroup {
     return thread;
   }
 
-  /** Waits until the threads, in the order in which they joined, have so many active tasks. */
+  /** Waits until the threads, in the order in which they joined, have these numbers of active tasks. */
   async until(...counts: number[]): Promise<void> {
     const now = (): string => this.#threads.map(({ open }) => open.size).join();
     await this.cluster.sim

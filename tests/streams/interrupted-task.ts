@@ -15,7 +15,7 @@ export interface Input {
   readonly time: number;
 }
 
-/** `file-behind`: the crash came between the commit of the offsets and that of the file. */
+/** With `file-behind`, the crash occurred after the offsets were committed and before the file was. */
 export type Recovery = 'file' | 'file-behind' | 'changelog' | 'compacted' | 'standby';
 
 /** A whole topology as one task under exactly-once, with lists for topics. */
@@ -72,7 +72,7 @@ export class InterruptedTask {
     );
   }
 
-  /** Loses all that is not committed, and starts again. */
+  /** Discards all uncommitted work and restarts. */
   recover(from: Recovery): void {
     this.#task.flush();
     this.#state.close();

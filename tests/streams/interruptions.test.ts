@@ -1,5 +1,5 @@
-// A task that crashes and goes on from its file, from its changelogs or from a standby writes the same records as one
-// that never stops. The golden files show that these changelogs have Java's bytes.
+// A task that crashes and resumes from its file, from its changelogs or from a standby writes the same records as a
+// task that never stops. The golden files show that these changelogs have Java's format.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ afterAll(() => rmSync(path, { recursive: true }));
 
 const numRuns = Number(process.env.NARU_INTERRUPTIONS ?? 3);
 
-/** Left out: global and unlogged stores, schedules, which begin again, and topologies that fail for some input. */
+/** Excludes global and unlogged stores, punctuations (which restart), and topologies that fail for some input. */
 const stateful = topologyNames.filter((name) => {
   const { stores, globals } = topologyNamed(name);
   const isLogged = [...stores.values()].every((store) => store.isLogged !== false);
@@ -28,7 +28,7 @@ const recovery = fc.constantFrom<Recovery>('file', 'file-behind', 'changelog', '
 const step = fc.record({ inputs: fc.array(input, { minLength: 2, maxLength: 6 }), lost: input, recovery });
 const steps = fc.noBias(fc.array(step, { minLength: 4, maxLength: 8 }));
 
-/** Times go forward with much disorder, over the end of a segment. */
+/** Timestamps increase with much disorder, and cross the end of a segment. */
 const timed = (one: Input, commit: number): Input => ({ ...one, time: 59_970 + 4 * (commit + one.time) });
 
 test.each(stateful)('%s', (name) => {
@@ -57,7 +57,7 @@ test.each(['count', 'hopping-reduce', 'session-count', 'sliding-aggregate', 'tab
         task.process(timed(one, i >> 4));
         return i % 20 === 19 ? task.commit() : [];
       });
-      // A group whose only row came and went between two flushes is never counted, not even as 0.
+      // A group whose only row was created and deleted between two flushes is never counted, not even as 0.
       return {
         written: written.length,
         rows: task.rows().flatMap(({ key, value }) => (value === 0n ? [] : { key, value })),
@@ -78,7 +78,7 @@ test('records that wait in an outer join are emitted although Java commits no ti
   expect(task.commit()).toContain('out a=x+null@0');
 });
 
-// At least once, the changelog is ahead of the offsets after a crash.
+// With at-least-once processing, the changelog is ahead of the offsets after a crash.
 test.each(['tumbling-count', 'sliding-aggregate', 'session-count'])(
   '%s: repeated records do not replace the results of forgotten windows by smaller ones',
   (name) => {

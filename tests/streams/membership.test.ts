@@ -1,4 +1,4 @@
-// Which thread gets which task, against whole simulated brokers.
+// Tests task assignment against complete simulated brokers.
 import { type Assignor, ConfigError, InconsistentGroupProtocolError } from '@naru/client';
 import { StreamsBuilder, TopologyError } from '@naru/streams';
 import { describe, expect, test } from 'vitest';

@@ -10,7 +10,7 @@ const applicationId = 'app';
 
 /** All tasks of a topology, without a cluster. The test chooses which partition delivers its next record. */
 export class PartitionedTasks {
-  /** What was written to topics that no task reads, changelogs included. */
+  /** The records written to topics that no task reads, including changelogs. */
   readonly written: SourceRecord[] = [];
   readonly #topology: Topology;
   readonly #isCaching: boolean;
@@ -73,7 +73,7 @@ export class PartitionedTasks {
     for (const task of this.#tasks) task.flush();
   }
 
-  /** Processes everything, and returns what the topic `out` has. */
+  /** Processes everything, and returns the records of the topic `out`. */
   drain(): SourceRecord[] {
     do this.flush();
     while (this.step());

@@ -1,4 +1,4 @@
-// What Java's test driver cannot show: it has one partition, and delivers each record at once.
+// Cases that Java's test driver cannot cover, because it has one partition and delivers each record immediately.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { StreamsBuilder, windows } from '../../services/streams/src/index.ts';

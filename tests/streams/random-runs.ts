@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import type { Topology } from '../../services/streams/src/index.ts';
 
-/** Few keys, values and times, so that they meet. Values are keys, too, for operators that make one from the other. */
+/**
+ * Few keys, values and timestamps, so that they collide. Values are also valid keys, for operators that rekey by value.
+ */
 const key = fc.constantFrom('1', '2', '3', '∅');
 const value = fc.constantFrom('1', '2', '3', '7', '9', '∅');
 const time = fc.nat({ max: 50 });

@@ -35,7 +35,7 @@ function temporaryFolder(): string {
   return folder;
 }
 
-/** How many offsets the instance restores from now on. */
+/** Counts the offsets that the instance restores after this call. */
 function watchRestoring({ app }: Instance): () => number {
   const ended: RestoreProgress[] = [];
   app.on('restore', (progress) => progress.position === progress.end && ended.push(progress));

@@ -9,7 +9,7 @@ const seeds = Array.from({ length: Number(process.env.NARU_SEEDS ?? 4) }, (_, in
 const words = ['to', 'be', 'or', 'not'];
 const recordsOfWord = 40;
 
-/** A count between two functions, which now and then take some time. */
+/** A count between two functions that are occasionally slow. */
 function wordCount({ runtime: { timers, random } }: SimulatedNode): Topology {
   const slowly = (value: unknown) =>
     random.nextInt(4) > 0 ? `${value}` : sleep(timers, random.nextInt(300)).then(() => `${value}`);

@@ -9,7 +9,7 @@ export interface Instance {
   readonly app: Streams;
   readonly node: SimulatedNode;
   readonly warnings: string[];
-  /** The error that has ended it. */
+  /** The error that stopped the instance. */
   failure: unknown;
 }
 

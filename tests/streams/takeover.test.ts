@@ -21,20 +21,20 @@ type View = (records: readonly ConsumerRecord[]) => string[];
 const text = ({ partition, key, value }: ConsumerRecord): string =>
   JSON.stringify([partition, key?.toString('latin1'), value?.toString('latin1')]);
 const everyRecord: View = (records) => records.map((record) => `${text(record)} at ${record.timestamp}`);
-// Behind an internal topic, records of different partitions have no fixed order.
+// Downstream of an internal topic, records of different partitions have no fixed order.
 const everyUpdate: View = (records) => records.map(text).sort();
 const finalTable: View = (records) => {
   const last = new Map(records.map((record) => [String(record.key), record]));
   return everyUpdate([...last.values()].filter(({ value }) => value !== null));
 };
 
-/** What is compared of each output topic. */
+/** The part of each output topic that is compared. */
 const views: Readonly<Record<string, View>> = {
   words: everyUpdate,
   windows: everyRecord,
   suppressed: everyRecord,
   sessions: everyRecord,
-  // A restart changes when a left join next looks for records without a partner, in Java too.
+  // A restart changes when a left join next scans for unmatched records, also in Java.
   'stream-join': (records) => everyRecord(records).sort(),
   'table-join': everyRecord,
   'foreign-key-join': finalTable,

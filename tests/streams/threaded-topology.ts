@@ -1,4 +1,4 @@
-/** The module of an application with threads: notes for each key the thread that has processed it. */
+/** The module of a multithreaded application. It records which thread processed each key. */
 import { threadId } from 'node:worker_threads';
 import { type Failure, StreamsBuilder, serdes, type Topology } from '@naru/streams';
 

@@ -1,4 +1,4 @@
-// What the topologies of the golden files are made of.
+// Building blocks for the topologies of the golden files.
 import { type KStream, type KTable, type StreamsBuilder, serdes, windows } from '../../services/streams/src/index.ts';
 
 export type Declarations = Readonly<Record<string, (builder: StreamsBuilder) => void>>;

@@ -1,20 +1,20 @@
-/** The answers of the console's API, for the server that writes them and the page that reads them. */
+/** The response types of the console's API, shared by the server and the page. */
 
 export type Severity = 'error' | 'warning';
 
-/** The worst that is true of a partition. */
+/** The most severe condition of a partition. */
 export type Health = 'offline' | 'under-min-isr' | 'under-replicated' | 'healthy';
 
 export interface Problem {
   readonly severity: Severity;
   readonly text: string;
-  /** Path of the page that shows more. */
+  /** The path of the page with the details. */
   readonly link?: string;
 }
 
 export interface Overview {
   readonly clusterId: string;
-  /** The broker that answers. */
+  /** The broker that served the response. */
   readonly servedBy: number;
   readonly isWritable: boolean;
   readonly controller: number | null;
@@ -24,13 +24,13 @@ export interface Overview {
   readonly partitions: PartitionCounts;
 }
 
-/** Partitions by their health. */
+/** The number of partitions in each health state. */
 export type PartitionCounts = Readonly<Record<Health, number>>;
 
 export interface BrokerSummary {
   readonly id: number;
   readonly state: 'running' | 'stopping' | 'away';
-  /** Since when the broker is away, milliseconds. */
+  /** The time at which the broker went offline, in milliseconds since the epoch. */
   readonly awaySinceMs: number | null;
   /** Advertised addresses by listener. */
   readonly addresses: readonly string[];
@@ -41,14 +41,14 @@ export interface BrokerSummary {
   readonly behind: number;
 }
 
-/** What takes a question to every node. */
+/** The information that requires a request to every node. */
 export interface Nodes {
   readonly disks: readonly BrokerDisk[];
-  /** The role is null where one did not answer. */
+  /** The role is null if the coordinator did not respond. */
   readonly coordinators: readonly { readonly address: string; readonly role: string | null }[];
 }
 
-/** Null where the broker did not answer. */
+/** The figures are null if the broker did not respond. */
 export interface BrokerDisk {
   readonly id: number;
   readonly usedBytes: number | null;
@@ -60,7 +60,7 @@ export const topicOrders = ['name', 'partitions', 'replicas', 'health', 'size'] 
 export type TopicOrder = (typeof topicOrders)[number];
 
 export interface TopicPage {
-  /** All topics that match, of which the answer has a part. */
+  /** The number of matching topics. The response may contain fewer. */
   readonly total: number;
   readonly topics: readonly TopicSummary[];
 }
@@ -74,7 +74,7 @@ export interface TopicSummary {
   readonly unhealthy: number;
   readonly cleanup: string;
   readonly isBeingDeleted: boolean;
-  /** Of all replicas; null when it was not asked for, or a broker did not answer. */
+  /** The size of all replicas. Null if it was not requested or a broker did not respond. */
   readonly sizeBytes: number | null;
 }
 
@@ -93,7 +93,7 @@ export interface TopicDetail {
 export interface PartitionDetail {
   readonly partition: number;
   readonly health: Health;
-  /** Null while there is none. */
+  /** Null while the partition has no leader. */
   readonly leader: number | null;
   readonly leaderEpoch: number;
   /** The first one is the preferred leader. */
@@ -103,12 +103,12 @@ export interface PartitionDetail {
   readonly removing: readonly number[];
 }
 
-/** How much is in a partition; null where the leader did not answer. */
+/** The offsets and size of a partition. They are null if the leader did not respond. */
 export interface PartitionExtent {
   readonly partition: number;
   readonly firstOffset: number | null;
   readonly endOffset: number | null;
-  /** On the leader's disk. */
+  /** The size on the leader's disk. */
   readonly sizeBytes: number | null;
 }
 
@@ -126,7 +126,7 @@ export interface Setting {
 /** Bytes that a client wrote. */
 export interface Content {
   readonly bytes: number;
-  /** What is shown is only the beginning. */
+  /** True if the content is truncated. */
   readonly isCut: boolean;
   /** UTF-8, or else hexadecimal digits. */
   readonly kind: 'text' | 'binary';
@@ -137,24 +137,24 @@ export interface RecordView {
   readonly partition: number;
   readonly offset: number;
   readonly timestampMs: number;
-  /** Null: the record has no key. */
+  /** Null if the record has no key. */
   readonly key: Content | null;
-  /** Null: a tombstone. */
+  /** Null for a tombstone. */
   readonly value: Content | null;
   readonly headers: readonly (readonly [name: string, value: Content | null])[];
-  /** The record cannot be decoded. */
+  /** Set if the record cannot be decoded. */
   readonly error?: string;
 }
 
 export interface RecordPage {
   readonly records: readonly RecordView[];
-  /** Continues after these records; null at the end of the topic. */
+  /** The cursor after these records, or null at the end of the topic. */
   readonly next: string | null;
-  /** Continues with what is written from now on. */
+  /** The cursor for records that are written after this response. */
   readonly tail: string;
-  /** Records that were looked at, also those that the filter left out. */
+  /** The number of records scanned, including those that the filter excluded. */
   readonly scanned: number;
-  /** The time or memory for one answer was used up before the page was full. */
+  /** True if the time or memory limit of the request was reached before the page was full. */
   readonly isPartial: boolean;
   /** Partitions that cannot be read, because they have no leader. */
   readonly offline: readonly number[];
@@ -169,7 +169,7 @@ export interface GroupSummary {
   readonly id: string;
   readonly state: string;
   readonly type: string;
-  /** Null when it was not asked for. */
+  /** Null if it was not requested. */
   readonly members: number | null;
   readonly lag: number | null;
 }
@@ -195,7 +195,7 @@ export interface GroupMember {
 export interface GroupPosition {
   readonly topic: string;
   readonly partition: number;
-  /** Null: nothing is committed. */
+  /** Null if no offset is committed. */
   readonly committed: number | null;
   readonly endOffset: number | null;
   readonly lag: number | null;
@@ -204,18 +204,18 @@ export interface GroupPosition {
 }
 
 export interface Timeline {
-  /** Nothing before this time is known to this broker. */
+  /** This broker has no information from before this time. */
   readonly sinceMs: number;
   readonly nowMs: number;
-  /** The newest first. */
+  /** Newest first. */
   readonly stories: readonly Story[];
 }
 
-/** What belongs together, such as everything that a broker's restart caused. */
+/** A group of related events, such as all events caused by a broker's restart. */
 export interface Story {
   readonly id: number;
   readonly startedMs: number;
-  /** Null while it goes on. */
+  /** Null while the story is ongoing. */
   readonly endedMs: number | null;
   readonly severity: Severity | 'info';
   readonly title: string;

@@ -1,26 +1,26 @@
 import type { Runtime } from '@naru/runtime';
 
-/** What the broker that serves the console knows without asking anyone. */
+/** The information that the broker serving the console has locally. */
 export interface BrokerView {
   readonly brokerId: number;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>;
-  /** The metadata of the cluster as of now. */
+  /** The current metadata of the cluster. */
   readonly cluster: ClusterImage;
   /** Current problems of this broker, or of the cluster as it sees it. */
   readonly conditions: readonly BrokerCondition[];
-  /** Where this broker's own clients reach it and the other brokers. */
+  /** The addresses at which this broker's internal clients reach the cluster. */
   readonly bootstrapServers: string;
   /** Whether the console may change anything: `console.write.enable`. */
   readonly isWritable: boolean;
   /** In-sync replicas that `acks=all` requires for a topic. */
   minInsyncReplicas(topic: TopicImage): number;
-  /** The value of a setting that nobody has set. */
+  /** The default value of a setting. */
   defaultOf(setting: string): string | undefined;
-  /** The configured coordinators, with their roles as far as they answer. */
+  /** The configured coordinators, with the roles of those that respond. */
   coordinators(): Promise<readonly CoordinatorState[]>;
 }
 
-/** `error`: something does not work. `warning`: less is in reserve than should be. */
+/** `error` means that something does not work. `warning` means that redundancy or spare capacity is reduced. */
 export type Severity = 'error' | 'warning';
 
 export interface BrokerCondition {
@@ -31,7 +31,7 @@ export interface BrokerCondition {
 
 export interface CoordinatorState {
   readonly address: string;
-  /** Undefined when it does not answer. */
+  /** Undefined if the coordinator does not respond. */
   readonly role: string | undefined;
 }
 
@@ -62,7 +62,7 @@ export interface TopicImage {
   readonly id: string;
   readonly config: ReadonlyMap<string, string>;
   readonly markedForDeletion: boolean;
-  /** Index = partition number. */
+  /** Indexed by partition number. */
   readonly partitions: readonly PartitionImage[];
 }
 

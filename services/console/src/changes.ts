@@ -3,7 +3,7 @@ import { HttpError } from '@naru/http';
 import type { NewContent, NewRecord, WrittenRecord } from './api-types.ts';
 import { bytesOf } from './records/content.ts';
 
-/** Writes one record. Returns where it is. */
+/** Writes one record, and returns its partition and offset. */
 export async function produce(producer: Producer, topic: string, body: unknown): Promise<WrittenRecord> {
   const { partition, key, value, headers } = newRecordIn(body);
   const sent = await producer.send({
@@ -25,7 +25,7 @@ export async function createTopic(admin: Admin, body: unknown): Promise<{ readon
   return { name };
 }
 
-/** Moves a group without members to the beginning or end of a topic, or to a time. */
+/** Resets the offsets of an empty group to the beginning or end of a topic, or to a timestamp. */
 export async function resetOffsets(admin: Admin, body: unknown): Promise<{ readonly partitions: number }> {
   const fields = fieldsIn(body);
   const [group, topic] = [textIn(fields, 'group'), textIn(fields, 'topic')];

@@ -2,9 +2,9 @@ import { type Admin, Client, type Consumer, type Producer } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { Runtime, Timer } from '@naru/runtime';
 
-/** Connections are closed when nobody has used the console for this long. */
+/** Connections are closed after the console has been idle for this long. */
 const idleMs = 60_000;
-/** Consumers that are kept for the next request. */
+/** The maximum number of idle consumers that are kept for later requests. */
 const spareMax = 2;
 const consumersMax = 12;
 const requestTimeoutMs = 5_000;
@@ -15,7 +15,7 @@ const consumerSettings = {
   'fetch.max.bytes': 16 * 1_048_576,
 } as const;
 
-/** The SDK, connected only while someone uses the console. */
+/** The console's SDK clients, which are connected only while the console is in use. */
 export class ClusterAccess {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>;
   readonly #bootstrapServers: string;
@@ -91,7 +91,7 @@ export class ClusterAccess {
       'bootstrap.servers': this.#bootstrapServers,
       'client.id': 'naru-console',
       'default.api.timeout.ms': requestTimeoutMs,
-      // What goes wrong is in the answer.
+      // Errors are reported in the response.
       logger: false,
       runtime: this.#runtime,
     });

@@ -60,7 +60,7 @@ function clusterRoutes(view: BrokerView, access: ClusterAccess): Route[] {
       return settingsOf(view, access.admin, { type: 'topic', name: topicNamed(view, topic).name });
     }),
     read('groups', ({ query }) => groupPage(view, access.admin, query)),
-    // Any text can be the id of a group, also `..`, which a path cannot have.
+    // The group id is a query parameter, because it can be any string, including `..`, which a path cannot contain.
     read('group', ({ query }) => groupDetail(view, access.admin, query.needed('id'))),
   ];
 }
@@ -109,7 +109,7 @@ function api(method: Route['method'], path: string, handle: (request: HttpReques
         const headers = { 'content-type': 'application/json; charset=utf-8' };
         return { headers, body: JSON.stringify(await handle(request)) };
       } catch (error) {
-        // The reader has gone; nobody receives this.
+        // The client has disconnected, so this response is never received.
         if (request.signal.aborted) return { status: 499, body: '' };
         if (error instanceof KafkaError) throw new HttpError(error.retriable ? 503 : 400, error.message);
         throw error;

@@ -4,8 +4,8 @@ import { extname, join } from 'node:path';
 import process from 'node:process';
 
 /**
- * The files of the page by name, as a browser takes them. A release has this module with its result in it: see
- * `scripts/package/console-page.ts`.
+ * Returns the files of the page by name, ready for a browser. In a release, this module contains the precomputed
+ * result; see `scripts/package/console-page.ts`.
  */
 export function readPageFiles(): ReadonlyMap<string, string> {
   const folder = join(import.meta.dirname, 'page');
@@ -18,7 +18,7 @@ function readPageFile(path: string): string {
   return extname(path) === '.ts' ? withoutTypes(text) : text;
 }
 
-/** Node warns once that this function may change. That is no news for someone who starts a broker. */
+/** Node warns once that this function is experimental. The warning is irrelevant to the operator of a broker. */
 function withoutTypes(source: string): string {
   const { emitWarning } = process;
   process.emitWarning = () => {};

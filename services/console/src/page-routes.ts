@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { HttpError, type HttpRequest, type HttpResponse, type Route } from '@naru/http';
 import { readPageFiles } from './page-files.ts';
 
-/** The page has everything from this broker, and no other site may put it into a frame. */
+/** The page loads everything from this broker, and no other site may embed it in a frame. */
 const policy = [
   "default-src 'none'",
   "script-src 'self'",
@@ -21,15 +21,15 @@ const types: Readonly<Record<string, string>> = {
   ts: 'text/javascript; charset=utf-8',
 };
 
-/** The views, which all are the same document. */
+/** The views. All are served by the same document. */
 const views = ['topics', 'groups', 'brokers', 'timeline'];
 
 export interface PageOptions {
-  /** Whether the page offers to change anything. */
+  /** Whether the page shows the controls that change the cluster. */
   readonly isWritable: boolean;
 }
 
-/** Serves the page. Its files are read when someone opens it for the first time. */
+/** Serves the page. Its files are read on the first request. */
 export function pageRoutes(options: PageOptions): Route[] {
   const files = new PageFiles(options);
   const document = (path: string): Route => ({
@@ -53,7 +53,7 @@ export function pageRoutes(options: PageOptions): Route[] {
   ];
 }
 
-/** The browser asks each time whether the document is current. The other files have their version in the path. */
+/** The browser revalidates the document on each load. The other files have their version in the path. */
 const caching = (name: string): string => (name === 'index.html' ? 'no-cache' : 'max-age=31536000, immutable');
 
 class PageFiles {
@@ -94,7 +94,7 @@ class PageFiles {
   }
 }
 
-/** Lets the browser load all modules at once instead of one after the other. */
+/** Lets the browser load all modules concurrently. */
 function documentOf(files: ReadonlyMap<string, string>, version: string, { isWritable }: PageOptions): string {
   const modules = [...files.keys()].filter((name) => name.endsWith('.ts'));
   const links = modules.map((name) => `<link rel="modulepreload" href="/console/assets/${name}">`).join('');

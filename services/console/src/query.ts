@@ -1,6 +1,6 @@
 import { HttpError } from '@naru/http';
 
-/** Reads the parameters of a request. Fails with status 400 and what would be right. */
+/** Parses the parameters of a request. Fails with status 400 and a description of the valid values. */
 export class Query {
   readonly #values: URLSearchParams;
 
@@ -8,7 +8,7 @@ export class Query {
     this.#values = values;
   }
 
-  /** Empty when it is not given. */
+  /** Returns an empty string if the parameter is absent. */
   text(name: string): string {
     return this.#values.get(name) ?? '';
   }

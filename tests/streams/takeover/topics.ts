@@ -10,8 +10,9 @@ export async function internalTopics(admin: Admin, id: string): Promise<string[]
 }
 
 /**
- * The partitions that an application has not processed to their ends. It writes results before it commits, and the
- * commits are read before the ends here. So none means that no record is on its way through an internal topic.
+ * Returns the partitions that an application has not fully processed. It writes results before it commits, and this
+ * function reads the commits before the end offsets. An empty result therefore means that no record is in flight
+ * through an internal topic.
  */
 export async function unprocessed(admin: Admin, id: string): Promise<string[]> {
   const offsets = await admin.listGroupOffsets(id);

@@ -5,14 +5,14 @@ import type { BrokerView } from '../broker-view.ts';
 import type { ClusterAccess } from '../cluster-access.ts';
 import { topicNamed } from './topics.ts';
 
-/** Sizes change slowly, and every broker must be asked. */
+/** Sizes are cached for this long, because they change slowly and require a request to every broker. */
 const sizesAgeMs = 10_000;
 const answerMs = 2_000;
 
-/** The log directory of each broker; undefined where one did not answer. */
+/** The log directory of each broker, or undefined if the broker did not respond. */
 type Directories = ReadonlyMap<number, LogDirDescription | undefined>;
 
-/** What only the brokers themselves know: the sizes of their logs. */
+/** Collects the log sizes, which only the individual brokers know. */
 export class LogSizes {
   readonly #access: ClusterAccess;
   readonly #view: BrokerView;
@@ -83,7 +83,7 @@ export class LogSizes {
     return this.#last.answer;
   }
 
-  /** A broker that does not answer leaves a gap, not an error. */
+  /** Returns undefined instead of failing if the broker does not respond. */
   async #directoryOf(id: number): Promise<LogDirDescription | undefined> {
     try {
       const described = await this.#access.admin.describeLogDirs([id], { timeoutMs: answerMs });

@@ -6,7 +6,7 @@ import type { Query } from '../query.ts';
 
 const groupsMax = 200;
 
-/** A part of the groups. `lag` also asks for members and offsets, which takes longer. */
+/** Returns one page of groups. With `lag`, it also fetches members and offsets, which takes longer. */
 export async function groupPage(view: BrokerView, admin: Admin, query: Query): Promise<GroupPage> {
   const search = query.text('search').trim().toLowerCase();
   const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
@@ -59,7 +59,7 @@ export async function groupDetail(view: BrokerView, admin: Admin, id: string): P
   };
 }
 
-/** Of all partitions that are assigned or have an offset. */
+/** Returns the positions of all partitions that are assigned or have a committed offset. */
 async function positionsOf(
   view: BrokerView,
   admin: Admin,
@@ -96,7 +96,7 @@ function lagOf(
   return end === undefined || position.offset === undefined ? null : Math.max(0, end - Number(position.offset));
 }
 
-/** Without partitions that have no leader: nobody would answer for them. */
+/** Skips partitions without a leader, because no broker would respond for them. */
 async function endsOf(
   { cluster }: BrokerView,
   admin: Admin,

@@ -2,7 +2,7 @@ import type { BrokerSummary, Health, Overview, PartitionCounts, Problem } from '
 import type { BrokerView, ClusterImage } from '../broker-view.ts';
 import { countHealth, worstOf } from './partition-health.ts';
 
-/** The cluster at a glance. */
+/** Returns a summary of the cluster. */
 export function overviewOf(view: BrokerView): Overview {
   const { cluster } = view;
   const counts = { offline: 0, 'under-min-isr': 0, 'under-replicated': 0, healthy: 0 };
@@ -27,7 +27,7 @@ export function overviewOf(view: BrokerView): Overview {
   };
 }
 
-/** The metadata says the same of all partitions that these say of some. */
+/** These conditions cover some partitions. The overview derives the same problems for all partitions from metadata. */
 const saidOfAllPartitions = ['partitions-without-leader', 'under-min-isr', 'controller-missing'];
 
 function conditionsOf({ conditions, brokerId }: BrokerView): Problem[] {

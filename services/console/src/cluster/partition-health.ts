@@ -21,7 +21,7 @@ export function worstOf(counts: PartitionCounts): Health {
   return order.find((health) => counts[health] > 0) ?? 'healthy';
 }
 
-/** The lower, the worse. */
+/** A lower rank is more severe. */
 export function rankOf(health: Health): number {
   return order.indexOf(health);
 }

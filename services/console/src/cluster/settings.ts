@@ -2,7 +2,7 @@ import type { Admin, ConfigResource } from '@naru/client';
 import type { Setting } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
 
-/** The settings of a topic or broker, with what they would be without their override. */
+/** Returns the settings of a topic or broker, with the values that they would have without their overrides. */
 export async function settingsOf(
   view: BrokerView,
   admin: Admin,

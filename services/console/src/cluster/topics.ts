@@ -14,7 +14,7 @@ import { countHealth, healthOf, rankOf, worstOf } from './partition-health.ts';
 const topicsMax = 1_000;
 const partitionsMax = 1_000;
 
-/** A part of the topics, chosen and sorted here, so that the page is as fast with ten thousand topics as with ten. */
+/** Returns one page of topics. Filtering and sorting happen here, so the page is equally fast with 10,000 topics. */
 export function topicPage(view: BrokerView, query: Query, sizes: ReadonlyMap<string, number> | undefined): TopicPage {
   const search = query.text('search').trim().toLowerCase();
   const withInternal = query.flag('internal');
@@ -54,7 +54,7 @@ const comparisons: Readonly<Record<TopicOrder, Comparison>> = {
   size: (a, b) => (a.sizeBytes ?? 0) - (b.sizeBytes ?? 0),
 };
 
-/** Equal topics are in the order of their names, whatever the direction. */
+/** Ties are ordered by name, regardless of the direction. */
 function comparing(order: TopicOrder, isDescending: boolean): Comparison {
   const byName: Comparison = (a, b) => (a.name < b.name ? -1 : Number(a.name > b.name));
   const compare = order === 'name' ? byName : comparisons[order];

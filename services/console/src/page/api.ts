@@ -1,4 +1,4 @@
-/** The broker refused the request; the message says why. */
+/** The broker rejected the request. The message gives the reason. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
   readonly status: number;
@@ -13,7 +13,7 @@ const answerMs = 15_000;
 
 export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Asks the broker that serves this page. */
+/** Sends a GET request to the broker that serves this page. */
 export function get<Answer>(path: string, parameters: Parameters, signal: AbortSignal): Promise<Answer> {
   return ask(`${path}${queryOf(parameters)}`, { signal: AbortSignal.any([signal, AbortSignal.timeout(answerMs)]) });
 }
@@ -29,7 +29,7 @@ async function ask<Answer>(path: string, request: RequestInit): Promise<Answer> 
   throw new RefusedError(response.status, (await response.text()).trim());
 }
 
-/** Leaves out what is empty. */
+/** Omits empty parameters. */
 export function queryOf(parameters: Parameters): string {
   const given = Object.entries(parameters).filter(
     ([, value]) => value !== undefined && value !== '' && value !== false,

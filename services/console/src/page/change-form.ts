@@ -5,22 +5,22 @@ import { h, render } from './dom.ts';
 export const isWritable = 'writable' in document.body.dataset;
 
 export interface ChangeForm {
-  /** What it does, as the title that opens it. */
+  /** The title that describes and opens the form. */
   readonly title: string;
   readonly fields: readonly HTMLElement[];
   readonly path: string;
   readonly body: (form: FormData) => unknown;
-  /** Says what was done. */
+  /** Returns the confirmation message. */
   readonly done: (answer: never) => string;
 }
 
-/** A form that changes something on the cluster; nothing where the console is read-only. */
+/** Creates a form that changes the cluster. Returns null if the console is read-only. */
 export function changeForm({ title, fields, path, body, done }: ChangeForm): HTMLElement | null {
   if (!isWritable) return null;
   const send = async (event: Event): Promise<void> => {
     event.preventDefault();
     const form = event.target as HTMLFormElement;
-    // Looked up, because an update of the page keeps the form that is there.
+    // Look the element up, because an update of the page keeps the existing form.
     await report(form.querySelector('.result') as Element, async () =>
       done((await post(path, body(new FormData(form)))) as never),
     );
@@ -39,7 +39,7 @@ export function changeForm({ title, fields, path, body, done }: ChangeForm): HTM
   );
 }
 
-/** Shows what an attempt to change something has led to. */
+/** Shows the outcome of an attempted change. */
 export async function report(place: Element, attempt: () => Promise<string>): Promise<void> {
   render(place, 'Sending …');
   place.className = 'result';

@@ -8,7 +8,7 @@ import { keepFresh, type View } from './view.ts';
 
 const storiesShown = 5;
 
-/** The cluster at a glance: problems first. */
+/** The cluster overview, with problems first. */
 export function clusterView(view: View): void {
   let overview: Overview | undefined;
   let nodes: Nodes = { disks: [], coordinators: [] };
@@ -29,7 +29,7 @@ export function clusterView(view: View): void {
       overview = current;
       timeline = events;
       show();
-      // Every node is asked for this, so it comes when it comes.
+      // This request queries every node, so the page does not wait for it.
       void get<Nodes>('nodes', {}, view.signal).then(
         (answer) => {
           nodes = answer;
@@ -67,7 +67,7 @@ function clusterPage(overview: Overview, nodes: Nodes, timeline: Timeline | unde
   ];
 }
 
-/** Of the disk. */
+/** Less free disk space than this percentage is reported as a problem. */
 const freePercentMin = 10;
 
 function freePercentOf({ freeBytes, totalBytes }: BrokerDisk): number {

@@ -7,7 +7,7 @@ import { visible } from './visible-text.ts';
 const previewLength = 200;
 const bytesPerLine = 16;
 
-/** One line of a key or value. */
+/** A one-line preview of a key or value. */
 export function preview(content: Content | null, nothing: string): HTMLElement {
   if (content === null) return h('span', { class: 'nothing' }, nothing);
   if (content.bytes === 0) return h('span', { class: 'nothing' }, 'empty');
@@ -16,7 +16,7 @@ export function preview(content: Content | null, nothing: string): HTMLElement {
   return h('span', { class: kind === 'text' ? 'user' : 'user hex' }, ...visible(start));
 }
 
-/** A key or value as a whole: JSON indented, bytes as a hex dump. */
+/** Shows a complete key or value. JSON is indented, and binary data is shown as a hex dump. */
 export function wholeText(content: Content | null, nothing: string): HTMLElement {
   if (content === null) return h('p', { class: 'nothing' }, nothing);
   if (content.bytes === 0) return h('p', { class: 'nothing' }, 'empty');
@@ -34,7 +34,7 @@ function hexOf(digits: string): string {
   return digits.match(/../g)?.join(' ') ?? '';
 }
 
-/** Offset, bytes and their ASCII characters, as `hexdump -C` has them. */
+/** Formats offset, bytes and ASCII characters like `hexdump -C`. */
 function hexDump(digits: string): string {
   const lines: string[] = [];
   for (let start = 0; start < digits.length; start += bytesPerLine * 2) {

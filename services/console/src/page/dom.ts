@@ -7,8 +7,8 @@ const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'ontoggle'] as c
 type HandlerName = (typeof handlers)[number];
 
 /**
- * Creates an element. Children that are text stay text: nothing that users wrote is ever read as markup. For `render`,
- * `key` identifies an element among its siblings, and `data-own` marks one whose content it must leave alone.
+ * Creates an element. String children become text nodes, so user data is never interpreted as markup. For `render`,
+ * `key` identifies an element among its siblings, and `data-own` marks an element whose content must not be updated.
  */
 export function h(
   tag: string,
@@ -33,7 +33,7 @@ function nodesOf(children: readonly (Child | readonly Child[])[]): (Node | strin
 }
 
 /**
- * Shows the children in the element. What is there already is changed in place, so that focus, selection, open details
+ * Renders the children into the element. Existing nodes are updated in place, so that focus, selection, open details
  * and scroll positions survive an update.
  */
 export function render(parent: Element, ...children: readonly (Child | readonly Child[])[]): void {
@@ -88,7 +88,7 @@ function update(old: Node, next: Node): void {
 function updateAttributes(old: HTMLElement, next: HTMLElement): void {
   for (const { name, value } of next.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   for (const { name } of [...old.attributes]) {
-    // The reader opens and closes details.
+    // The user controls whether details are open.
     const isReaders = name === 'open' && old instanceof HTMLDetailsElement;
     if (!next.hasAttribute(name) && !isReaders) old.removeAttribute(name);
   }

@@ -2,7 +2,7 @@ const numbers = new Intl.NumberFormat('en');
 const clockTime = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
-/** Of something that may be unknown. */
+/** Formats a number that may be unknown. */
 export function numberText(value: number | null | undefined): string {
   return value === null || value === undefined ? '–' : numbers.format(value);
 }
@@ -22,14 +22,14 @@ export function plural(count: number, one: string, many: string = `${one}s`): st
   return `${numberText(count)} ${count === 1 ? one : many}`;
 }
 
-/** In the reader's time zone; the date only if it is another day. */
+/** Formats a time in the user's time zone. The date is included only if it is not today. */
 export function timeText(timeMs: number): string {
   const time = new Date(timeMs);
   const isToday = time.toDateString() === new Date().toDateString();
   return isToday ? clockTime.format(time) : `${dateText(time)} ${clockTime.format(time)}`;
 }
 
-/** With milliseconds, for records. */
+/** Formats the timestamp of a record, with milliseconds. */
 export function exactTimeText(timeMs: number): string {
   const time = new Date(timeMs);
   if (Number.isNaN(time.getTime())) return String(timeMs);

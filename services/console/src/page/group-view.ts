@@ -24,7 +24,7 @@ const offsetColumns: readonly Column[] = [
   { title: 'Read by' },
 ];
 
-/** One group: who reads what, and how far it is. */
+/** Shows one group, with its members, their assignments and their lag. */
 export function groupView(view: View): void {
   const id = view.url.searchParams.get('id') ?? '';
   const place = h('div');
@@ -36,7 +36,7 @@ export function groupView(view: View): void {
   );
 }
 
-/** Offers to move a group that nobody is using. */
+/** The form that resets the offsets of a group without members. */
 function resetForm({ id, offsets }: GroupDetail): HTMLElement | null {
   const topics = [...new Set(offsets.map(({ topic }) => topic))];
   return changeForm({

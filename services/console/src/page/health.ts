@@ -9,19 +9,19 @@ const words: Readonly<Record<Health, string>> = {
   healthy: 'in sync',
 };
 
-/** For one partition and for several. */
+/** The singular and plural forms. */
 const clauses = {
   offline: ['has no leader', 'have no leader'],
   'under-min-isr': ['refuses writes with acks=all', 'refuse writes with acks=all'],
   'under-replicated': ['has a replica that is not in sync', 'have a replica that is not in sync'],
 } as const;
 
-/** A state in words, with a colour that adds nothing that the words do not say. */
+/** Shows a state as text. The colour carries no additional information. */
 export function healthBadge(health: Health, text: string = words[health]): HTMLElement {
   return h('span', { class: `badge ${health}` }, text);
 }
 
-/** Of a topic: the worst of its partitions, and how many are not healthy. */
+/** Shows the most severe state of a topic's partitions, and the number of unhealthy partitions. */
 export function topicHealth(health: Health, unhealthy: number, partitions: number): HTMLElement {
   return healthBadge(health, health === 'healthy' ? undefined : `${unhealthy} of ${partitions} ${words[health]}`);
 }

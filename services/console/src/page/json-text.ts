@@ -2,8 +2,8 @@
 const tokens = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;
 
 /**
- * Indents JSON without reading its values, because a browser would round long numbers and drop repeated names. Returns
- * undefined for anything else.
+ * Indents JSON without parsing its values, because a browser would round long numbers and drop duplicate names. Returns
+ * undefined if the text is not JSON.
  */
 export function indentedJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined;

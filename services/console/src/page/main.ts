@@ -11,14 +11,14 @@ import type { OpenView } from './view.ts';
 const content = document.getElementById('content') as HTMLElement;
 let leave = new AbortController();
 
-/** The view of an address, and the name of the page. */
+/** Returns the page title and the view for a URL. */
 function viewAt({ pathname, searchParams }: URL): readonly [title: string, open: OpenView] {
   const [, , page = '', name = ''] = pathname.split('/').map(decodeURIComponent);
   switch (page) {
     case 'topics':
       return name === '' ? ['Topics', topicsView] : [name, topicView];
     case 'groups': {
-      // Any text can be the id of a group, also `..`, which a path cannot have.
+      // The group id is a query parameter, because it can be any string, including `..`, which a path cannot contain.
       const id = searchParams.get('id');
       return id === null ? ['Groups', groupsView] : [id, groupView];
     }
@@ -60,12 +60,12 @@ function markCurrent(pathname: string): void {
 function go(href: string): void {
   history.pushState(null, '', href);
   open();
-  // So that the next tab or the screen reader continues with the new page.
+  // Move the focus, so that the Tab key and screen readers continue with the new page.
   content.focus({ preventScroll: true });
   scrollTo(0, 0);
 }
 
-/** Links within the console open without loading the document again. */
+/** Links within the console open without reloading the document. */
 document.addEventListener('click', (event) => {
   const link = event.target instanceof Element ? event.target.closest('a') : null;
   const isPlain = event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey;

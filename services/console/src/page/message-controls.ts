@@ -1,11 +1,11 @@
 import { h } from './dom.ts';
 
-/** What the reader asks for; also the parameters of the page's address. */
+/** The user's selection, which is also stored in the parameters of the URL. */
 export interface MessageChoice {
   from: string;
-  /** Offset or local time, as `from` says. */
+  /** An offset or a local time, depending on `from`. */
   at: string;
-  /** Empty: all. */
+  /** Empty for all partitions. */
   partition: string;
   key: string;
   text: string;
@@ -19,10 +19,10 @@ const starts = [
   ['time', 'From a time'],
 ] as const;
 
-/** Partitions that can be chosen from a list. With more, the number is typed. */
+/** The maximum number of partitions in a drop-down list. With more, the user types the number. */
 const listedMax = 200;
 
-/** The form above the messages. Changes take effect at once, text with Enter. */
+/** The form above the messages. Changes apply immediately, except for text fields, which apply on Enter. */
 export function messageControls(choice: MessageChoice, partitions: number, onChange: () => void): HTMLElement {
   const at = h('input', { value: choice.at, 'aria-label': 'Offset or time', onchange: set('at') }) as HTMLInputElement;
   const fitPlace = (): void => {

@@ -6,7 +6,7 @@ import { h, render } from './dom.ts';
 import { exactTimeText, numberText } from './format.ts';
 import { visible } from './visible-text.ts';
 
-/** Messages as lines that open. */
+/** Shows messages as expandable rows. */
 export function messageList(topic: string, records: readonly RecordView[]): HTMLElement {
   return h(
     'div',
@@ -43,7 +43,7 @@ function message(topic: string, record: RecordView): HTMLElement {
   );
 }
 
-/** The inside of a message is made when it is opened. */
+/** The details of a message are rendered when it is expanded. */
 function open(details: HTMLDetailsElement, topic: string, record: RecordView): void {
   const place = details.querySelector('.whole');
   if (details.open && place !== null && place.firstChild === null) showWhole(place, topic, record);

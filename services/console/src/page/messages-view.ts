@@ -7,13 +7,13 @@ import { messageList } from './message-list.ts';
 import { announce, type View } from './view.ts';
 import { writeMessageForm } from './write-message.ts';
 
-/** Messages that a live view keeps. */
+/** The maximum number of messages in a live view. */
 const keptMax = 500;
 const retryMs = 2_000;
-/** A busy topic is shown in steps that one can read. */
+/** The pause between updates, which keeps the view of a busy topic readable. */
 const pauseMs = 500;
 
-/** Reads the messages of a topic: pages of them, or live. */
+/** Shows the messages of a topic, page by page or live. */
 export function messagesView(view: View, topic: string): void {
   void get<TopicDetail>(`topics/${encodeURIComponent(topic)}`, {}, view.signal).then(
     ({ total }) => new MessageBrowser(view, topic, total).start(),
@@ -72,7 +72,7 @@ class MessageBrowser {
     }
   }
 
-  /** What is asked for. A live view begins with the newest messages. */
+  /** Returns the request parameters. A live view starts with the newest messages. */
   #parameters(): Parameters {
     const { from, at, partition, key, text, live } = this.#choice;
     if (live) return { partition, key, text };
@@ -158,7 +158,7 @@ function choiceIn(parameters: URLSearchParams): MessageChoice {
   };
 }
 
-/** An offset as it is, and a local time as milliseconds. */
+/** Returns an offset unchanged, and converts a local time to milliseconds. */
 function placeOf(from: string, at: string): string | number {
   if (from === 'offset') return at === '' ? 0 : at;
   const time = new Date(at).getTime();

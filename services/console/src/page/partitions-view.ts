@@ -6,10 +6,10 @@ import { healthSentence } from './health.ts';
 import { type Column, table } from './table.ts';
 import { keepFresh, type View } from './view.ts';
 
-/** With more brokers, the words do not fit beside each other. */
+/** With more brokers, the labels do not fit side by side. */
 const spelledBrokersMax = 7;
 
-/** Who has, leads and follows each partition: a picture that is a table. */
+/** Shows the leader and followers of each partition as a grid. */
 export function partitionsView(view: View, name: string): void {
   const path = `topics/${encodeURIComponent(name)}`;
   let detail: TopicDetail | undefined;

@@ -14,7 +14,7 @@ const sources: Readonly<Record<string, string>> = {
   default: 'default',
 };
 
-/** Settings: first those that somebody has changed. */
+/** Shows settings, with the overridden ones first. */
 export function settingsView(view: Pick<View, 'place' | 'signal'>, path: string, parameters = {}): void {
   keepFresh(
     view,

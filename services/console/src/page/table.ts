@@ -2,9 +2,9 @@ import { h } from './dom.ts';
 
 export interface Column {
   readonly title: string;
-  /** Numbers are aligned at their last digit. */
+  /** Numbers are right-aligned. */
   readonly isNumber?: boolean;
-  /** The order that a click on the title asks for. */
+  /** The sort order that a click on the title selects. */
   readonly order?: string;
   /** Explains the title. */
   readonly hint?: string;

@@ -4,7 +4,7 @@ import { h, render } from './dom.ts';
 import { timeText } from './format.ts';
 import { keepFresh, timeOf, type View } from './view.ts';
 
-/** What happened to the cluster, newest first. */
+/** Shows the events of the cluster, newest first. */
 export function timelineView(view: View): void {
   keepFresh(
     view,

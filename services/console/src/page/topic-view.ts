@@ -10,7 +10,7 @@ const tabs = [
   { path: 'settings', title: 'Settings', open: topicSettings },
 ] as const;
 
-/** One topic. Its parts have addresses of their own, so the tabs are links. */
+/** Shows one topic. Each section has its own URL, so the tabs are links. */
 export function topicView(view: View): void {
   const [, , , name = '', tab = ''] = view.url.pathname.split('/').map(decodeURIComponent);
   const base = `/console/topics/${encodeURIComponent(name)}`;

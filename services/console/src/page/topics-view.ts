@@ -25,7 +25,7 @@ const columns: readonly Column[] = [
   { title: 'Size', order: 'size', isNumber: true, hint: 'Of all replicas' },
 ];
 
-/** All topics. The broker searches and sorts them, so the page stays small whatever their number. */
+/** Lists the topics. The broker filters and sorts them, so the page stays small regardless of their number. */
 export function topicsView(view: View): void {
   const choice = choiceIn(view.url.searchParams);
   const result = h('div');
@@ -53,7 +53,7 @@ export function topicsView(view: View): void {
     async (signal) => get<TopicPage>('topics', { ...choice, sizes: withSizes }, signal),
     (page) => {
       render(result, ...topicList(page, choice, change));
-      // The first answer needs no other broker. Sizes follow.
+      // The first response needs no other broker. Sizes are loaded afterwards.
       if (withSizes) return;
       withSizes = true;
       topics.now();
@@ -101,7 +101,7 @@ function topicList({ topics, total }: TopicPage, choice: Choice, change: (to: Pa
   const sorting = {
     order: choice.sort,
     isDescending: choice.descending,
-    // Large numbers are looked for more often than small ones.
+    // Users look for large numbers more often than for small ones.
     onSort: (order: string) => {
       const isSame = order === choice.sort;
       const isNumber = columns.some((column) => column.order === order && column.isNumber);

@@ -6,25 +6,25 @@ const refreshMs = 5_000;
 
 /** A page of the console while it is open. */
 export interface View {
-  /** Where the view shows itself. */
+  /** The element into which the view renders. */
   readonly place: HTMLElement;
   readonly url: URL;
-  /** Aborted when the reader leaves the page. */
+  /** Aborted when the user leaves the page. */
   readonly signal: AbortSignal;
-  /** Changes the address without opening another page. */
+  /** Changes the URL without opening another page. */
   replaceUrl(parameters: string): void;
 }
 
 export type OpenView = (view: View) => void;
 
 export interface Repeated {
-  /** Asks again now, for instance because the reader has changed what is asked for. */
+  /** Reloads immediately, for example because the user has changed the selection. */
   now(): void;
 }
 
 /**
- * Shows an answer and keeps it fresh while the page is visible. When the broker does not answer, the last state stays,
- * with its time.
+ * Shows a response and refreshes it while the page is visible. If the broker does not respond, the last state remains
+ * visible with its time.
  */
 export function keepFresh<Answer>(
   { place, signal }: Pick<View, 'place' | 'signal'>,
@@ -50,12 +50,12 @@ export function keepFresh<Answer>(
       if (shownMs === undefined || error instanceof RefusedError) showError(place, error);
       if (!(error instanceof RefusedError)) stale(shownMs);
     }
-    // What was shown may have asked again already.
+    // Rendering the response may already have triggered a reload.
     if (!own.aborted) timer = setTimeout(() => void repeat(), refreshMs);
   };
   const repeat = async (): Promise<void> => {
     if (signal.aborted) return;
-    // A page that nobody sees asks nothing.
+    // A hidden page sends no requests.
     if (document.visibilityState === 'visible') await run();
     else document.addEventListener('visibilitychange', () => void repeat(), { once: true, signal });
   };
@@ -84,14 +84,14 @@ function stale(timeMs: number | undefined): void {
   render(place, `no answer${since}`);
 }
 
-/** Tells readers who do not see the page. */
+/** Announces a message to screen readers. */
 export function announce(text: string): void {
   const place = document.getElementById('announcement') as HTMLElement;
-  // The same text again would be read again.
+  // Setting the same text would announce it again.
   if (place.textContent !== text) place.textContent = text;
 }
 
-/** A time that is read at a glance, with the exact one as its title. */
+/** Shows a time in short form, with the exact time as its tooltip. */
 export function timeOf(timeMs: number): HTMLElement {
   return h('time', { datetime: new Date(timeMs).toISOString(), title: exactTimeText(timeMs) }, timeText(timeMs));
 }

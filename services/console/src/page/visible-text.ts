@@ -1,14 +1,14 @@
 import { h } from './dom.ts';
 
 /**
- * Characters that would not be seen, or would change the order in which others are read. Line breaks and tabs are
- * common, and the joiners belong to some scripts and emoji.
+ * Characters that are invisible or change the display order of other characters. Line breaks and tabs are exempt
+ * because they are common, and joiners because some scripts and emoji need them.
  */
 const unseen =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them.
   /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g;
 
-/** Text that others wrote, as it is: what cannot be seen is spelled out. */
+/** Renders untrusted text literally, with invisible characters shown as code points. */
 export function visible(text: string): (Node | string)[] {
   const parts: (Node | string)[] = [];
   let end = 0;

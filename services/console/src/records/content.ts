@@ -1,9 +1,9 @@
 import type { ConsumerRecord } from '@naru/client';
 import type { Content, NewContent, RecordView } from '../api-types.ts';
 
-/** Largest part of a key or value in a list of records, bytes. */
+/** The maximum number of bytes of a key or value in a list of records. */
 const shownBytes = 2_048;
-/** Headers of one record, and bytes of each. */
+/** The maximum number of headers shown for one record, and of bytes for each header. */
 const headersMax = 50;
 const headerBytes = 512;
 
@@ -11,10 +11,12 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Control characters that are rare in text. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them.
 const controls = /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/g;
-/** Of all characters. Numbers and structures of few bytes are often valid UTF-8, with more of them. */
+/**
+ * The maximum share of control characters in text. Short binary values are often valid UTF-8, but have more of them.
+ */
 const controlShareMax = 0.1;
 
-/** Decides whether bytes are text, and cuts them after `bytesMax`. */
+/** Detects whether bytes are text, and truncates them to `bytesMax`. */
 export function contentOf(bytes: Uint8Array | null, bytesMax: number = shownBytes): Content | null {
   if (bytes === null) return null;
   const isCut = bytes.length > bytesMax;
@@ -34,7 +36,7 @@ function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** A cut may be within a character of up to four bytes. */
+/** Truncation may split a character of up to four bytes. */
 function withoutPartOfCharacter(bytes: Uint8Array): Uint8Array {
   for (let length = 1; length <= Math.min(4, bytes.length); length++) {
     const byte = bytes[bytes.length - length] as number;
@@ -50,7 +52,7 @@ export function bytesOf(content: NewContent | null): Uint8Array | null {
   return content === null ? null : Buffer.from(content.text, content.kind === 'text' ? 'utf8' : 'hex');
 }
 
-/** `bytesMax` limits key, value and each header; without it, a list of records stays small. */
+/** `bytesMax` limits the key, the value and each header. The default keeps a list of records small. */
 export function recordView(record: ConsumerRecord, bytesMax?: number): RecordView {
   const { partition, offset, timestamp, key, value, headers } = record;
   return {

@@ -2,7 +2,7 @@ import { HttpError } from '@naru/http';
 
 export type Direction = 'newer' | 'older';
 
-/** A place in a topic, as text: `older:0=120,1=98`. */
+/** A position in a topic. Its text form is `older:0=120,1=98`. */
 export interface Cursor {
   readonly direction: Direction;
   readonly offsets: ReadonlyMap<number, number>;
@@ -12,7 +12,7 @@ export function formatCursor({ direction, offsets }: Cursor): string {
   return `${direction}:${[...offsets].map(([partition, offset]) => `${partition}=${offset}`).join(',')}`;
 }
 
-/** `partitions`: how many the topic has. */
+/** `partitions` is the partition count of the topic. */
 export function parseCursor(text: string, partitions: number): Cursor {
   const [, direction, list] = /^(newer|older):((?:\d{1,9}=\d{1,16}(?:,|$))+)$/.exec(text) ?? [];
   if (direction === undefined || list === undefined) {

@@ -18,7 +18,7 @@ const logs = fc.array(
 
 const endOffset = 60;
 
-/** Reads in portions of the budget, as one request after the other does. */
+/** Reads in portions limited by the budget, as consecutive requests do. */
 async function pages(all: readonly Log[], direction: 'newer' | 'older', recordsPerRead: number): Promise<ScanResult[]> {
   const results: ScanResult[] = [];
   let offsets = new Map(all.map((_, partition) => [partition, direction === 'newer' ? 0 : endOffset]));

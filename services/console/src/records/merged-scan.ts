@@ -6,7 +6,7 @@ export interface ScanStart {
   readonly partition: number;
   readonly firstOffset: number;
   readonly endOffset: number;
-  /** `newer`: the next offset to read. `older`: the offset after it. */
+  /** For `newer`, the next offset to read. For `older`, the offset after the next one to read. */
   readonly offset: number;
 }
 
@@ -30,13 +30,15 @@ export interface ScanResult {
   readonly scanned: number;
 }
 
-/** Offsets that are read at once from one partition, at first. Few, because nobody knows yet how large records are. */
+/**
+ * The initial number of offsets that are read from a partition. It is small, because record sizes are not known yet.
+ */
 const firstWindow = 4;
 const windowGrowth = 4;
 
 /**
- * Reads several partitions as one sequence by time, forward or backward, until `limit` records match. A log can only be
- * read forward, so the way back is in windows: with a filter that leaves much out, each is larger than the last one.
+ * Reads several partitions as one sequence in timestamp order, forward or backward, until `limit` records match. A log
+ * can only be read forward, so a backward scan reads in windows. The windows grow if the filter excludes many records.
  */
 export async function scan(starts: readonly ScanStart[], options: ScanOptions): Promise<ScanResult> {
   const { direction, limit, budget, matches, read } = options;
@@ -57,7 +59,7 @@ export async function scan(starts: readonly ScanStart[], options: ScanOptions): 
       window = Math.max(1, Math.min(window * windowGrowth, budget.recordsLeft / lanes.length));
       continue;
     }
-    // When the budget is spent, what was found is returned; the rest keeps its place.
+    // When the budget is exhausted, return the matches so far. The cursor keeps the position of the rest.
     const next = nextOf(lanes, direction);
     if (next === undefined) break;
     records.push(next.take());
@@ -109,7 +111,7 @@ class Lane {
     return this.#taken === this.#found.length && this.#isRead;
   }
 
-  /** Of the next match. */
+  /** The timestamp of the next match. */
   get time(): number | undefined {
     return this.#found[this.#taken]?.timestamp;
   }
@@ -133,7 +135,9 @@ class Lane {
     this.#found.push(record);
   }
 
-  /** `reached`: how far the range was read. On the way back, a range that was not read completely is read again. */
+  /**
+   * `reached` is the offset up to which the range was read. A backward scan repeats a range that was not read fully.
+   */
   finish(range: OffsetRange, reached: number | undefined): void {
     if (this.#isForward) {
       this.#unread = reached ?? range.from;

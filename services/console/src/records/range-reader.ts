@@ -1,7 +1,7 @@
 import { type Consumer, type ConsumerRecord, RecordDeserializationError } from '@naru/client';
 import type { Clock, Timers } from '@naru/runtime';
 
-/** The offsets of a partition from `from` up to `to`, which is not included. */
+/** The offsets of a partition from `from` (inclusive) to `to` (exclusive). */
 export interface OffsetRange {
   readonly partition: number;
   readonly from: number;
@@ -16,7 +16,7 @@ const mebibyte = 1_048_576;
  */
 const pollLimits = { batchBytes: 16 * mebibyte, pollBytes: 2 * mebibyte };
 
-/** What one request may use. */
+/** The time and memory that one request may use. */
 export class Budget {
   readonly #clock: Clock;
   readonly #endMs: number;
@@ -41,7 +41,7 @@ export class Budget {
     return this.#bytes <= 0 || this.#decompressedBytes <= 0 || this.remainingMs === 0;
   }
 
-  /** How many records like those so far fit in half of the rest. */
+  /** The number of records of the average size so far that fit in half of the remaining budget. */
   get recordsLeft(): number {
     return Math.floor((this.#bytes / 2) * (Math.max(1, this.#records) / Math.max(1, this.#takenBytes)));
   }
@@ -51,7 +51,7 @@ export class Budget {
   }
 
   take({ key, value }: ConsumerRecord): void {
-    // A record without content costs something as well.
+    // Even an empty record has some overhead.
     const bytes = 64 + (key?.length ?? 0) + (value?.length ?? 0);
     this.#bytes -= bytes;
     this.#takenBytes += bytes;
@@ -71,8 +71,8 @@ export interface ReadOptions {
 const pollMs = 250;
 
 /**
- * Reads the ranges, each in the order of its offsets. Returns how far each partition was read: up to the end of its
- * range, unless the budget was spent. Offsets without a record (compaction, transactions) are passed over.
+ * Reads each range in offset order. Returns how far each partition was read, which is the end of its range unless the
+ * budget was exhausted. Offsets without a record (compaction, transactions) are skipped.
  */
 export async function readRanges(
   consumer: Consumer,
@@ -83,7 +83,7 @@ export async function readRanges(
   const reached = new Map(ranges.map(({ partition, from }) => [partition, from]));
   const open = new Map(ranges.filter(({ from, to }) => from < to).map((range) => [range.partition, range]));
   consumer.assign([...open.keys()].map((partition) => ({ topic, partition })));
-  // Partitions that it had before may be paused.
+  // Partitions from the consumer's previous assignment may still be paused.
   consumer.resume();
   for (const { partition, from } of open.values()) consumer.seek({ topic, partition }, from);
   while (open.size > 0 && !budget.isSpent) {

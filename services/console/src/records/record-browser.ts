@@ -11,14 +11,14 @@ import { type ScanStart, scan } from './merged-scan.ts';
 import { Budget, pollReadable, readRanges } from './range-reader.ts';
 import { filterOf } from './record-filter.ts';
 
-/** For one answer. A longer search continues in the next one. */
+/** The limits of one request. A longer search continues in the next request. */
 const limits = { timeMs: 3_000, bytes: 64 * 1_048_576 };
 const recordsMax = 500;
-/** Partitions that are read together. */
+/** The maximum number of partitions that are read together. */
 const partitionsMax = 500;
-/** How long a live view waits for a record before it asks again. */
+/** How long a live view waits for a record before it sends a new request. */
 const tailMs = 10_000;
-/** Largest record that is sent as a whole. */
+/** The maximum size of a record that is sent in full. */
 const wholeBytesMax = 32 * 1_048_576;
 
 interface Request {
@@ -38,8 +38,8 @@ export class RecordBrowser {
   }
 
   /**
-   * Returns records by time over the partitions that are asked for: `from` is newest, oldest, offset or time; `after`
-   * continues an earlier answer.
+   * Returns records from the requested partitions in timestamp order. `from` is newest, oldest, offset or time, and
+   * `after` continues from an earlier response.
    */
   async page(request: Request): Promise<RecordPage> {
     const { topic, query, signal } = request;
@@ -112,12 +112,12 @@ export class RecordBrowser {
       }
     });
     const next = formatCursor({ direction: 'newer', offsets });
-    // Nobody reads more than this at once. The others are in the topic.
+    // Show only the newest records, because a user cannot read more. The others remain in the topic.
     const shown = [...unreadable, ...found.slice(-recordsMax).map((record) => recordView(record))];
     return { records: shown, next, tail: next, scanned, isPartial: found.length > recordsMax, offline: [] };
   }
 
-  /** One record as a whole. */
+  /** Returns one record in full. */
   async whole(request: Request): Promise<RecordView> {
     const found = await this.#find(request);
     return found instanceof RecordDeserializationError ? unreadableView(found) : recordView(found, wholeBytesMax);

@@ -3,7 +3,7 @@ import type { Query } from '../query.ts';
 
 export type RecordFilter = (record: ConsumerRecord) => boolean;
 
-/** `key`: the beginning of the key. `text`: anywhere in key, value or headers, without regard to case in ASCII. */
+/** `key` matches a prefix of the key. `text` matches anywhere in the key, value or headers, ignoring ASCII case. */
 export function filterOf(query: Query): RecordFilter | undefined {
   const key = query.text('key');
   const text = query.text('text');

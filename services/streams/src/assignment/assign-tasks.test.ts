@@ -21,7 +21,7 @@ interface Group {
   readonly settings: AssignorSettings;
 }
 
-/** A rebalance, after which every thread catches up with its tasks. It keeps no other state. */
+/** Runs a rebalance, after which every thread catches up with its tasks and discards all other state. */
 function round(group: Group): Group {
   const given = assignTasks(group.tasks, group.threads, group.settings);
   const threads = group.threads.map((before) => {
@@ -44,7 +44,7 @@ const listed = ({ threads }: Group, role: 'active' | 'standby'): string[][] =>
   threads.map((one) => [...one[role]].sort());
 const gap = (counts: readonly number[]): number => Math.max(...counts) - Math.min(...counts);
 
-/** Members claim anything, also the same task, as they may after failures. */
+/** Members may claim any task, including the same one, as they can after failures. */
 const groups: fc.Arbitrary<Group> = fc
   .array(fc.tuple(fc.integer({ min: 1, max: 7 }), fc.boolean()), { minLength: 1, maxLength: 4 })
   .chain((shapes) => {

@@ -10,17 +10,18 @@ export interface AssignorSettings {
 
 interface Placement {
   readonly task: TaskToAssign;
-  /** Where the task runs when the group is balanced. */
+  /** The thread that runs the task when the group is balanced. */
   readonly target: ThreadState;
-  /** Where it runs until the target has caught up. */
+  /** The thread that runs the task until the target has caught up. */
   readonly runner: ThreadState;
 }
 
 /**
- * One round of the high-availability assignment (KIP-441). Returns the tasks of each thread, by its id. Pure.
+ * Runs one round of the high-availability assignment (KIP-441), and returns the tasks of each thread by thread id. This
+ * is a pure function.
  *
- * A stateful task runs on a thread that has its state, while the thread that should have it warms up. A task that
- * changes threads is active nowhere for one round, in which its owner closes it (KIP-429).
+ * A stateful task runs on a thread that has its state, while its target thread warms up. A task that changes threads is
+ * not active anywhere for one round, during which its previous owner closes it (KIP-429).
  */
 export function assignTasks(
   tasks: readonly TaskToAssign[],
@@ -43,7 +44,7 @@ export function assignTasks(
     const isHeld = threads.some((thread) => thread !== runner && thread.active.has(task.id));
     const isWarming = warmups.has(placement);
     if (!isHeld) given.get(runner.id)?.active.add(task.id);
-    // Its state would be dropped just before it is needed.
+    // Otherwise its state would be dropped just before it is needed.
     else if (task.isStateful && runner.standby.has(task.id)) given.get(runner.id)?.standby.add(task.id);
     if (isWarming) given.get(target.id)?.standby.add(task.id);
     if (isHeld || target !== runner) given.get(target.id)?.incoming.add(task.id);
@@ -67,14 +68,14 @@ function place(tasks: readonly TaskToAssign[], threads: readonly ThreadState[], 
       Number(!thread.standby.has(task.id)),
       borrowed.of(thread),
     ]) as ThreadState;
-    // A process has one copy of a task's state, so a thread cannot warm up beside the one that runs the task.
+    // A process has one copy of a task's state, so a thread cannot warm up in the process that runs the task.
     const runner = best.processId === target.processId ? target : best;
     if (runner !== target) borrowed.add(runner);
     return { task, target, runner };
   });
 }
 
-/** Warm-ups that have begun go on. */
+/** Warm-ups that are already in progress continue. */
 function chooseWarmups(placements: readonly Placement[], max: number): Set<Placement> {
   const hasBegun = ({ task, target }: Placement): number => Number(target.standby.has(task.id));
   const waiting = placements.filter(({ target, runner }) => target !== runner);

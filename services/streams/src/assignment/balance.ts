@@ -1,6 +1,6 @@
 import { lowest, Tally, type TaskToAssign, type ThreadState } from './thread-state.ts';
 
-/** Tasks that are spread evenly: those of one sub-topology, the stateful ones, or all. */
+/** A set of tasks that is spread evenly: the tasks of one sub-topology, the stateful tasks, or all tasks. */
 type Kind = number | 'stateful' | 'all';
 
 interface Load {
@@ -11,8 +11,8 @@ interface Load {
 }
 
 /**
- * Returns the thread on which each task should run in the end. For each kind of task, two threads differ by at most
- * one. Tasks start where they are and move only to close a gap, so a balanced assignment stays as it is.
+ * Returns the target thread of each task. For each kind of task, the counts of any two threads differ by at most one.
+ * Tasks start on their current threads and move only to reduce an imbalance, so a balanced assignment is stable.
  */
 export function balance(
   tasks: readonly TaskToAssign[],
@@ -47,7 +47,7 @@ function emptyLoads(threads: readonly ThreadState[]): Load[] {
   });
 }
 
-/** Moves tasks of a kind from the fullest thread to the emptiest. Narrower kinds stay balanced. */
+/** Moves tasks of one kind from the most loaded thread to the least loaded. Narrower kinds remain balanced. */
 function level(loads: readonly Load[], kind: Kind): void {
   for (;;) {
     const from = lowest(loads, (load) => weightOf(load, kind, -1).map((value) => -value)) as Load;
@@ -55,7 +55,7 @@ function level(loads: readonly Load[], kind: Kind): void {
     const gapOf = (one: Kind): number => from.counts.of(one) - to.counts.of(one);
     const evensProcesses = kind === 'all' && gapOf(kind) === 1 && shareOf(from, -1) > shareOf(to, 1);
     if (gapOf(kind) < 2 && !evensProcesses) return;
-    // There is such a task: the gap of a kind is the sum of the gaps of its parts.
+    // Such a task exists, because the imbalance of a kind is the sum of the imbalances of its parts.
     const movable = [...from.tasks].filter((task) => {
       const kinds = kindsOf(task);
       return kinds.includes(kind) && kinds.slice(0, kinds.indexOf(kind)).every((narrower) => gapOf(narrower) > 0);
@@ -66,7 +66,7 @@ function level(loads: readonly Load[], kind: Kind): void {
   }
 }
 
-/** From narrow to wide. */
+/** Returns the kinds of a task, narrowest first. */
 function kindsOf({ group, isStateful }: TaskToAssign): Kind[] {
   return isStateful ? [group, 'stateful', 'all'] : [group, 'all'];
 }
@@ -82,7 +82,9 @@ function weightOf(load: Load, kind: Kind, amount: 1 | -1): number[] {
   return [load.counts.of(kind), load.counts.of('all'), shareOf(load, amount)];
 }
 
-/** Tasks per thread of the process, halfway through a change. So a move and its reverse never both look good. */
+/**
+ * The tasks per thread of the process, halfway through a move, so that a move and its reverse are never both chosen.
+ */
 function shareOf({ process }: Load, amount: 1 | -1): number {
   return (process.tasks + amount / 2) / process.threads;
 }

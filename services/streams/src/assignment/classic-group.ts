@@ -17,11 +17,13 @@ import {
   encodeSubscriptionInfo,
 } from './user-data.ts';
 
-/** Not Java's `stream`: tasks of the two may differ under the same numbers, so they must not share a group. */
+/**
+ * Differs from Java's `stream`. The same task id may mean different tasks in Java, so the two must not share a group.
+ */
 const assignorName = 'naru-streams-cooperative';
 /**
- * A member misses an assignment if the next rebalance begins before it asks. So the member that stops the application
- * stays until the group has been stable for this time.
+ * A member misses an assignment if the next rebalance starts before the member requests it. The member that stops the
+ * application therefore stays until the group has been stable for this long.
  */
 const stopLingerMs = 1_000;
 
@@ -35,7 +37,7 @@ export class ClassicGroup implements GroupProtocol {
   #received: Pick<ReceivedAssignment, 'userData' | 'isLeader'> = { userData: null, isLeader: false };
   #info: AssignmentInfo = emptyAssignmentInfo;
   #deliveredAtMs: number | undefined;
-  /** Warm-ups that have reached the ends of their changelogs. */
+  /** Warm-up tasks that have reached the end of their changelogs. */
   #warm = new Set<string>();
   #joins = 0;
   #isStopping = false;
@@ -67,13 +69,13 @@ export class ClassicGroup implements GroupProtocol {
 
   get isStopKnown(): boolean {
     if (this.#deliveredAtMs === undefined || this.#consumer.health().status !== 'stable') return false;
-    // The eager assignor cannot pass it on, so there is nothing to wait for.
+    // The eager assignor cannot propagate a shutdown request, so there is nothing to wait for.
     const isTold = this.#info.errorCode === assignorErrors.shutdown || this.#received.userData === null;
     return isTold && this.#options.runtime.clock.monotonicMs() - this.#deliveredAtMs >= stopLingerMs;
   }
 
   async deliver(): Promise<void> {
-    // A static member gets the assignment of its last run without a rebalance. It may be out of date.
+    // A static member receives the assignment of its previous run without a rebalance, so it may be stale.
     const mayBeOld = this.#deliveredAtMs === undefined && this.#consumer.groupMetadata().groupInstanceId !== '';
     this.#deliveredAtMs = this.#options.runtime.clock.monotonicMs();
     const { userData } = this.#received;
@@ -113,7 +115,8 @@ export class ClassicGroup implements GroupProtocol {
 
   #subscription(): Buffer {
     const { processId, endpoint = '', offsetSums } = this.#options;
-    // A busy changelog grows by more than the acceptable lag during a join. By its offsets, the task would never move.
+    // A busy changelog grows by more than the acceptable lag during a join, so with real offsets the task would never
+    // migrate.
     const warm = Array.from(this.#warm, (id) => [id, runningOffsetSum] as const);
     return encodeSubscriptionInfo({
       processId: fingerprint(processId),
@@ -131,7 +134,7 @@ export class ClassicGroup implements GroupProtocol {
     this.#warm = new Set(info.incoming.filter((id) => this.#warm.has(id) && info.standby.has(id)));
     this.#probe?.cancel();
     if (this.#isClosed || !Number.isFinite(info.nextRebalanceMs)) return;
-    // Counted here, because the leader's clock may differ.
+    // The delay is measured locally, because the leader's clock may differ.
     const delayMs = settingsOf(this.#options).probingRebalanceIntervalMs;
     this.#probe = this.#options.runtime.timers.after(delayMs, () => this.#rebalance('probing for warmed-up tasks'));
   }

@@ -4,8 +4,8 @@ import { balance } from './balance.ts';
 import { type Application, planTasks, tasksOf } from './task-layout.ts';
 
 /**
- * The assignor of instances that know neither cooperative rebalances nor standbys. A group uses it while it has such an
- * instance. Its user data is JSON with the member's last tasks.
+ * The assignor for instances that support neither cooperative rebalancing nor standby tasks. A group uses it while it
+ * contains such an instance. Its user data is JSON that lists the member's previous tasks.
  */
 export function eagerAssignor(application: Application): Assignor {
   return {
@@ -33,7 +33,7 @@ export function eagerAssignor(application: Application): Assignor {
   };
 }
 
-/** Data that cannot be read counts as no tasks. */
+/** Unreadable data is treated as an empty list of tasks. */
 function lastTasks(userData: Uint8Array | null): Set<string> {
   try {
     return new Set(JSON.parse(Buffer.from(userData ?? []).toString()).tasks);

@@ -1,4 +1,4 @@
-/** Where an instance answers queries. An IPv6 address keeps its brackets. */
+/** The address at which an instance serves queries. An IPv6 address keeps its brackets. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;

@@ -21,12 +21,12 @@ import {
 type Member = GroupMember & { readonly info: SubscriptionInfo };
 type Assignments = Map<string, MemberAssignment>;
 
-/** A broker may lag behind a change of topics. The leader looks twice before it stops all instances. */
+/** A broker's metadata may lag after topics change. The leader checks twice before it stops all instances. */
 const secondLookMs = 1_000;
-/** The group waits for the ends of the changelogs at most so long. */
+/** The maximum time that the group waits for the end offsets of the changelogs. */
 const endOffsetsTimeoutMs = 5_000;
 
-/** The work of the thread that leads a classic group: looks at the cluster, and runs the assignor. */
+/** The leader's role in a classic group. It inspects the cluster and runs the assignor. */
 export class GroupLeader {
   readonly #options: MembershipOptions;
   readonly #admin: Admin;
@@ -42,7 +42,7 @@ export class GroupLeader {
       return failAll(joined, assignorErrors.shutdown, '');
     const tasks = await this.#tasksOrError();
     if (tasks instanceof TopologyError) return failAll(joined, assignorErrors.topics, tasks.message);
-    // A member alone gets all tasks, whatever its lag is.
+    // A single member receives all tasks, regardless of its lag.
     const ends = members.length > 1 ? await this.#endOffsetSums(tasks) : undefined;
     const threads = members.map((member) => this.#threadOf(member, ends));
     const held = joined.flatMap((member) => (refused.has(member.memberId) ? member.ownedPartitions : []));
@@ -86,7 +86,7 @@ export class GroupLeader {
     }
   }
 
-  /** Undefined if a changelog does not answer. That must not hold up the other tasks. */
+  /** Returns undefined if the end offset of a changelog is unavailable, which must not block the other tasks. */
   async #endOffsetSums(tasks: readonly PlannedTask[]): Promise<Map<string, number> | undefined> {
     const queries = tasks.flatMap(({ changelogs }) => changelogs.map((one) => ({ ...one, spec: 'latest' as const })));
     try {
@@ -107,7 +107,7 @@ export class GroupLeader {
       active: new Set(tasksOf(this.#options, ownedPartitions).keys()),
       standby: new Set(info.standby),
       incoming: new Set(info.incoming),
-      // Without the ends, only running tasks are caught up, and the other threads still rank by their offsets.
+      // Without end offsets, only running tasks count as caught up. Other threads are still ranked by their offsets.
       lagOf: (id) => lagOf(info.offsetSums.get(id) ?? 0, ends?.get(id) ?? Number.MAX_SAFE_INTEGER),
     };
   }
@@ -143,11 +143,11 @@ export class GroupLeader {
 
 function lagOf(offsetSum: number, endSum: number): number {
   if (offsetSum === runningOffsetSum) return 0;
-  // State beyond the end is from a changelog that was deleted since.
+  // State beyond the end offset comes from a changelog that has since been deleted.
   return offsetSum < 0 || offsetSum > endSum ? endSum : endSum - offsetSum;
 }
 
-/** A member whose user data cannot be read gets an error. It must not block the others. */
+/** A member whose user data is unreadable receives an error, and does not block the other members. */
 function readMembers(joined: readonly GroupMember[]): { members: Member[]; refused: Assignments } {
   const members: Member[] = [];
   const refused: Assignments = new Map();
@@ -163,7 +163,9 @@ function readMembers(joined: readonly GroupMember[]): { members: Member[]; refus
   return { members, refused };
 }
 
-/** Members keep their partitions: revoking would start the next rebalance before all have heard of the error. */
+/**
+ * Members keep their partitions. Revoking them would start another rebalance before all members have seen the error.
+ */
 function failAll(members: readonly GroupMember[], errorCode: number, errorMessage: string): Assignments {
   const userData = encodeAssignmentInfo({ ...emptyAssignmentInfo, errorCode, errorMessage });
   return new Map(members.map(({ memberId, ownedPartitions }) => [memberId, { partitions: ownedPartitions, userData }]));

@@ -2,11 +2,11 @@ import type { ApplicationMember } from '@naru/client';
 
 /** The part of a membership that differs between classic groups and streams groups. */
 export interface GroupProtocol {
-  /** What the consumer joins with. */
+  /** The protocol with which the consumer joins the group. */
   readonly joining: ApplicationMember['protocol'];
-  /** After `requestStop`: the other instances have been told. */
+  /** True once the other instances have been notified of `requestStop`. */
   readonly isStopKnown: boolean;
-  /** Called inside poll when the consumer has its new partitions: passes the assignment on to the thread. */
+  /** Delivers the assignment to the thread. Called inside poll, once the consumer has its new partitions. */
   deliver(): Promise<void>;
   caughtUp(taskId: string): void;
   requestStop(): void;

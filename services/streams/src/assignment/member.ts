@@ -2,7 +2,7 @@ import type { Client, Consumer, ConsumerConfigInput, TopicPartition } from '@nar
 import type { Runtime } from '@naru/runtime';
 import type { Topology } from '../topology/topology.ts';
 
-/** The offset sum of a task that this process is running: it has no lag. */
+/** The offset sum of a task that this process is running, and that therefore has no lag. */
 export const runningOffsetSum = -2;
 
 /** Tasks by their ids (`0_3`), each with its input partitions. */
@@ -19,7 +19,7 @@ export interface TaskAssignment {
   readonly active: TaskPartitions;
   /** Standby and warm-up tasks. Both only follow their changelogs. */
   readonly standby: ReadonlySet<string>;
-  /** The instances that have an endpoint, by `host:port`. A task that is moving may be active on none. */
+  /** The instances that have an endpoint, by `host:port`. A migrating task may not be active on any of them. */
   readonly hosts: ReadonlyMap<string, HostTasks>;
 }
 
@@ -27,18 +27,20 @@ export interface TaskAssignment {
 export interface MembershipListener {
   /** Commit and close these active tasks. The others keep running. */
   onRevoked(taskIds: readonly string[]): Promise<void>;
-  /** The group has removed the thread: close all active tasks without a commit. */
+  /** The thread was removed from the group. Close all active tasks without committing. */
   onLost(): void;
   /**
-   * Called after every rebalance, also if nothing has changed. A task whose partitions change is revoked first. Standby
-   * tasks that are not listed any more must be closed.
+   * Called after every rebalance, even if nothing has changed. A task whose partitions change is revoked first. Standby
+   * tasks that are no longer listed must be closed.
    */
   onAssigned(assignment: TaskAssignment): void | Promise<void>;
-  /** The application cannot go on: topics are missing or not co-partitioned, or another instance has stopped it. */
+  /**
+   * Reports a fatal error: topics are missing or not co-partitioned, or another instance has stopped the application.
+   */
   onError(error: Error): void;
 }
 
-/** What a thread joins its application with. */
+/** The options with which a thread joins its application's group. */
 export interface MembershipOptions {
   readonly client: Client;
   /** Settings of the consumer, such as `groupInstanceId` (one for each thread) and `isolationLevel`. */
@@ -47,9 +49,9 @@ export interface MembershipOptions {
   readonly applicationId: string;
   /** The same for all threads of an instance, and after a restart with the same state directory. */
   readonly processId: string;
-  /** Default: `classic`. With `streams` the brokers' settings replace the four numbers below. */
+  /** Default: `classic`. With `streams`, the brokers' settings replace the four numeric options below. */
   readonly groupProtocol?: 'classic' | 'streams' | undefined;
-  /** `host:port`, where this instance answers queries. */
+  /** The `host:port` at which this instance serves queries. */
   readonly endpoint?: string | undefined;
   /** Default: 0. */
   readonly numStandbyReplicas?: number | undefined;
@@ -59,30 +61,32 @@ export interface MembershipOptions {
   readonly acceptableRecoveryLag?: number | undefined;
   /** Default: 10 minutes. */
   readonly probingRebalanceIntervalMs?: number | undefined;
-  /** Of internal topics. Default, or -1: that of the brokers. */
+  /** The replication factor of internal topics. If it is omitted or -1, the brokers' default applies. */
   readonly replicationFactor?: number | undefined;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   /**
-   * For each task with state in this thread or on disk: the sum of the next offsets of its changelogs, or
-   * `runningOffsetSum` for an active task that is restored.
+   * Returns the sum of the next changelog offsets of each task with state in this thread or on disk, or
+   * `runningOffsetSum` for an active task that is fully restored.
    */
   readonly offsetSums: () => ReadonlyMap<string, number>;
   readonly listener: MembershipListener;
 }
 
-/** A thread's place in the group of its application. */
+/** A thread's membership in its application's group. */
 export interface Membership {
-  /** Subscribed already. It joins with the first poll. */
+  /** The consumer is already subscribed, and joins the group on its first poll. */
   readonly consumer: Consumer;
   /**
-   * The generation may change at any moment, so the group may refuse a commit. It turns true only inside `poll`, after
-   * `onRevoked` was called, with an empty list if no task moves: that commit is safe. In a streams group it is true
-   * only before the first assignment and after `onLost`.
+   * True while the generation may change at any moment, so that the group may reject a commit. It becomes true only
+   * inside `poll`, after `onRevoked` was called (with an empty list if no task moves), so a commit in `onRevoked` is
+   * safe. In a streams group it is true only before the first assignment and after `onLost`.
    */
   readonly isRebalancing: boolean;
-  /** A standby task has reached the end of its changelogs. If it is a warm-up, the active task moves here now. */
+  /** Reports that a standby task has caught up. If it is a warm-up, the active task now migrates to this thread. */
   caughtUp(taskId: string): void;
-  /** Tells all other instances to stop. Call it between polls: it polls by itself, and the listener hears no more. */
+  /**
+   * Asks all other instances to stop. Call it between polls, because it polls itself. The listener is not called again.
+   */
   stopApplication(): Promise<void>;
   /** Leaves the group. Commit and close the tasks first. */
   close(): Promise<void>;

@@ -13,7 +13,7 @@ export * from './member.ts';
 const stopTimeoutMs = 60_000;
 const stopPollMs = 100;
 
-/** Makes a thread a member of its application's group. Throws `ConfigError`. */
+/** Joins a thread to its application's group. Throws `ConfigError`. */
 export function joinApplication(options: MembershipOptions): Membership {
   checkSettings(options);
   return new ThreadMembership(options);
@@ -40,7 +40,7 @@ class ThreadMembership implements Membership {
         this.#isRebalancing = true;
       },
       onPartitionsRevoked: (partitions) => {
-        // The group cannot begin another generation while this member has not joined.
+        // The group cannot start another generation until this member has rejoined.
         this.#isRebalancing = false;
         return this.#handover.revoke(partitions);
       },

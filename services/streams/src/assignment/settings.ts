@@ -4,10 +4,10 @@ import type { AssignorSettings } from './assign-tasks.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { MembershipOptions } from './member.ts';
 
-/** The longest delay of a timer. */
+/** The maximum delay of a timer. */
 const intervalMsMax = 2 ** 31 - 1;
 
-/** With Kafka's defaults. */
+/** Applies Kafka's defaults. */
 export function settingsOf(options: MembershipOptions): AssignorSettings & { probingRebalanceIntervalMs: number } {
   return {
     numStandbyReplicas: options.numStandbyReplicas ?? 0,

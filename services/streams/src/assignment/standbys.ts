@@ -1,6 +1,6 @@
 import { lowest, Tally, type ThreadState } from './thread-state.ts';
 
-/** The threads that have the state of a task. Each is in another process. */
+/** The threads that have the state of a task. Each is in a different process. */
 interface Copies {
   readonly taskId: string;
   readonly taken: readonly ThreadState[];
@@ -8,8 +8,8 @@ interface Copies {
 }
 
 /**
- * Returns the standby threads of each stateful task. `holders`: the threads that run it or warm it up. A task has fewer
- * standbys than `replicas` if there are too few processes.
+ * Returns the standby threads of each stateful task. `holders` are the threads that run it or warm it up. A task has
+ * fewer standbys than `replicas` if there are too few processes.
  */
 export function placeStandbys(
   holders: ReadonlyMap<string, readonly ThreadState[]>,
@@ -27,7 +27,7 @@ export function placeStandbys(
       loads.add(thread);
     }
   };
-  // The copies that stay are counted first, so that new ones go to the threads that really have room.
+  // Count the standbys that stay first, so that new standbys go to the threads that really have capacity.
   for (const copies of all)
     fill(
       copies,
@@ -41,7 +41,7 @@ export function placeStandbys(
   return new Map(all.map(({ taskId, standbys }) => [taskId, standbys]));
 }
 
-/** Moves a standby of the task if that closes a gap. Returns whether it did. */
+/** Moves a standby of the task if that reduces an imbalance. Returns whether it moved one. */
 function spread(copies: Copies, threads: readonly ThreadState[], loads: Tally<ThreadState>): boolean {
   for (const [index, from] of copies.standbys.entries()) {
     const lighter = threads.filter((thread) => loads.of(thread) + 1 < loads.of(from));

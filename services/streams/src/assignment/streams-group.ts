@@ -9,7 +9,7 @@ import type { MembershipOptions } from './member.ts';
 import type { TaskHandover } from './task-handover.ts';
 import { tasksByHost, tasksOf } from './task-layout.ts';
 
-/** The coordinator may lag behind a change of topics. A complaint about them is an error after this time. */
+/** The coordinator's metadata may lag after topics change. A topic problem that it reports is fatal after this time. */
 const topicsGraceMs = 5_000;
 
 /** A thread in a streams group (KIP-1071), where the coordinator assigns the tasks. */
@@ -52,7 +52,7 @@ export class StreamsGroup implements GroupProtocol {
     const error = this.isStopKnown ? new ApplicationStoppedError() : this.#topicsError(status);
     if (error !== undefined) return this.#handover.fail(error);
     const active = tasksOf(this.#options, this.#consumer.assignment());
-    // An empty assignment of a group that is not ready would tell the application that it is running.
+    // An empty assignment from a group that is not ready must not make the application appear to be running.
     this.#hasStarted ||= active.size + standby.length > 0 || Object.keys(status).length === 0;
     if (!this.#hasStarted) return;
     const hosts = tasksByHost(this.#options, activeByHost, standbyByHost);

@@ -2,7 +2,7 @@ import type { TopicPartition } from '@naru/client';
 import type { MembershipOptions, TaskAssignment } from './member.ts';
 import { areSamePartitions, tasksOf } from './task-layout.ts';
 
-/** Tells a thread about whole tasks when its consumer gains and loses partitions. */
+/** Translates the partitions that a consumer gains and loses into notifications about whole tasks. */
 export class TaskHandover {
   readonly #options: MembershipOptions;
   #active = new Map<string, readonly TopicPartition[]>();
@@ -29,7 +29,7 @@ export class TaskHandover {
     await this.#tell(() => this.#options.listener.onAssigned(assignment));
   }
 
-  /** The error is the last thing that the thread hears. */
+  /** Reports an error, which is the last notification that the thread receives. */
   fail(error: Error): void {
     if (this.#hasEnded) return;
     this.end();
@@ -50,7 +50,7 @@ export class TaskHandover {
     try {
       if (!this.#hasEnded) await call();
     } catch (error) {
-      // The consumer would wrap it, and the application would not see its own error.
+      // The consumer would wrap a thrown error, and the application would not see the original.
       this.fail(error as Error);
     }
   }

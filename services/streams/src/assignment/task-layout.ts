@@ -13,7 +13,7 @@ export interface PlannedTask extends TaskToAssign {
   readonly changelogs: readonly TopicPartition[];
 }
 
-/** All tasks. Task N of a sub-topology reads partition N of each of its topics that has one. */
+/** Returns all tasks. Task N of a sub-topology reads partition N of each of its topics that has such a partition. */
 export function planTasks(groups: readonly TaskGroup[], counts: ReadonlyMap<string, number>): PlannedTask[] {
   return groups.flatMap(({ id, topics, changelogs }) => {
     const length = topics.reduce((most, topic) => Math.max(most, counts.get(topic) ?? 0), 0);
@@ -31,7 +31,7 @@ export function planTasks(groups: readonly TaskGroup[], counts: ReadonlyMap<stri
   });
 }
 
-/** The tasks that read these partitions. Topics that the topology does not read are left out. */
+/** Returns the tasks that read these partitions. Topics that the topology does not read are ignored. */
 export function tasksOf(
   { topology, applicationId }: Application,
   partitions: readonly TopicPartition[],
@@ -42,7 +42,7 @@ export function tasksOf(
   return groupBy(known, ({ topic, partition }) => `${ids.get(topic)}_${partition}`);
 }
 
-/** The tasks of each endpoint, which the lists may have several times. */
+/** Returns the tasks of each endpoint. An endpoint may occur several times in the lists. */
 export function tasksByHost(
   application: Application,
   active: readonly HostPartitions[],

@@ -1,9 +1,9 @@
 /** A task, as the assignor sees it. */
 export interface TaskToAssign {
   readonly id: string;
-  /** Its sub-topology. */
+  /** The id of the task's sub-topology. */
   readonly group: number;
-  /** It has changelogs, so a move costs a restore. */
+  /** True if the task has changelogs, so that a migration requires a restore. */
   readonly isStateful: boolean;
 }
 
@@ -20,11 +20,11 @@ export interface ThreadTasks {
 export interface ThreadState extends ThreadTasks {
   readonly id: string;
   readonly processId: string;
-  /** The number of changelog records that it would have to restore. */
+  /** The number of changelog records that the thread would have to restore. */
   lagOf(taskId: string): number;
 }
 
-/** Returns the first of the items with the lowest rank. Ranks are compared like words in a dictionary. */
+/** Returns the first item with the lowest rank. Ranks are compared lexicographically. */
 export function lowest<T>(items: Iterable<T>, rankOf: (item: T) => readonly number[]): T | undefined {
   let best: { item: T; rank: readonly number[] } | undefined;
   for (const item of items) {

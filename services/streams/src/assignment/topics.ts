@@ -10,8 +10,8 @@ import { TopologyError } from '../errors.ts';
 import { readsTopic, type Topology } from '../topology/topology.ts';
 
 /**
- * Checks the input topics, and creates the repartition and changelog topics that are missing. Returns the numbers of
- * partitions of all of them. Throws `TopologyError` if inputs are missing or the numbers do not fit.
+ * Checks the input topics, and creates missing repartition and changelog topics. Returns the partition counts of all
+ * these topics. Throws `TopologyError` if input topics are missing or partition counts do not match.
  */
 export async function prepareTopics(
   admin: Admin,
@@ -45,7 +45,7 @@ export async function prepareTopics(
   return counts;
 }
 
-/** What the consumers of the application subscribe to. */
+/** Returns the subscription of the application's consumers. */
 export function subscribedTopics(topology: Topology, applicationId: string): readonly string[] | TopicFilter {
   const groups = taskGroups(topology, applicationId);
   const named = new Set(groups.flatMap(({ topics }) => topics));
@@ -69,7 +69,7 @@ async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> 
   if (topics.length === 0) return;
   for (const { error } of await admin.createTopics(topics))
     if (error !== undefined && !(error instanceof TopicExistsError)) throw error;
-  // Another instance may have been first.
+  // Another instance may have created the topic first.
   checkPartitions(
     topics,
     await partitionCounts(
@@ -79,7 +79,7 @@ async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> 
   );
 }
 
-/** Of the topics that exist. A missing right is an error, and not a missing topic. */
+/** Returns the counts of the topics that exist. A missing permission is an error, not a missing topic. */
 async function partitionCounts(admin: Admin, topics: readonly string[]): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for (const topic of topics.length === 0 ? [] : await admin.describeTopics(topics)) {

@@ -3,7 +3,9 @@ export class UserDataError extends Error {
   override readonly name = 'UserDataError';
 }
 
-/** Elements of all lists of one message, so that a faulty member cannot exhaust the leader's memory. */
+/**
+ * Limits the total number of list elements in a message, so that a faulty member cannot exhaust the leader's memory.
+ */
 const elementsMax = 1_000_000;
 /** Java's `Long.MAX_VALUE`, which stands for "never". */
 const longMax = 2n ** 63n - 1n;

@@ -1,6 +1,7 @@
 /**
- * What the threads of a classic group and their leader tell each other: version 11 of Kafka's `SubscriptionInfo` and
- * `AssignmentInfo`. Our own fields follow Kafka's. Bytes after them are ignored, so that fields can be added.
+ * The data that the threads of a classic group exchange with their leader. It is version 11 of Kafka's
+ * `SubscriptionInfo` and `AssignmentInfo`, followed by Naru's own fields. Trailing bytes are ignored, so that fields
+ * can be added.
  */
 import type { TopicPartition } from '@naru/client';
 import type { Endpoint } from './endpoint.ts';
@@ -17,12 +18,12 @@ export interface SubscriptionInfo {
   /** `host:port`, or empty. */
   readonly endpoint: string;
   readonly offsetSums: ReadonlyMap<string, number>;
-  /** Differs from join to join, because the coordinator rebalances only if a subscription has changed. */
+  /** Changes with every join, because the coordinator rebalances only if a subscription has changed. */
   readonly uniqueField: number;
   readonly errorCode: number;
-  /** Ours: `ThreadTasks.standby`. */
+  /** A Naru extension; see `ThreadTasks.standby`. */
   readonly standby: readonly string[];
-  /** Ours: `ThreadTasks.incoming`. */
+  /** A Naru extension; see `ThreadTasks.incoming`. */
   readonly incoming: readonly string[];
 }
 
@@ -37,11 +38,11 @@ export interface AssignmentInfo {
   readonly activeByHost: readonly HostPartitions[];
   readonly standbyByHost: readonly HostPartitions[];
   readonly errorCode: number;
-  /** When this member asks for a probing rebalance, by the leader's clock. Infinity: never. */
+  /** The time, on the leader's clock, at which this member requests a probing rebalance. Infinity means never. */
   readonly nextRebalanceMs: number;
-  /** Ours: `ThreadTasks.incoming`. */
+  /** A Naru extension; see `ThreadTasks.incoming`. */
   readonly incoming: readonly string[];
-  /** Ours: the cause of the error, so that every instance can report it. */
+  /** A Naru extension that carries the cause of the error, so that every instance can report it. */
   readonly errorMessage: string;
 }
 

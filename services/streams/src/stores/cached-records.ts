@@ -1,12 +1,12 @@
 import type { ConsumedHeader } from '@naru/client';
 import type { CurrentRecord } from './store-definition.ts';
 
-/** The numbers of an update, by their places. Sequence 0: there is no update. */
+/** The indexes of the numeric fields of an update. Sequence 0 means that there is no update. */
 const [sequenceAt, topicAt, partitionAt, offsetAt, timestampAt, sizeAt, fields] = [0, 1, 2, 3, 4, 5, 6];
 
 /**
- * For each row of a record cache: the record that has updated it last. They are kept as plain numbers, because an
- * object for each update would outlive the collector's young generation.
+ * Stores, for each row of a record cache, the record that last updated it. Records are kept as plain numbers, because
+ * an object for each update would survive the garbage collector's young generation.
  */
 export class CachedRecords {
   /** The sum of the sizes of all updates. */
@@ -14,7 +14,7 @@ export class CachedRecords {
   #numbers = new Float64Array(fields);
   #sequence = 0;
   readonly #topics: string[] = [];
-  /** Values as Latin-1 text: a Buffer would keep its whole fetch response alive. */
+  /** Values are Latin-1 strings, because a Buffer would keep its whole fetch response alive. */
   readonly #headers = new Map<number, readonly (readonly [string, string | undefined])[]>();
 
   /** Ids count up from 0. The size of the headers is added to `bytes`. */
@@ -44,7 +44,7 @@ export class CachedRecords {
     numbers[at + sizeAt] = size;
   }
 
-  /** The rows that have an update, in the order of their last ones. */
+  /** Returns the rows that have an update, ordered by their latest update. */
   ids(): number[] {
     const numbers = this.#numbers;
     const ids: number[] = [];

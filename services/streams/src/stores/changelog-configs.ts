@@ -1,17 +1,17 @@
 type TopicConfigs = Readonly<Record<string, string | number>>;
 
-/** Java keeps windows in their changelog topic for a day longer than in the store, since clocks differ. */
+/** Java retains windows in the changelog topic one day longer than in the store, to allow for clock drift. */
 const additionalMs = 86_400_000;
 
 /** For stores whose rows are kept until they are deleted. */
 export const compacted: TopicConfigs = { 'cleanup.policy': 'compact' };
 
-/** For stores that forget their rows. */
+/** For stores whose rows expire. */
 export function compactedFor(retentionMs: number): TopicConfigs {
   return { 'cleanup.policy': 'compact,delete', 'retention.ms': retentionMs + additionalMs };
 }
 
-/** For stores that only add rows and forget them. */
+/** For append-only stores whose rows expire. */
 export function deletedAfter(retentionMs: number): TopicConfigs {
   return { 'cleanup.policy': 'delete', 'retention.ms': retentionMs + additionalMs };
 }

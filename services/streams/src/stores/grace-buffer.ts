@@ -6,7 +6,7 @@ import type { Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 
-/** Describes the store in which records wait for late versions of a table. */
+/** Defines the store that buffers records while they wait for late versions of a table. */
 export function graceBuffer<K, V>(
   name: string,
   serdes: StoreSerdes<K, V>,
@@ -18,13 +18,13 @@ export function graceBuffer<K, V>(
 /** A key is a zero byte, int64 time, the record's key and an int32 sequence number, as in Java. */
 const keyStart = 9;
 
-/** Holds each record until the stream time is `grace` later. */
+/** Buffers each record until stream time has advanced by `grace`. */
 export class GraceBuffer<K, V> implements RestorableStore {
   readonly #host: StoreHost;
   readonly #codec: StoreCodec<K, V>;
   readonly #rows: Rows;
   readonly #grace: number;
-  /** Undefined: they have to be read from the rows. */
+  /** Undefined until the values have been read from the rows. */
   #highest: { time: number; sequence: number } | undefined;
   /** No record is earlier. Scans start here, after the rows that were deleted. */
   #earliest = 0;
@@ -36,7 +36,7 @@ export class GraceBuffer<K, V> implements RestorableStore {
     this.#grace = grace;
   }
 
-  /** Takes a record, and calls `release` for all that have waited long enough, the oldest first. */
+  /** Buffers a record, and calls `release` for all records whose grace period has elapsed, oldest first. */
   delay(record: StreamRecord<K, V>, release: (record: StreamRecord<K, V>) => void): void {
     this.#highest ??= this.#readHighest();
     const highest = this.#highest;
@@ -50,7 +50,7 @@ export class GraceBuffer<K, V> implements RestorableStore {
     const firstWaiting = highest.time - this.#grace + 1;
     if (firstWaiting <= this.#earliest) return;
     for (const [key, { value }] of this.#rows.range({ from: prefix(this.#earliest), to: prefix(firstWaiting) })) {
-      // Deleted first: a record that fails and is skipped must not block those behind it.
+      // Delete first, so that a record that fails and is skipped does not block later records.
       this.#rows.delete(key);
       this.#host.logChange({ key, value: null });
       release(this.#recordOf(key, value));
@@ -82,7 +82,7 @@ export class GraceBuffer<K, V> implements RestorableStore {
     return { key: this.#codec.key(key.subarray(keyStart, -4)), value, timestamp, headers: record.headers };
   }
 
-  /** The newest record always waits, so the stream time survives a restart. */
+  /** The newest record is always in the buffer, so the stream time survives a restart. */
   #readHighest(): { time: number; sequence: number } {
     const highest = { time: -1, sequence: 0 };
     for (const [key] of this.#rows.range({})) {

@@ -3,22 +3,22 @@ import { readInt64 } from '../serialization/int64.ts';
 import type { CurrentRecord } from './store-definition.ts';
 import { writeTime } from './timed-keys.ts';
 
-/** The version of the format, which is Java's, in the header `v` of the changelog's records. */
+/** The version of Java's format, which is stored in the header `v` of each changelog record. */
 export const formatVersion = 3;
 
-/** A change that is held back, as bytes. */
+/** A suppressed update, with serialized values. */
 export interface HeldBytes {
-  /** The record that the change comes from. */
+  /** The record that caused the update. */
   readonly record: CurrentRecord;
-  /** The value of the row before all changes that are held back. */
+  /** The value of the row before all suppressed updates. */
   readonly before: Buffer | null;
   readonly oldValue: Buffer | null;
   readonly newValue: Buffer | null;
-  /** The time by which the change waits. */
+  /** The time from which the delay of the update is measured. */
   readonly time: number;
 }
 
-/** In the place of the old value's length: it is the same as the one before. */
+/** Written instead of the old value's length if the old value equals the prior value. */
 const sameAsBefore = -2;
 
 export function encodeHeld({ record, before, oldValue, newValue, time }: HeldBytes): Buffer {
@@ -37,7 +37,7 @@ export function encodeHeld({ record, before, oldValue, newValue, time }: HeldByt
   return bytes;
 }
 
-/** Throws a `RangeError` for bytes that have another format. */
+/** Throws a `RangeError` for malformed bytes. */
 export function decodeHeld(bytes: Buffer): HeldBytes {
   let position = 0;
   const take = (length: number): Buffer => {

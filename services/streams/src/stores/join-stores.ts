@@ -7,7 +7,7 @@ import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, StoreDefinition, StoreHost } from './store-definition.ts';
 import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
-/** The records of one side of a join of streams, for partners that come later. */
+/** Stores the records of one side of a stream-stream join, for later records of the other side. */
 export interface PartnerStore<K, V> {
   put(key: K, value: V | null, time: number): void;
   fetch(key: K, times: Span): Iterable<Row<V>>;
@@ -24,7 +24,7 @@ export function partners<K, V>(
     let number = host.numbers.get('sequence') ?? 0;
     return {
       put: (key, value, time) => {
-        // Records of the same key and time are kept beside each other.
+        // The sequence number keeps records with the same key and timestamp distinct.
         number = (number + 1) & 0x7fff_ffff;
         host.numbers.set('sequence', number);
         const bytes = timedKey(codec.keyBytes(key), time, number);
@@ -44,7 +44,7 @@ export function partners<K, V>(
   return { name, topicConfigs: deletedAfter(retention), open };
 }
 
-/** Numbers go round after 31 bits. Java also begins again at 1 after each restart, which must not take ours back. */
+/** Sequence numbers wrap at 31 bits. Java also restarts at 1 after each restart, which must not reset this sequence. */
 function laterNumber(known: number, restored: number): number {
   return restored > known || known - restored > 0x4000_0000 ? restored : known;
 }
@@ -55,21 +55,21 @@ function* read<K, V>(codec: StoreCodec<K, V>, found: Iterable<readonly [Buffer, 
 
 export type Side = 'left' | 'right';
 
-/** Records of the same side, key and time. */
+/** Identifies the records with the same side, key and timestamp. */
 export interface LonelyKey<K> {
   readonly side: Side;
   readonly key: K;
   readonly time: number;
 }
 
-/** The records of a left or outer join that have had no partner yet, in the order of their time. */
+/** Stores the unmatched records of a left or outer join in timestamp order. */
 export interface LonelyStore<K, L, R> {
   add(key: LonelyKey<K>, value: L | R): void;
   remove(key: LonelyKey<K>): void;
   all(): Iterable<LonelyRecords<K, L | R>>;
 }
 
-/** Most records that are looked at keep waiting, so they are deserialized only on demand. */
+/** Most scanned records remain in the store, so they are deserialized only on demand. */
 export interface LonelyRecords<K, V> {
   readonly side: Side;
   readonly time: number;
@@ -83,7 +83,7 @@ export interface LonelySerdes<K, L, R> {
   readonly right: SerdeOf<R>;
 }
 
-/** Kept under time, side and key, as a list: all integers of it have four bytes. */
+/** Records are stored as lists, keyed by timestamp, side and key. All integers in a list have four bytes. */
 export function lonely<K, L, R>(
   name: string,
   { key, left, right }: LonelySerdes<K, L, R>,
@@ -146,7 +146,7 @@ function listBytes(entries: readonly Buffer[]): Buffer {
   return Buffer.concat([Buffer.of(1), int32(entries.length), ...parts]);
 }
 
-/** Throws a `RangeError` for bytes that have another format. */
+/** Throws a `RangeError` for malformed bytes. */
 export function listOf(list: Buffer | undefined): Buffer[] {
   if (list === undefined) return [];
   const entries: Buffer[] = [];

@@ -11,31 +11,31 @@ export interface KeyedRow<K, V> extends Row<V> {
   readonly key: K;
 }
 
-/** What the stores of all tables can do. */
+/** The operations common to the stores of all tables. */
 export interface TableStore<K, V> {
-  /** The value of the key; undefined when there is none. */
+  /** Returns the value of a key, or undefined if there is none. */
   get(key: K): V | undefined;
-  /** The value of the key with its time. */
+  /** Returns the value of a key with its timestamp. */
   row(key: K): Row<V> | undefined;
-  /** Sets the value of a key; null deletes it. The time is by default that of the record that is being processed. */
+  /** Sets the value of a key; null deletes the key. The timestamp defaults to the timestamp of the current record. */
   put(key: K, value: V | null, timestamp?: number): void;
-  /** All rows. The store may be changed meanwhile. */
+  /** Iterates over all rows. The store may be modified during the iteration. */
   all(): Iterable<KeyedRow<K, V>>;
 }
 
-/** A store of keys with one value each. Keys are in the order of their bytes. */
+/** A key-value store, ordered by the serialized keys. */
 export interface KeyValueStore<K, V, Written = V> extends TableStore<K, V> {
-  /** Also takes what only the serde can write, such as a number for `serdes.long()`. Null deletes the key. */
+  /** Also accepts other types that the serde can write, such as a number for `serdes.long()`. Null deletes the key. */
   put(key: K, value: V | Written | null, timestamp?: number): void;
-  /** Sets the value if the key has none. Returns the value that was there. */
+  /** Sets the value if the key has none. Returns the existing value, if any. */
   putIfAbsent(key: K, value: V | Written): V | undefined;
   /** Deletes the key and returns its last value. */
   delete(key: K): V | undefined;
-  /** The rows between two keys. The store may be changed meanwhile. */
+  /** Iterates over the rows between two keys. The store may be modified during the iteration. */
   range(range: Range<K>): Iterable<KeyedRow<K, V>>;
 }
 
-/** Describes a store of keys with one value each. */
+/** Defines a key-value store. */
 export function keyValue<const Name extends string, K, V, Written = never>(
   name: Name,
   serdes: StoreSerdes<K, V> & { readonly value: Serializer<Written> },

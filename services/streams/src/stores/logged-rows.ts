@@ -2,30 +2,30 @@ import type { Change, StreamRecord } from '../record.ts';
 import type { Row, Rows } from './rows.ts';
 import type { StoreHost } from './store-definition.ts';
 
-/** Rows by their keys alone. */
+/** Access to rows by key, without ranges. */
 export type KeyedRows = Pick<Rows, 'get' | 'set' | 'delete'>;
 
-/** Gets the merged updates of a store when its cache is flushed. */
+/** Receives the merged updates of a store when its cache is flushed. */
 export interface FlushListener<K, V> {
   readonly wantsOldValues: boolean;
   forward(record: StreamRecord<K, Change<V>>): void;
 }
 
-/** The way of a store's updates into its rows and its changelog. */
+/** Applies the updates of a store to its rows and its changelog. */
 export interface LoggedRows {
   get(key: Buffer): Row<Buffer> | undefined;
-  /** The row without the updates that are held back. */
+  /** Returns the row without its cached updates. */
   forwarded(key: Buffer): Row<Buffer> | undefined;
   put(key: Buffer, value: Buffer | null, timestamp: number): void;
-  /** Brings the rows up to date, before they are read in another way than by `get`. */
+  /** Writes cached updates to the rows. Call it before any read other than `get`. */
   settle(): void;
-  /** Logs and forwards the updates that were held back. */
+  /** Logs and forwards the cached updates. */
   flush(): void;
-  /** False: no update is held back, so the caller forwards each itself. */
+  /** Returns false if updates are not cached, in which case the caller must forward each update. */
   listen(listener: FlushListener<Buffer, Buffer>): boolean;
 }
 
-/** Logs every update at once. */
+/** Logs every update immediately. */
 export class UncachedRows implements LoggedRows {
   readonly #host: StoreHost;
   readonly #rows: KeyedRows;

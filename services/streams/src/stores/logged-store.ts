@@ -4,7 +4,7 @@ import type { Row } from './rows.ts';
 import type { StoreCodec } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreHost } from './store-definition.ts';
 
-/** What key-value, window and session stores share: one row for each key of the changelog, and the record cache. */
+/** The base of key-value, window and session stores. It has one row for each changelog key, and the record cache. */
 export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements RestorableStore {
   protected readonly host: StoreHost;
   protected readonly codec: StoreCodec<K, V>;
@@ -22,7 +22,7 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
   protected abstract keyBytes(key: Key): Buffer;
   protected abstract keyOf(bytes: Buffer): Key;
 
-  /** The time of a row, given that of its record in the changelog. */
+  /** Returns the timestamp of a row, given the timestamp of its changelog record. */
   protected timeOf(_key: Key, logged: number): number {
     return logged;
   }
@@ -35,7 +35,7 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
     return this.#decoded(key, this.logged.get(this.keyBytes(key)));
   }
 
-  /** The row as the table's children know it: without the updates in the cache. */
+  /** Returns the row as downstream operators have seen it, without the cached updates. */
   forwardedRow(key: Key): Row<V> | undefined {
     return this.#decoded(key, this.logged.forwarded(this.keyBytes(key)));
   }
@@ -56,7 +56,7 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
     this.logged.flush();
   }
 
-  /** False: the store has no cache, so the caller forwards each update itself. */
+  /** Returns false if the store has no cache, in which case the caller must forward each update. */
   listen(listener: FlushListener<Key, V>): boolean {
     return this.logged.listen({
       wantsOldValues: listener.wantsOldValues,

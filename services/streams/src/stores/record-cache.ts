@@ -4,7 +4,7 @@ import { type FlushListener, type KeyedRows, type LoggedRows, write } from './lo
 import type { Row } from './rows.ts';
 import type { CacheHost, StoreHost } from './store-definition.ts';
 
-/** About what Java counts for an entry besides key and value, so that a cache of the same size merges as much. */
+/** Approximates Java's overhead for a cache entry, so that a cache of the same size merges as many updates. */
 const entryBytes = 64;
 
 /** Merges the updates of each key until `flush`. Only the last one reaches the changelog and the table's children. */
@@ -14,9 +14,9 @@ export class RecordCache implements LoggedRows {
   readonly #rows: KeyedRows;
   #updates: RowMap;
   #records = new CachedRecords();
-  /** The values at the last flush, of the keys that have been overwritten in the rows since. */
+  /** The values at the last flush, for keys whose rows have since been overwritten. */
   #before: RowMap;
-  /** By the number of an update: the rows do not have it yet. */
+  /** Indexed by update id. True if the update has not been written to the rows yet. */
   #isAhead: boolean[] = [];
   #ahead: number[] = [];
   #listener: FlushListener<Buffer, Buffer> | undefined;
@@ -60,7 +60,7 @@ export class RecordCache implements LoggedRows {
     }
   }
 
-  /** In the order of the last updates. Children may read and write the store meanwhile. */
+  /** Flushes keys in the order of their latest updates. Children may read and write the store during the flush. */
   flush(): void {
     if (this.#updates.size === 0) return;
     while (this.#records.bytes > 0) for (const id of this.#records.ids()) this.#emit(id);
@@ -88,7 +88,7 @@ export class RecordCache implements LoggedRows {
     const { bytes } = this.#records;
     const record = this.#records.take(id);
     this.#cache.total.bytes += this.#records.bytes - bytes;
-    // The row came and went between two flushes.
+    // The row was created and deleted between two flushes.
     if (row === undefined && before === undefined) return;
     // As in Java, a cached tombstone has the time of its record.
     const { timestamp } = row ?? record;

@@ -1,36 +1,36 @@
-/** A value in a store, with the time of the record that it comes from. */
+/** A value in a store, with the timestamp of the record that produced it. */
 export interface Row<V> {
   readonly value: V;
   readonly timestamp: number;
 }
 
-/** Bounds of a range, both included. Default: no bound. */
+/** The inclusive bounds of a range. Default: unbounded. */
 export interface Range<K> {
   readonly from?: K | undefined;
   readonly to?: K | undefined;
-  /** From the highest key to the lowest. */
+  /** Iterates from the highest key to the lowest. */
   readonly reverse?: boolean | undefined;
 }
 
 /**
- * What a store keeps: rows in the order of the bytes of their keys. All calls are synchronous, because every record
- * waits for them.
+ * The rows of a store, ordered by their serialized keys. All calls are synchronous, because they are on the path of
+ * every record.
  */
 export interface Rows {
   get(key: Buffer): Row<Buffer> | undefined;
   set(key: Buffer, row: Row<Buffer>): void;
   delete(key: Buffer): void;
-  /** Rows may change during the iteration: it goes on with the next key that is there. */
+  /** Rows may change during the iteration, which continues with the next key that exists. */
   range(range: Range<Buffer>): Iterable<readonly [key: Buffer, row: Row<Buffer>]>;
 }
 
-/** All that one store keeps. It is committed as a whole. */
+/** The storage of one store. It is committed atomically. */
 export interface StoreStorage {
-  /** Opens what the store has kept. A part, for example of windows of the same time, can be dropped as a whole. */
+  /** Opens the stored rows. A part, such as a segment of windows, can be dropped as a whole. */
   openRows(part?: number): Rows;
   dropRows(part: number): void;
-  /** The parts that were opened and not dropped, also before a restart. */
+  /** Returns the parts that were opened and not dropped, including those from before a restart. */
   parts(): number[];
-  /** Finite numbers that are kept with the rows. They are not in the changelog: restoring must compute them again. */
+  /** Finite numbers that are stored with the rows. They are not logged, so a restore must recompute them. */
   readonly numbers: Map<string, number>;
 }

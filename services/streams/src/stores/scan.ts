@@ -3,19 +3,19 @@ import type { Range, Row, Rows } from './rows.ts';
 import type { Segments } from './segments.ts';
 import type { Span } from './timed-keys.ts';
 
-/** What a query asks of a store, in bytes. */
+/** A query of a store, with serialized keys. */
 export interface Scan extends Range<Buffer> {
   /** Only this key, instead of `from` and `to`. */
   readonly key?: Buffer | undefined;
-  /** Windows that start in these times, sessions that overlap them. */
+  /** Selects the windows that start in this time range, or the sessions that overlap it. */
   readonly timeFrom: number;
   readonly timeTo: number;
   readonly asOf?: number | undefined;
-  /** The place at which an earlier scan has ended. The scan begins there. */
+  /** The position at which an earlier scan ended and this scan starts. */
   readonly resume?: Buffer | undefined;
 }
 
-/** A row that a query has found, in bytes. */
+/** A serialized row that a query has found. */
 export interface FoundRow {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -24,22 +24,22 @@ export interface FoundRow {
   readonly validTo?: number | undefined;
 }
 
-/** Rows in the order of their places. Those that do not match come as undefined, so that a query can bound its work. */
+/** Rows in position order. Rows that do not match are yielded as undefined, so that a query can bound its work. */
 export type Scanned = Iterable<readonly [place: Buffer, row: FoundRow | undefined]>;
 
-/** A store that answers queries. */
+/** A queryable store. */
 export interface ScannableStore {
   scan(scan: Scan): Scanned;
 }
 
-/** What is left of a range of places for a scan that may go on from an earlier one. */
+/** Returns the part of a range that remains after an earlier scan, if any. */
 function remaining({ from, to }: Range<Buffer>, { resume, reverse }: Scan): Range<Buffer> {
   if (resume === undefined) return { from, to, reverse };
   if (reverse === true) return { from, to: to !== undefined && to.compare(resume) < 0 ? to : resume, reverse };
   return { from: from !== undefined && from.compare(resume) > 0 ? from : resume, to };
 }
 
-/** Scans a store whose places are its keys. */
+/** Scans a store in which the position of a row is its key. */
 export function* scanKeys(scan: Scan, rows: Rows, get: (key: Buffer) => Row<Buffer> | undefined): Scanned {
   if (scan.key === undefined) {
     for (const [key, row] of rows.range(remaining(scan, scan))) yield [key, { key, ...row }];
@@ -49,7 +49,7 @@ export function* scanKeys(scan: Scan, rows: Rows, get: (key: Buffer) => Row<Buff
   if (row !== undefined) yield [scan.key, { key: scan.key, ...row }];
 }
 
-/** Scans the rows of segments that have these times. `read` returns undefined for one that does not match. */
+/** Scans the segments that overlap a time range. `read` returns undefined for a row that does not match. */
 export function* scanSegments(
   scan: Scan,
   segments: Segments,

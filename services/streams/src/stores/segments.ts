@@ -4,28 +4,28 @@ import { keyWithTime, type Span } from './timed-keys.ts';
 
 type Found = readonly [key: Buffer, row: Row<Buffer>];
 
-/** A segment has at least this many milliseconds, as in Java. */
+/** The minimum length of a segment, as in Java. */
 const segmentMinMs = 60_000;
 const indexRow: Row<Buffer> = { value: Buffer.alloc(0), timestamp: 0 };
 
 interface Segment {
   readonly start: number;
   readonly rows: Rows;
-  /** The same keys with their suffix in front. Only stores that are read by time have it. */
+  /** The same keys with their suffix moved to the front. Exists only in stores that are read by time. */
   index: Rows | undefined;
 }
 
 /**
- * Rows whose keys have a suffix that begins with a time, and that are forgotten after a while. They are in segments by
- * time, which are dropped as a whole. A row counts as forgotten at the very millisecond, whether its segment is still
- * there or not: results depend on it.
+ * Rows that expire after a retention period, and whose key suffix starts with a timestamp. Rows are grouped by time
+ * into segments, which are dropped as a whole. A row expires at the exact millisecond, even if its segment still
+ * exists, because results depend on the expiry.
  */
 export class Segments {
   readonly #storage: StoreStorage;
   readonly #retentionMs: number;
   readonly #segmentMs: number;
   readonly #suffixBytes: number;
-  /** By time. The list is replaced, never changed, so that it can be walked during writes. */
+  /** Ordered by time. The list is replaced rather than modified, so that it can be iterated during writes. */
   #segments: readonly Segment[];
   #latest: number;
 
@@ -47,7 +47,7 @@ export class Segments {
       }));
   }
 
-  /** The earliest time that is not forgotten. */
+  /** The earliest timestamp that has not expired. */
   get earliest(): number {
     return Math.max(0, this.#latest - this.#retentionMs + 1);
   }
@@ -61,7 +61,7 @@ export class Segments {
     return time < this.earliest ? undefined : this.#find(time)?.rows.get(key);
   }
 
-  /** A row that is too old is left out. */
+  /** Ignores a row that has already expired. */
   set(key: Buffer, row: Row<Buffer>): void {
     const segment = this.#forWriting(this.timeOf(key));
     segment?.rows.set(key, row);
@@ -74,12 +74,12 @@ export class Segments {
     segment?.index?.delete(rotated(key, -this.#suffixBytes));
   }
 
-  /** The bounds of the rows of a key, given without its suffix. Longer keys can be between them, too. */
+  /** Returns the range that contains the rows of a key (without its suffix). The range may also contain longer keys. */
   boundsOf(key: Buffer, { from, to }: Span, reverse = false): Range<Buffer> {
     return { from: this.#bound(key, Math.ceil(from), 0), to: this.#bound(key, Math.floor(to), 0xff), reverse };
   }
 
-  /** The rows of a key, given without its suffix, in the order of their times. */
+  /** Iterates over the rows of a key (without its suffix) in timestamp order. */
   *ofKey(key: Buffer, times: Span, reverse = false): Iterable<Found> {
     const span = { from: Math.max(times.from, this.earliest), to: times.to };
     const segments = this.#within(span);
@@ -90,13 +90,13 @@ export class Segments {
       for (const found of rows.range(bounds)) if (found[0].length === length) yield found;
   }
 
-  /** Segment by segment, each in the order of its keys. */
+  /** Iterates over the segments, each in key order. */
   *all(): Iterable<Found> {
     for (const { rows } of this.#segments)
       for (const found of rows.range({})) if (this.timeOf(found[0]) >= this.earliest) yield found;
   }
 
-  /** The rows of all keys in the order of their times. The first call for a segment builds its index. */
+  /** Iterates over the rows of all keys in timestamp order. The first call for a segment builds its index. */
   *byTime(times: Span): Iterable<Found> {
     const span = { from: Math.max(times.from, this.earliest), to: Math.min(times.to, Number.MAX_SAFE_INTEGER) };
     for (const segment of this.#within(span)) {
@@ -110,7 +110,7 @@ export class Segments {
     }
   }
 
-  /** The rows of the segments that overlap some times, in the order of their keys. Forgotten ones are among them. */
+  /** Iterates in key order over the segments that overlap a time range. Includes expired rows. */
   *byKey(keys: Range<Buffer>, times: Span): Iterable<Found> {
     const direction = keys.reverse === true ? -1 : 1;
     const walks = this.#within(times).map(({ rows }) => rows.range(keys)[Symbol.iterator]());

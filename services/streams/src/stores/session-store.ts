@@ -10,17 +10,17 @@ import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
-/** Aggregates of sessions. A session is forgotten by its end. */
+/** A store of session aggregates. The retention of a session is measured from its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Windows that end at this time or before are forgotten; -1 if there are none. */
+  /** @internal Windows that end at or before this time have expired; -1 if none has. */
   readonly forgottenUntil: number;
-  /** The sessions of a key that are in a span, or overlap it, the earliest first. */
+  /** Iterates over the sessions of a key that overlap a time span, earliest first. */
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>>;
-  /** The sessions of all keys that end in a span, in this order. */
+  /** Iterates over the sessions of all keys that end in a time span, ordered by their end. */
   endedIn(ends: Span): Iterable<KeyedRow<Windowed<K>, V>>;
 }
 
-/** Describes a store of sessions, which are kept for some milliseconds. */
+/** Defines a session store. The retention is in milliseconds. */
 export function session<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
@@ -43,10 +43,10 @@ class LoggedSessionStore<K, V>
   extends LoggedStore<Windowed<K>, K, V, Segments>
   implements SessionStore<K, V>, ScannableStore
 {
-  /** The time of a session is its end, that of the change is the time of the record. */
+  /** The timestamp of a session is its end. The change has the timestamp of the record. */
   override put(key: Windowed<K>, value: V | null): void {
     super.put(key, value);
-    // What the store has forgotten must not depend on when its cache is flushed.
+    // Expiry must not depend on when the cache is flushed.
     this.logged.settle();
   }
 

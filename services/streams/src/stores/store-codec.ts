@@ -12,7 +12,7 @@ export interface StoreSerdes<K, V> {
 export class StoreCodec<K, V> {
   readonly #serdes: StoreSerdes<K, V>;
   readonly #topic: string;
-  /** An aggregate reads and then writes the same key. Objects are not remembered: they can change. */
+  /** An aggregation reads and then writes the same key. Object keys are not cached, because they are mutable. */
   #lastKey: K | undefined;
   #lastBytes: Buffer | undefined;
 

@@ -2,9 +2,9 @@ import type { ConsumedHeader } from '@naru/client';
 import type { StoreStorage } from './rows.ts';
 import type { StoreSerdes } from './store-codec.ts';
 
-/** What a store gets from the task that it belongs to. */
+/** The services that a task provides to its stores. */
 export interface StoreHost extends StoreStorage {
-  /** Name of the topic that keeps all changes of the store. */
+  /** The name of the store's changelog topic. */
   readonly changelogTopic: string;
   /** The record that is being processed. */
   current(): CurrentRecord;
@@ -14,17 +14,17 @@ export interface StoreHost extends StoreStorage {
   readonly cache?: CacheHost | undefined;
 }
 
-/** What a record cache gets from its task. */
+/** The services that a task provides to a record cache. */
 export interface CacheHost {
   /** The size of all caches of the task. */
   readonly total: { bytes: number };
-  /** For the hashes of keys. */
+  /** The seed for hashing keys. */
   readonly seed: number;
   /** Makes an earlier record the current one during a call. */
   as(record: CurrentRecord, call: () => void): void;
 }
 
-/** Where the record that is being processed comes from, with its present time and headers. */
+/** The origin of the record that is being processed, with its current timestamp and headers. */
 export interface CurrentRecord {
   readonly topic: string;
   readonly partition: number;
@@ -50,20 +50,20 @@ export interface RestoredChange {
   readonly headers?: readonly ConsumedHeader[] | undefined;
 }
 
-/** A store that is filled from its changelog topic. */
+/** A store that can be restored from its changelog topic. */
 export interface RestorableStore {
   restore(change: RestoredChange): void;
 }
 
-/** The kinds of stores that answer queries. */
+/** The kinds of queryable stores. */
 export type StoreKind = 'key-value' | 'versioned' | 'window' | 'session';
 
-/** Describes a store. Each task opens one for its partitions. */
+/** The definition of a store. Each task opens its own instance. */
 export interface StoreDefinition<Name extends string = string, Store = unknown> {
   readonly name: Name;
   /** Settings of the changelog topic. */
   readonly topicConfigs: Readonly<Record<string, string | number>>;
-  /** False: the store has no changelog topic, and its rows are lost when its task moves. Default: true. */
+  /** If false, the store has no changelog topic, and its rows are lost when its task migrates. Default: true. */
   readonly isLogged?: boolean | undefined;
   /** Merges the updates of a key until the next commit. Default: true for tables, false for stores of processors. */
   readonly isCached?: boolean | undefined;
@@ -73,7 +73,7 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   open(host: StoreHost): Store;
 }
 
-/** The stores of some definitions, by name. */
+/** The stores of a list of definitions, by name. */
 export type OpenedStores<Definitions extends readonly StoreDefinition[]> = {
   readonly [D in Definitions[number] as D['name']]: D extends StoreDefinition<string, infer Store> ? Store : never;
 };

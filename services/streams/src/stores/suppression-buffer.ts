@@ -6,17 +6,17 @@ import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 
-/** The changes of a table that are held back, one for each row. */
+/** Buffers the suppressed updates of a table, one for each row. */
 export interface SuppressionBuffer<K, V> {
   readonly size: number;
   readonly bytes: number;
-  /** The changes are passed on in the order of `time`. A row keeps its place when it changes again. */
+  /** Updates are emitted in the order of `time`. A row keeps its position when it is updated again. */
   put(time: number, key: K, change: Change<V>): void;
-  /** Takes changes out, the earliest first, as long as their time is due. */
+  /** Removes and returns updates, earliest first, as long as they are due. */
   takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>>;
-  /** The value that a row had before the changes that are held back; undefined if there are none. */
+  /** Returns the value of a row before its suppressed updates, or undefined if it has no such updates. */
   before(key: K): { readonly value: V | null } | undefined;
-  /** Writes what has changed since the last call into the changelog topic. */
+  /** Writes the changes since the last call to the changelog topic. */
   flush(): void;
 }
 
@@ -33,12 +33,12 @@ const nothing: Row<Buffer> = { value: Buffer.alloc(0), timestamp: 0 };
 class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
   readonly #host: StoreHost;
   readonly #codec: StoreCodec<K, V>;
-  /** Key → its value in the changelog topic, with the time by which it waits. */
+  /** Maps each key to its changelog value, which includes the time from which its delay is measured. */
   readonly #held: Rows;
-  /** Has only keys: that time and the key. */
+  /** An index without values. Each key consists of that time and the row's key. */
   readonly #order: Rows;
   readonly #changed = new Set<string>();
-  /** No change is earlier. It spares most records a look at the order. */
+  /** No update is earlier. This bound lets most records skip the index lookup. */
   #earliest = 0;
 
   constructor(host: StoreHost, codec: StoreCodec<K, V>) {

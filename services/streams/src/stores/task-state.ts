@@ -14,7 +14,7 @@ export type { ChangelogPosition };
 /** A store of a task. */
 export interface TaskStore {
   readonly definition: StoreDefinition;
-  /** Serdes are told this name, so a store that is not logged has one, too. */
+  /** This name is passed to serdes, so it exists even if logging is disabled. */
   readonly changelogTopic: string;
 }
 
@@ -22,16 +22,16 @@ export interface TaskStateOptions {
   /** In topological order. */
   readonly stores: readonly TaskStore[];
   readonly storage: TaskStorage;
-  /** False switches the record cache off for all stores. */
+  /** If false, the record cache is disabled for all stores. */
   readonly isCaching: boolean;
 }
 
-/** What the stores of an active task need from it. */
+/** The services that an active task provides to its stores. */
 export interface ActiveHost {
   current(): CurrentRecord;
   /** Not called for stores with `isLogged: false`. */
   logChange(store: string, change: StoreChange): void;
-  /** Makes an earlier record the current one during a call, in which a cache forwards what that record has changed. */
+  /** Makes an earlier record the current one during a call, in which a cache forwards that record's update. */
   as(record: CurrentRecord, call: () => void): void;
 }
 
@@ -48,22 +48,22 @@ export class TaskState {
   constructor(options: TaskStateOptions) {
     this.#options = options;
     const { storage } = options;
-    // Stores that have left the topology would take room and count as progress. Their changelogs still have them.
+    // Stores that were removed from the topology would use space and count as progress. Their changelogs remain.
     for (const { store } of storage.positions) if (this.describe(store) === undefined) storage.forget(store);
     this.#openAll();
   }
 
-  /** The size of the updates that wait for `flush`. */
+  /** The size of the updates that have not been flushed. */
   get cacheBytes(): number {
     return this.#cache.bytes;
   }
 
-  /** The size of the changes that wait for `commit`. */
+  /** The size of the changes that have not been committed. */
   get uncommittedBytes(): number {
     return this.#options.storage.uncommittedBytes;
   }
 
-  /** Makes the task active: from now on its stores can be written. */
+  /** Makes the task active, so that its stores become writable. */
   attach(host: ActiveHost): void {
     this.#host = host;
   }
@@ -77,7 +77,7 @@ export class TaskState {
     return this.#stores.get(name);
   }
 
-  /** A store as of the last commit, to be read at once. */
+  /** Returns a store as of the last commit. Read it immediately. */
   committedStore(name: string): unknown {
     const store = this.describe(name);
     if (store !== undefined && !this.#committedStores.has(name))
@@ -94,7 +94,7 @@ export class TaskState {
 
   /** Sends cached updates to the changelogs and to the children of their tables. */
   flush(): void {
-    // The last round finds all caches empty, so it also logs what a cache has sent to a store that comes earlier.
+    // The last round finds all caches empty, so it also logs the updates that a cache has sent to an earlier store.
     for (let isLast = false; !isLast; ) {
       isLast = this.#cache.bytes === 0;
       for (const store of this.#stores.values()) store.flush?.();
@@ -109,8 +109,8 @@ export class TaskState {
   }
 
   /**
-   * Keeps all changes together with these positions; other positions stay. Call it after the offsets were committed,
-   * and process no record between `flush` and this call.
+   * Persists all changes together with these positions. Other positions are unchanged. Call it after the offsets were
+   * committed, and process no record between `flush` and this call.
    */
   commit(positions: readonly ChangelogPosition[]): void {
     if (this.#cache.bytes > 0) throw new Error('the state of a task must be flushed before it is committed');
@@ -118,7 +118,7 @@ export class TaskState {
     this.#options.storage.commit(positions);
   }
 
-  /** Deletes all rows and positions. What `store` has returned before must not be used any more. */
+  /** Deletes all rows and positions. Stores that `store` returned earlier must no longer be used. */
   wipe(): void {
     this.#options.storage.wipe();
     this.#committedStores.clear();
@@ -126,7 +126,7 @@ export class TaskState {
     this.#openAll();
   }
 
-  /** Drops what is not committed and closes the storage. */
+  /** Discards uncommitted changes and closes the storage. */
   close(): void {
     this.#host = undefined;
     this.#cache.bytes = 0;

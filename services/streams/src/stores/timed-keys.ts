@@ -1,12 +1,12 @@
 import { copyInto } from './engine/bytes.ts';
 
-/** A span of times, both included. */
+/** A time range. Both bounds are inclusive. */
 export interface Span {
   readonly from: number;
   readonly to: number;
 }
 
-/** The bytes after the key: a time, and a number that tells records of the same time apart. */
+/** The length of the key suffix, which is a timestamp and a sequence number for records with the same timestamp. */
 export const timeBytes = 12;
 
 /** The key in a window that begins at `time`, or of a record with that time. */

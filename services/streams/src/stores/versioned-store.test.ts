@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ActiveState, text } from './contracts/active-state.ts';
 import { versioned } from './versioned-store.ts';
 
-/** Times are so far apart that segments come and go. */
+/** Timestamps are far enough apart for segments to be created and dropped. */
 const step = 20_000;
 
 test('answers like a list of all versions, also after a restore', () => {

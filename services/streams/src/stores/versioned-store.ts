@@ -9,37 +9,41 @@ import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime } from './timed-keys.ts';
 
-/** A version of a row. It is valid from its timestamp on. */
+/** A version of a row. It is valid from its timestamp until the next version. */
 export interface VersionedRow<V> extends Row<V> {
-  /** The time of the next version; missing in the latest one. */
+  /** The timestamp of the next version. Undefined for the latest version. */
   readonly validTo?: number | undefined;
 }
 
-/** A store that also has the earlier values of its keys. The highest timestamp wins, not the last write. */
+/**
+ * A store that also retains earlier values. The value with the highest timestamp is current, not the last one written.
+ */
 export interface VersionedStore<K, V> extends TableStore<K, V> {
-  /** The latest value, or the one that was valid at a time. Before the history begins, only the latest is found. */
+  /**
+   * Returns the latest value, or the value as of a time. Beyond the history retention, only the latest value is found.
+   */
   get(key: K, asOf?: number): V | undefined;
-  /** The same with its times. */
+  /** Like `get`, but also returns the period of validity. */
   row(key: K, asOf?: number): VersionedRow<V> | undefined;
   /**
-   * Adds a version; null is a deletion. Returns the time of the next version, or -1 if this is the latest one. Returns
-   * undefined if it is older than the history and was left out.
+   * Adds a version; null is a deletion. Returns the timestamp of the next version, or -1 if this is the latest one.
+   * Returns undefined if the version was dropped because it is older than the history retention.
    */
   put(key: K, value: V | null, timestamp?: number): number | undefined;
-  /** Deletes the key from a time on, and returns the value that it had then. */
+  /** Deletes the key as of a timestamp, and returns the value that it had at that time. */
   delete(key: K, timestamp?: number): V | undefined;
 }
 
 /** Options of a versioned store. */
 export interface VersionedStoreOptions {
-  /** How far behind the store's highest timestamp versions can be read and written. */
+  /** Versions can be read and written up to this long before the store's highest timestamp. */
   readonly historyRetention: Duration;
 }
 
-/** What `put` returns for the latest version. */
+/** The result of `put` for the latest version. */
 export const latestVersion = -1;
 
-/** Describes a store of keys with their history. It has no record cache: every version counts. */
+/** Defines a versioned key-value store. It has no record cache, because every version must be kept. */
 export function versioned<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
@@ -54,12 +58,12 @@ export function versioned<const Name extends string, K, V>(
   };
 }
 
-/** In the history: the key had no value. */
+/** A history entry for a period in which the key had no value. */
 const absent: Row<Buffer> = { value: Buffer.alloc(0), timestamp: -1 };
 
 /**
- * The history has a row for each key and time at which a version begins. That row holds the version that ends there, so
- * it can be forgotten by its own time, and the first row after a time has the value at that time.
+ * The history has a row for each key and timestamp at which a version starts. That row holds the version that ends
+ * there, so it can expire by its own timestamp, and the first row after a given time holds the value at that time.
  */
 export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, RestorableStore, ScannableStore {
   readonly #host: StoreHost;
@@ -86,7 +90,7 @@ export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, Restora
   put(key: K, value: V | null, timestamp: number = this.#host.current().timestamp): number | undefined {
     const change = { key: this.#codec.keyBytes(key), value: this.#codec.valueBytes(value), timestamp };
     const validTo = this.#insert(change);
-    // Java also logs a version that was left out.
+    // Java also logs a version that was dropped.
     this.#host.logChange(change);
     return validTo;
   }
@@ -121,7 +125,7 @@ export class LoggedVersionedStore<K, V> implements VersionedStore<K, V>, Restora
     const latest = this.#latest.get(key);
     const since = latest?.timestamp ?? Number.POSITIVE_INFINITY;
     const next = since <= timestamp ? undefined : this.#after(key, timestamp);
-    // The retention was raised, and the history of this time is gone already.
+    // The retention was increased, and the history for this time has already been deleted.
     if (next === undefined && latest !== undefined && since > timestamp) return undefined;
     const beginning = keyWithTime(key, timestamp, 8);
     if (since < timestamp || this.#history.get(beginning) === undefined)

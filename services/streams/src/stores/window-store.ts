@@ -8,23 +8,23 @@ import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
-/** Aggregates of windows. */
+/** A store of windowed aggregates. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
-  /** @internal Windows that end at this time or before are forgotten; -1 if there are none. */
+  /** @internal Windows that end at or before this time have expired; -1 if none has. */
   readonly forgottenUntil: number;
-  /** The windows of a key that start in a span, the latest first if `reverse` is set. */
+  /** Iterates over the windows of a key that start in a time span, latest first if `reverse` is set. */
   fetch(key: K, starts: Span, reverse?: boolean): Iterable<KeyedRow<Windowed<K>, V>>;
-  /** The windows of all keys that start in a span, in the order of their start. */
+  /** Iterates over the windows of all keys that start in a time span, ordered by their start. */
   fetchAll(starts: Span): Iterable<KeyedRow<Windowed<K>, V>>;
 }
 
-/** How long windows are and how long they are kept, in milliseconds. */
+/** The size and retention of windows, in milliseconds. */
 export interface WindowStoreOptions {
   readonly size: number;
   readonly retention: number;
 }
 
-/** Describes a store of windows that all have the same size. */
+/** Defines a store of fixed-size windows. */
 export function window<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
@@ -48,7 +48,7 @@ class LoggedWindowStore<K, V>
 
   override put(key: Windowed<K>, value: V | null, timestamp?: number): void {
     super.put(key, value, timestamp);
-    // What the store has forgotten must not depend on when its cache is flushed.
+    // Expiry must not depend on when the cache is flushed.
     this.logged.settle();
   }
 

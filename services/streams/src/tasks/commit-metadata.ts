@@ -1,8 +1,9 @@
-// The text that is committed with each offset, in Java's format: stream time survives a restart, in either language.
+// The metadata that is committed with each offset. It has Java's format, so stream time survives a restart in either
+// language.
 
 export interface CommitMetadata {
   readonly partitionTime: number;
-  /** What processors keep, such as the last window that they have emitted. */
+  /** The metadata of processors, such as the last window that they emitted. */
   readonly processors: ReadonlyMap<string, number>;
 }
 
@@ -16,7 +17,7 @@ export function encodeCommitMetadata({ partitionTime, processors }: CommitMetada
   return Buffer.concat(parts).toString('base64');
 }
 
-/** Text of another kind, as tools write it when they reset offsets, counts as nothing. */
+/** Other metadata, such as that written by tools that reset offsets, is treated as empty. */
 export function decodeCommitMetadata(text: string): CommitMetadata {
   const bytes = Buffer.from(text, 'base64');
   if (bytes.length < 9 || (bytes[0] !== 1 && bytes[0] !== version)) return nothing;
@@ -31,7 +32,7 @@ export function decodeCommitMetadata(text: string): CommitMetadata {
   return [partitionTime, ...processors.values()].every(Number.isSafeInteger) ? { partitionTime, processors } : nothing;
 }
 
-/** It may be negative, unlike the times in keys. */
+/** The value may be negative, unlike the timestamps in keys. */
 function int64(value: number): Buffer {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(BigInt(value));

@@ -5,15 +5,15 @@ import type { TaskHost, TaskRecord } from './task-host.ts';
 
 export type Handler = Exclude<keyof ErrorHandlers, 'deadLetter'>;
 
-/** A handler has asked to repeat the work since the last commit. */
+/** An error handler has requested reprocessing from the last commit. */
 export class RetriedError extends ProcessingError {}
 
-/** A message can contain the whole record, and a dead letter must not become too large by it. */
+/** An error message can contain the whole record, and must not make a dead letter too large. */
 const headerCharsMax = 8_192;
 
 const verbs = { onDeserializationError: 'read', onProcessingError: 'processed', onProductionError: 'written' };
 
-/** Applies the handlers of an application to the records of a task that fail. */
+/** Applies the application's error handlers to the failed records of a task. */
 export class FailureHandling {
   skippedRecords = 0;
   readonly #host: TaskHost;
@@ -24,7 +24,7 @@ export class FailureHandling {
 
   /** Returns if the record is skipped. Otherwise throws an error that names the operator. */
   handle(handler: Handler, thrown: unknown, place: Pick<Failure, 'operator' | 'source' | 'record'>): void {
-    // The first was decided at an operator further down; the second is not the record's fault.
+    // A downstream operator has already handled the first kind of error. The second is not caused by the record.
     if (thrown instanceof ProcessingError || thrown instanceof StateDirectoryError) throw thrown;
     const { taskId, handlers } = this.#host;
     const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown) };
@@ -44,7 +44,7 @@ export class FailureHandling {
     }
   }
 
-  /** Logs the 1st, 2nd, 4th, … record, so that a topic full of them does not fill the log. */
+  /** Logs the 1st, 2nd, 4th, … failure, so that a topic full of bad records does not flood the log. */
   #count(handler: Handler, { operator, taskId, source, error }: Failure): void {
     const skipped = ++this.skippedRecords;
     if (!Number.isInteger(Math.log2(skipped))) return;
@@ -53,7 +53,7 @@ export class FailureHandling {
   }
 }
 
-/** The headers are Java's (KIP-1034). */
+/** The headers are the same as in Java (KIP-1034). */
 function deadLetter(topic: string, { error: { cause }, operator, source }: Failure, now: number): TaskRecord {
   const { name, message, stack = '' } = cause instanceof Error ? cause : new Error(String(cause));
   const place = { topic: source?.topic, partition: source?.partition, offset: source?.offset };

@@ -5,7 +5,7 @@ import type { SourceRecord } from './record-queue.ts';
 import { StreamTask } from './stream-task.ts';
 import type { TaskHost } from './task-host.ts';
 
-/** Fills global stores. Each record is processed at once, whatever its partition is. */
+/** Populates global stores. Each record is processed immediately, regardless of its partition. */
 export class GlobalTask extends StreamTask {
   constructor(topology: Topology, state: TaskState, host: Omit<TaskHost, 'send' | 'taskId'>) {
     const nodes = topology.globals.flatMap((global) => global.nodes);

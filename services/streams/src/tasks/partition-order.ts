@@ -1,8 +1,8 @@
 import type { RecordQueue } from './record-queue.ts';
 
 /**
- * The queues of a task's partitions that are not empty. The one whose record has the lowest time is first. It is a
- * binary heap, like Java's: of records with the same time, both take the same one.
+ * The non-empty partition queues of a task, ordered by the timestamp of their first record. It is a binary heap like
+ * Java's, so both choose the same record when timestamps are equal.
  */
 export class PartitionOrder {
   readonly #heap: RecordQueue[] = [];

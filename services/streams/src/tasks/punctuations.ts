@@ -7,11 +7,11 @@ interface Punctuation extends Schedule {
   next: number;
 }
 
-/** Functions that are called again and again, by one of the clocks of a task. */
+/** The periodic functions that are scheduled on one of the clocks of a task. */
 export class Punctuations {
   readonly #scheduled = new Set<Punctuation>();
 
-  /** `first`: when the function is called for the first time. */
+  /** `first` returns the time of the first call. */
   add(given: Duration, first: (interval: number) => number, call: (time: number) => void): Schedule {
     const interval = milliseconds(given);
     if (interval === 0) throw new RangeError('a function cannot be called every 0 ms: give it an interval');
@@ -30,7 +30,7 @@ export class Punctuations {
     return this.#scheduled.size > 0 && this.#firstDue(now) !== undefined;
   }
 
-  /** Calls the earliest function that is due. Calls that were missed are not made up for. */
+  /** Calls the earliest function that is due. Missed calls are skipped. */
   runNext(now: number): void {
     const punctuation = this.#firstDue(now);
     if (punctuation === undefined) return;
@@ -39,7 +39,7 @@ export class Punctuations {
     punctuation.call(now);
   }
 
-  /** After the clock was set back, no function waits for longer than its interval. */
+  /** Ensures that no function waits longer than its interval after the clock was set back. */
   follow(now: number): void {
     for (const one of this.#scheduled) one.next = Math.min(one.next, now + one.interval);
   }

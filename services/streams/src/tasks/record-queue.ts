@@ -7,22 +7,22 @@ import type { SourceNode } from '../topology/node.ts';
 /** A record as it was read from its topic. */
 export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'>;
 
-/** A record as it was read, and as the topology gets it. */
+/** A source record together with its deserialized form. */
 export interface QueuedRecord {
   readonly origin: SourceRecord;
   readonly record: StreamRecord<unknown, unknown>;
-  /** Why it cannot be read. That is handled in its turn, after the records before it. */
+  /** The deserialization error, if any. It is handled in order, after the preceding records. */
   readonly failure: Error | undefined;
 }
 
 const unreadable: StreamRecord<null, null> = { key: null, value: null, timestamp: -1, headers: [] };
 
-/** The records of a partition that wait. The first one is deserialized already: its time decides when it is next. */
+/** The buffered records of a partition. The first is already deserialized, because its timestamp orders the queues. */
 export class RecordQueue {
   readonly source: SourceNode;
-  /** The highest time of the records that have left the queue. */
+  /** The highest timestamp of the dequeued records. */
   partitionTime = -1;
-  /** The record that has left the queue last. */
+  /** The most recently dequeued record. */
   last: SourceRecord | undefined;
   readonly #waiting = new Fifo<SourceRecord>();
   #first: QueuedRecord | undefined;
@@ -61,7 +61,7 @@ export class RecordQueue {
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       const failure = new Error(`cannot read ${topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
-      // Logs and dead letters tell failures apart by this name.
+      // Logs and dead letters identify the kind of failure by this name.
       if (cause instanceof Error) failure.name = cause.name;
       return { origin, record: unreadable, failure };
     }

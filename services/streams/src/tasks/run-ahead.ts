@@ -1,9 +1,9 @@
 import type { TopologyNode } from '../topology/node.ts';
 
-/** Finished calls wait behind a slow one. For each concurrent call, so many steps may wait. */
+/** The number of steps that may be queued for each concurrent call. Completed calls wait for an earlier slow call. */
 const stepsPerCall = 8;
 
-/** The nodes at which earlier records are, by name. */
+/** The names of the nodes that have unfinished earlier records. */
 export interface EarlierSteps {
   readonly waiting: ReadonlySet<string>;
   readonly called: ReadonlySet<string>;
@@ -14,12 +14,12 @@ export interface RunAhead {
   mayRun(openCalls: number, earlier: EarlierSteps): boolean;
 }
 
-/** How many steps of a task may be unfinished. */
+/** Returns the maximum number of unfinished steps in a task. */
 export function stepsMaxOf(nodes: readonly TopologyNode[]): number {
   return nodes.map(concurrencyOf).reduce((sum, calls) => (calls > 1 ? sum + calls * stepsPerCall : sum), 1);
 }
 
-/** The rules for concurrent nodes and for those before them, by name. Other nodes gain nothing by running ahead. */
+/** Returns the rules for concurrent nodes and their ancestors, by name. Other nodes gain nothing by running ahead. */
 export function runAheadRules(nodes: readonly TopologyNode[]): ReadonlyMap<string, RunAhead> {
   const ancestors = new Map<string, ReadonlySet<string>>();
   const withAncestors = (name: string): string[] => [name, ...(ancestors.get(name) ?? [])];

@@ -13,11 +13,11 @@ import { sinkRecord } from './sink.ts';
 import { Agenda, type Cause, type RunningNode } from './step-queue.ts';
 import type { TaskHost } from './task-host.ts';
 
-/** What a task runs, and with what. */
+/** The nodes that a task runs, and their dependencies. */
 export interface TaskParts {
   readonly topology: Topology;
   readonly nodes: readonly TopologyNode[];
-  /** Restored already: processors may read their stores when they are created. */
+  /** Already restored, so processors may read their stores when they are created. */
   readonly state: TaskState;
   readonly host: TaskHost;
 }
@@ -31,7 +31,7 @@ export class RunningTopology {
   /** Committed with the offsets. */
   readonly metadata: Map<string, number>;
   streamTime: number;
-  /** Records that operators have left out, such as those without a key. */
+  /** The number of records that operators have dropped, such as records with a null key. */
   droppedRecords = 0;
   isCommitRequested = false;
   readonly #parts: TaskParts;
@@ -58,7 +58,7 @@ export class RunningTopology {
     }
   }
 
-  /** The name of a topic in the cluster. Those of the application's own begin with its id. */
+  /** Returns the name of a topic in the cluster. Internal topics are prefixed with the application id. */
   fullName(topic: string): string {
     const { topology, host } = this.#parts;
     return topology.internalTopics.has(topic) ? `${host.applicationId}-${topic}` : topic;
@@ -122,7 +122,7 @@ export class RunningTopology {
     throw new TypeError(`${node.name} has no access to the store ${name}: add it to its option 'stores'`);
   }
 
-  /** A scheduled function is a step at its operator, like a record: it may be asynchronous, too. */
+  /** A scheduled function is a step at its operator, like a record, so it may also be asynchronous. */
   #scheduleFor(running: RunningNode): ProcessorContext['schedule'] {
     return (interval, clock, call) => {
       const first = clock === 'wall-clock' ? (ms: number) => this.#parts.host.now() + ms : () => 0;

@@ -5,7 +5,7 @@ import type { SinkNode } from '../topology/node.ts';
 import type { SourceRecord } from './record-queue.ts';
 import type { TaskRecord } from './task-host.ts';
 
-/** The record as a sink writes it into this topic. */
+/** Serializes a record as a sink writes it to this topic. */
 export function sinkRecord(
   sink: SinkNode,
   topic: string,

@@ -10,7 +10,7 @@ const text = { key: serdes.string(), value: serdes.string() };
 type Later = <T>(result: () => T) => Awaitable<T>;
 type Input = readonly [topic: string, key: string, value: string];
 
-/** Functions that may wait: in a row, in branches that meet again, before and after state, and in a schedule. */
+/** Asynchronous functions in sequence, in branches that merge, before and after state, and in a punctuation. */
 function tangled(later: Later, concurrency: number): Topology {
   const builder = new StreamsBuilder();
   const table = builder.table('table', text);
@@ -47,7 +47,7 @@ function tangled(later: Later, concurrency: number): Topology {
 
 const last = stores.keyValue('last', text);
 
-/** Runs a task. `choices` decide which calls wait, and which of them ends next. */
+/** Runs a task. `choices` determine which calls are asynchronous, and the order in which they complete. */
 async function play(build: (later: Later) => Topology, inputs: readonly Input[], choices: readonly number[]) {
   const open: (() => void)[] = [];
   let [drawn, openMax] = [0, 0];

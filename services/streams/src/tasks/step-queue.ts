@@ -6,60 +6,71 @@ import type { RunAhead } from './run-ahead.ts';
 
 type AnyRecord = StreamRecord<unknown, unknown>;
 
-/** A node of a topology at work. */
+/** A topology node in a running task. */
 export interface RunningNode {
   readonly name: string;
-  /** Set if a function with `concurrency` is this node or follows it. */
+  /** Set if this node or one of its descendants has the option `concurrency`. */
   readonly runAhead: RunAhead | undefined;
-  /** Returns a promise if it is not finished. */
+  /** Returns a promise if processing is still in progress. */
   process: (record: AnyRecord) => unknown;
-  /** Handles what `process` has thrown; throws unless the record is skipped. */
+  /** Handles an error from `process`. Throws unless the record is skipped. */
   readonly onError: (error: unknown, record: AnyRecord, cause: Cause) => void;
   processedRecords: number;
   openCalls: number;
 }
 
-/** What has set records on their way: a record that was read, a cache or a scheduled function. */
+/** The origin of a record in the topology, which is a source record, a cache flush or a scheduled function. */
 export interface Cause {
   readonly origin: SourceRecord | undefined;
   readonly streamTime: number;
 }
 
-/** A record at a node. */
+/** The processing of one record by one node. */
 interface Step {
   readonly node: RunningNode;
   readonly record: AnyRecord;
   readonly cause: Cause;
   state: 'waiting' | 'called' | 'done' | 'failed';
   error: unknown;
-  /** What the node has forwarded. These steps take its place when it is done. */
+  /** The steps for the records that the node has forwarded. They replace this step when it is done. */
   readonly next: Step[];
 }
 
-/** Tells concurrent calls of one function apart when they go on after an `await`. */
+/** Identifies each concurrent call of a function when it resumes after an `await`. */
 const stepOfCall = new AsyncLocalStorage<Step>();
 
 /**
- * Takes records through the nodes of a task. As long as no function returns a promise, these are plain calls. After a
- * promise, the remaining steps are listed in the order that the calls would have had. A later step is taken early only
- * on the way to a concurrent function, and only if no earlier one can affect it. So results do not depend on timing.
+ * Passes records through the nodes of a task. As long as no function returns a promise, it uses direct calls. After a
+ * promise, the remaining steps are queued in the order that the direct calls would have had. A later step runs early
+ * only if it leads to a concurrent function and no earlier step can affect it, so results do not depend on timing.
  */
 export class Agenda {
-  /** A function has returned a promise at some time. */
+  /** Becomes true when a function first returns a promise, and is never reset. */
   isAsynchronous = false;
+  /** `advance` examines only this many leading steps, and `accepts` admits no record once this many are queued. */
   readonly #stepsMax: number;
+  /** Called once for each settled promise, after the state of its step was updated. */
   readonly #wake: () => void;
+  /** The unfinished steps, in the order of synchronous execution. Empty exactly when the queue is idle. */
   readonly #steps: Step[] = [];
-  /** Where forwarded records are listed; undefined while they go on by plain calls. */
+  /**
+   * Collects the steps of forwarded records. If undefined, no earlier step is unfinished, so records are forwarded by
+   * direct calls. Meaningful only while `#cause` is set.
+   */
   #listed: Step[] | undefined;
-  /** Undefined outside of the agenda's own calls. */
+  /**
+   * Set exactly while the queue is synchronously calling a node or the callback of `within`. It is therefore undefined
+   * in code that resumes after an `await`.
+   */
   #cause: Cause | undefined;
+  /** The input of the innermost synchronous call. Meaningful only while `#cause` is set. */
   #record: AnyRecord | undefined;
-  /** A step that could run ahead has to wait: more records would only wait, too. */
+  /** True if the last `advance` left a step waiting that is eligible to run ahead. New records would only wait too. */
   #hasBacklog = false;
+  /** True if the most recent record was started by `beginAlone`. No record is accepted until the queue is idle. */
   #isAlone = false;
 
-  /** `stepsMax`: how far to look ahead. `wake` is called when a promise has settled, so that `advance` has work. */
+  /** The owner must call `advance` after each call of `wake`. */
   constructor(stepsMax: number, wake: () => void) {
     this.#stepsMax = stepsMax;
     this.#wake = wake;
@@ -69,12 +80,12 @@ export class Agenda {
     return this.#steps.length === 0;
   }
 
-  /** The operator whose promise holds up the task. */
+  /** The operator whose promise blocks the task. */
   get awaitedOperator(): string | undefined {
     return this.#steps[0]?.node.name;
   }
 
-  /** The record that is being processed, as the last operator has passed it on. */
+  /** The record that is being processed, as the previous operator forwarded it. */
   get record(): AnyRecord | undefined {
     return this.#cause === undefined ? this.#openCall()?.record : this.#record;
   }
@@ -83,13 +94,13 @@ export class Agenda {
     return this.#cause ?? this.#openCall()?.cause;
   }
 
-  /** Whether another record of this source may begin. */
+  /** Whether another record from this source may start. */
   accepts({ runAhead }: RunningNode): boolean {
     if (this.isIdle) return true;
     return runAhead !== undefined && !this.#isAlone && !this.#hasBacklog && this.#steps.length < this.#stepsMax;
   }
 
-  /** Sets a record on its way, behind all others. */
+  /** Starts processing a record, ordered after all earlier records. */
   begin(node: RunningNode, record: AnyRecord, cause: Cause): void {
     this.#isAlone = false;
     const left = this.isIdle ? this.#runNow(node, record, cause) : [stepOf(node, record, cause)];
@@ -98,7 +109,7 @@ export class Agenda {
     this.advance();
   }
 
-  /** The same, and no other record begins before its end. */
+  /** Like `begin`, but no other record is accepted until this one has finished. */
   beginAlone(node: RunningNode, record: AnyRecord, cause: Cause): void {
     this.begin(node, record, cause);
     this.#isAlone = true;
@@ -131,7 +142,7 @@ export class Agenda {
     else this.#listed.push(stepOf(to, record, cause));
   }
 
-  /** Takes all steps that need not wait. */
+  /** Runs all steps that are not blocked. */
   advance(): void {
     const steps = this.#steps;
     const earlier = { waiting: new Set<string>(), called: new Set<string>() };
@@ -153,7 +164,7 @@ export class Agenda {
     }
   }
 
-  /** Takes the first step, and all that follow from it up to a promise. Returns those that are left. */
+  /** Runs the first step and its descendants until one returns a promise. Returns the remaining steps. */
   #runNow(node: RunningNode, record: AnyRecord, cause: Cause): Step[] | undefined {
     this.#cause = cause;
     this.#listed = undefined;
@@ -182,7 +193,7 @@ export class Agenda {
     }
   }
 
-  /** Its results and its error wait for their turn. */
+  /** Runs a step ahead of earlier steps. Its results or its error stay in the queue until it is their turn. */
   #runEarly(step: Step): void {
     this.#cause = step.cause;
     this.#record = step.record;
@@ -217,7 +228,7 @@ export class Agenda {
     return step;
   }
 
-  /** The call whose code runs now, after an `await`. One that was not made early is the first of its node. */
+  /** Returns the call that has resumed after an `await`. A call that did not run early is the first of its node. */
   #openCall(node?: string): Step | undefined {
     const isOpen = (step: Step): boolean => step.state === 'called' && (node === undefined || step.node.name === node);
     const known = stepOfCall.getStore();
@@ -229,7 +240,7 @@ function stepOf(node: RunningNode, record: AnyRecord, cause: Cause): Step {
   return { node, record, cause, state: 'waiting', error: undefined, next: [] };
 }
 
-/** Not by `splice` alone: a flatMap can give more records than a call can have arguments. */
+/** `splice` alone is not enough, because a flatMap can produce more records than a call accepts arguments. */
 function replace(steps: Step[], index: number, by: readonly Step[]): void {
   if (by.length < 1_000) steps.splice(index, 1, ...by);
   else for (const step of by.concat(steps.splice(index).slice(1))) steps.push(step);

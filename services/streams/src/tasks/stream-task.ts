@@ -7,21 +7,21 @@ import { RunningTopology, type TaskParts } from './running-topology.ts';
 import type { RunningNode } from './step-queue.ts';
 
 /**
- * Runs nodes of a topology for one partition of each of their topics. Of the records that wait, the one with the lowest
- * time is next.
+ * Runs the nodes of a topology for one partition of each of their topics. The buffered record with the lowest timestamp
+ * is processed first.
  */
 export class StreamTask {
   readonly running: RunningTopology;
-  /** Since they were last reset: how far a record was behind the stream time, and the lowest time of a record. */
+  /** The maximum lateness of a record relative to stream time, and the lowest timestamp, since they were last reset. */
   latenessMax = 0;
   timestampMin = Number.POSITIVE_INFINITY;
   readonly #parts: TaskParts;
-  /** Topic → records that wait. */
+  /** The buffered records of each topic. */
   readonly #queues = new Map<string, RecordQueue>();
   readonly #order = new PartitionOrder();
   #hasProcessed = false;
 
-  /** `committed`: by topic, what was committed with its offset. */
+  /** `committed` holds the metadata that was committed with the offset of each topic. */
   constructor(parts: TaskParts, committed: ReadonlyMap<string, CommitMetadata> = new Map()) {
     this.#parts = parts;
     const metadata = new Map<string, number>();
@@ -32,17 +32,17 @@ export class StreamTask {
     for (const [topic, { partitionTime }] of committed) this.queueOf(topic).partitionTime = partitionTime;
   }
 
-  /** Records that operators have left out, and those that were skipped after an error. */
+  /** The number of records that operators dropped or that were skipped after an error. */
   get droppedRecords(): number {
     return this.running.droppedRecords + this.running.failures.skippedRecords;
   }
 
-  /** Whether a promise holds up a record. */
+  /** Whether a record is waiting for a promise. */
   get isBusy(): boolean {
     return !this.running.agenda.isIdle;
   }
 
-  /** Whether one of its sources reads this topic. */
+  /** Whether a source of the task reads this topic. */
   reads(topic: string): boolean {
     return this.#queues.has(topic) || this.#sourceOf(topic) !== undefined;
   }
@@ -64,7 +64,7 @@ export class StreamTask {
     if (wasEmpty) this.#order.add(queue);
   }
 
-  /** Begins with the next record. Returns false if none waits, or if earlier ones hold it up. */
+  /** Starts processing the next record. Returns false if none is buffered, or if earlier records block it. */
   processNext(): boolean {
     const { agenda, nodes, punctuations, streamTime } = this.running;
     const queue = this.#order.first;
@@ -82,7 +82,7 @@ export class StreamTask {
     return true;
   }
 
-  /** Goes on after promises have settled. */
+  /** Continues processing after promises have settled. */
   advance(): void {
     if (!this.isBusy) return;
     this.running.agenda.advance();
@@ -97,7 +97,7 @@ export class StreamTask {
     return !punctuations.isDue(now);
   }
 
-  /** Passes on what caches hold. Returns true if all records that have begun are finished: they can be committed. */
+  /** Flushes the caches. Returns true if all started records have finished, so that they can be committed. */
   flush(): boolean {
     if (!this.isBusy) this.#parts.state.flush();
     if (!this.isBusy) return true;

@@ -11,30 +11,30 @@ export interface ProducedRecord {
   readonly headers: SerializeContext['headers'];
 }
 
-/** A record on its way to the producer. */
+/** A record that has not been passed to the producer yet. */
 export interface TaskRecord extends ProducedRecord {
-  /** What has written it: a sink, a store, or the operator at which a dead letter has failed. */
+  /** Whether the record was written by a sink, by a store, or as the dead letter of a failed operator. */
   readonly kind: 'result' | 'change' | 'dead-letter';
   /** The name of that operator or store. */
   readonly writer: string;
-  /** The record that it follows from. */
+  /** The source record that produced this record. */
   readonly origin: SourceRecord | undefined;
-  /** Chooses one of so many partitions. Undefined: the producer does, by the key. */
+  /** Chooses a partition, given the partition count. If undefined, the producer partitions by key. */
   readonly partitionOf: ((partitions: number) => number | undefined) | undefined;
 }
 
-/** What a task needs from the place where it runs. */
+/** The services that a task needs from its thread or test driver. */
 export interface TaskHost {
   readonly applicationId: string;
   readonly taskId: string;
   readonly handlers: ErrorHandlers;
-  /** Takes a record for a topic, without waiting. */
+  /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */
   globalStore(name: string): unknown;
   /** The wall clock, in milliseconds since the epoch. */
   now(): number;
-  /** A promise has settled: the task can go on. */
+  /** Signals that a promise has settled, so that the task can continue. */
   wake(): void;
   warn(fields: object, message: string): void;
 }

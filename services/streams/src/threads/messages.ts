@@ -1,4 +1,4 @@
-// What an instance and its worker threads tell each other.
+// The messages between an instance and its worker threads.
 import * as client from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import * as ofAssignment from '../assignment/errors.ts';
@@ -53,7 +53,7 @@ export function packError(thrown: unknown, depth = 0): PackedError {
   };
 }
 
-/** Errors of the SDK and of Streams get their classes back. */
+/** Restores the classes of SDK and Streams errors. */
 export function unpackError({ fields: { message, stack, ...fields }, cause }: PackedError): Error {
   const error = Object.assign(new Error(message, cause && { cause: unpackError(cause) }), fields, { stack });
   const classes: Readonly<Record<string, unknown>> = { ...client, ...ofAssignment, ...ofTopology, ...ofStorage };

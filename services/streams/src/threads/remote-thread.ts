@@ -8,7 +8,7 @@ import { type Call, type ThreadMessage, type ThreadStart, unpackError } from './
 import type { StreamThread } from './stream-thread.ts';
 import { threadProgram } from './thread-main.ts';
 
-/** Starts a worker thread, and passes calls on to it. */
+/** Starts a worker thread and forwards calls to it. */
 export class RemoteThread implements StreamThread {
   readonly #surroundings: Surroundings;
   readonly #worker: NodeWorker;
@@ -88,7 +88,7 @@ export class RemoteThread implements StreamThread {
   }
 }
 
-/** The settings without those that stay with the instance. Throws if one of the others contains a function. */
+/** Returns the settings that are sent to worker threads. Throws if one of them contains a function. */
 export function forThreads({ onError: _, client: { logger: __, ...client }, ...own }: Settings): Settings {
   for (const [name, value] of Object.entries({ ...own, ...client })) {
     try {

@@ -1,4 +1,4 @@
 import type { Worker } from '../worker/worker.ts';
 
-/** This thread or a worker thread, as its instance sees it. Arguments and results survive a structured clone. */
+/** The instance's interface to a local or worker thread. Arguments and results can be copied by structured clone. */
 export type StreamThread = Pick<Worker, 'run' | 'stop' | 'close' | 'query' | 'metrics'>;

@@ -5,7 +5,7 @@ import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { Surroundings, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
-/** A thread that fails at once is not replaced faster. */
+/** The minimum interval between replacements of a thread that fails immediately. */
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
@@ -20,7 +20,7 @@ export interface LiveThread {
   status: ThreadStatus;
 }
 
-/** Runs the threads of an instance, and decides what follows when one fails. */
+/** Runs the threads of an instance and handles their failures. */
 export class Supervisor {
   readonly live = new Set<LiveThread>();
   failedThreads = 0;
@@ -36,7 +36,7 @@ export class Supervisor {
     return [...this.live].filter(({ status }) => status.state === 'running').length === this.#parts.settings.threads;
   }
 
-  /** Resolves when all threads have ended. Throws the first error that has stopped them. */
+  /** Resolves when all threads have exited. Throws the first error that stopped them. */
   async run(): Promise<void> {
     const numbers = Array.from({ length: this.#parts.settings.threads }, (_, index) => index + 1);
     await Promise.all(numbers.map((number) => this.#keepRunning(number).catch((error) => this.#fail(error))));
@@ -45,7 +45,7 @@ export class Supervisor {
 
   stop(timeoutMs: number): void {
     this.#isStopping = true;
-    // A thread that cannot be told has failed, and its `run` says why.
+    // A thread that cannot be reached has failed, and its `run` reports the cause.
     for (const { thread } of this.live) thread.stop(timeoutMs).catch(() => {});
   }
 
@@ -96,7 +96,7 @@ export class Supervisor {
   }
 }
 
-/** Errors that leave the application no choice. A damaged file is gone when its task is closed. */
+/** Returns the action for errors that bypass `onError`. A corrupt file is deleted when its task is closed. */
 function fixedAction(error: unknown): ErrorAction | undefined {
   if (error instanceof ApplicationStoppedError) return 'stop-client';
   return error instanceof StateDirectoryError && error.problem === 'damaged' ? 'replace-thread' : undefined;

@@ -1,4 +1,4 @@
-// The inside of a worker thread.
+// The code that runs inside a worker thread.
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ClientLogger } from '@naru/client';
 import { createClientRuntime } from '@naru/runtime/node';
@@ -8,8 +8,8 @@ import { type Call, packError, type ThreadMessage, type ThreadStart } from './me
 import { type TopologyModule, topologyOf, withExports } from './topology-module.ts';
 
 /**
- * The program of a thread. It loads the application's module, which loads this package, which sets `serve`. So no path
- * of this file is needed, which a bundler would change, and the topology runs in the code that has built it.
+ * The entry script of a thread. It loads the application's module, which loads this package, which sets `serve`. This
+ * avoids a path to this file, which a bundler would change, and runs the topology in the code that built it.
  */
 export const threadProgram = `
 import('node:worker_threads').then(async ({ workerData: { naruStreams } }) => {

@@ -19,7 +19,7 @@ export async function topologyOf(url: string, { default: exported }: TopologyMod
   );
 }
 
-/** The settings, with the options that the module exports. */
+/** Merges the options that the module exports into the settings. */
 export function withExports(settings: Settings, module: TopologyModule): Settings {
   const exported = handlers.flatMap((name) => (module[name] === undefined ? [] : [[name, module[name]]]));
   const client = module.sasl === undefined ? settings.client : { ...settings.client, sasl: module.sasl };

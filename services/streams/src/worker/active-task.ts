@@ -15,27 +15,27 @@ const recordsBetweenClockReads = 16;
 export interface ActiveTaskParts {
   readonly nodes: readonly TopologyNode[];
   readonly partition: number;
-  /** It has caught up. */
+  /** The completed restoration of the task's stores. */
   readonly restoration: Restoration;
   readonly consumer: Consumer;
   readonly host: Omit<TaskHost, 'send' | 'taskId'>;
 }
 
-/** A task whose stores are restored: it processes records, and knows what of that is not committed. */
+/** A task whose stores are restored. It processes records and tracks its uncommitted work. */
 export class ActiveTask {
   readonly id: string;
   readonly partition: number;
   readonly task: StreamTask;
   readonly state: TaskState;
   readonly inputs: readonly TaskInput[];
-  /** By topic. Their positions follow the acknowledged changes. */
+  /** The changelogs by topic. Their positions advance as changes are acknowledged. */
   readonly changelogs: ReadonlyMap<string, ReadChangelog>;
   readonly sensors: Readonly<Record<'process' | 'lateness' | 'endToEnd', Sensor>>;
-  /** What the task has written and the producer has not got yet. */
+  /** The records that the task has written and that have not been passed to the producer yet. */
   outbox: TaskRecord[] = [];
-  /** The producer has got records of this task since the task's last commit. */
+  /** True if records of this task were passed to the producer since the task's last commit. */
   hasSent = false;
-  /** A commit waits for its promises, so it begins no more records. */
+  /** True while a commit waits for the task's promises. The task starts no new records in that time. */
   isDraining = false;
   readonly #surroundings: Surroundings;
   #progressAtMs: number;
@@ -69,7 +69,7 @@ export class ActiveTask {
     return this.task.isBusy && runtime.clock.monotonicMs() - this.#progressAtMs >= limitMs;
   }
 
-  /** Works for about this time at most. Returns the number of records that it has begun. */
+  /** Processes records for approximately this long at most. Returns the number of records that it started. */
   takeTurn(turnMs: number): number {
     const { task } = this;
     const { clock } = this.#surroundings.runtime;
@@ -84,8 +84,8 @@ export class ActiveTask {
   }
 
   /**
-   * What to commit; nothing if nothing has happened. Offsets that have not changed are included: by them the group
-   * refuses the transaction of an instance that has lost the task.
+   * Returns the offsets to commit, or none if nothing has happened. Unchanged offsets are included, because they let
+   * the group reject the transaction of an instance that has lost the task.
    */
   async offsets(): Promise<OffsetToCommit[]> {
     const next = await Promise.all(this.inputs.map((input) => input.next()));
@@ -99,7 +99,9 @@ export class ActiveTask {
     });
   }
 
-  /** The cluster has these offsets and all changes before them: only now may the state go to the disk. */
+  /**
+   * Called when the cluster has these offsets and all preceding changes. Only then may the state be written to disk.
+   */
   committed(offsets: readonly OffsetToCommit[]): void {
     for (const input of this.inputs) {
       const { offset } = offsets.find(({ topic }) => topic === input.place.topic) ?? {};

@@ -12,12 +12,14 @@ import { isPassing } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** A poll that finds only markers does not return early, and the end of a changelog is often a marker. */
+/** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
-/** A write rewrites each page that it touches, so few large ones are cheaper. But it holds up the thread. */
+/**
+ * A write rewrites every page that it touches, so a few large writes are cheaper. However, a write blocks the thread.
+ */
 const saveIntervalMs = 10_000;
 const unsavedBytesMax = 64 * 1_024 * 1_024;
-/** How often a standby task asks how far it may read an input topic. */
+/** How often a standby task looks up the offset up to which it may read an input topic. */
 const limitIntervalMs = 10_000;
 const retryMs = 500;
 
@@ -37,10 +39,10 @@ export class ChangelogReader {
   readonly #surroundings: Surroundings;
   readonly #listener: ReaderListener;
   readonly #consumer: Consumer;
-  /** Its ends include open transactions. They may still be committed, so a restoration waits for them. */
+  /** Looks up end offsets that include open transactions. These may still commit, so a restoration waits for them. */
   readonly #ends: Consumer;
   readonly #admin: Admin;
-  /** With the time at which their bounds were looked up. */
+  /** Maps each restoration to the time at which its bounds were looked up. */
   readonly #restorations = new Map<Restoration, number>();
   readonly #readings = new Map<string, Reading>();
   readonly #reported = new WeakMap<ReadChangelog, number>();
@@ -64,7 +66,7 @@ export class ChangelogReader {
     this.#begin(restoration).catch((error) => this.#listener.onError(error));
   }
 
-  /** Its stores get no more records. */
+  /** Stops applying records to the stores of a restoration. */
   remove(restoration: Restoration): void {
     if (!this.#restorations.delete(restoration)) return;
     for (const changelog of restoration.changelogs ?? []) {
@@ -80,7 +82,7 @@ export class ChangelogReader {
     const { taskId } = restoration.parts;
     while (this.#restorations.has(restoration)) {
       try {
-        // The offsets first: the changes that were committed with them are then below the ends.
+        // Fetch the committed offsets first, so that the changes committed with them are below the end offsets.
         restoration.committed = await restoration.parts.committed();
         const bounds = await this.#boundsOf(restoration);
         if (this.#restorations.has(restoration)) this.#read(restoration, bounds);
@@ -189,7 +191,7 @@ export class ChangelogReader {
     // A changelog that was deleted and created again leaves its reader without a position.
     const isMisplaced = error instanceof OffsetOutOfRangeError || error instanceof NoOffsetForPartitionError;
     const reading = isMisplaced ? this.#readings.get(keyOf(error as TopicPartition)) : undefined;
-    // Global stores are in use, so they cannot be emptied before the thread starts again.
+    // Global stores are in use, so they cannot be wiped until the thread restarts.
     if (reading === undefined || reading.restoration.parts.kind === 'global') throw error;
     this.#beginAgain(reading.restoration);
   }

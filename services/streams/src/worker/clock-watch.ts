@@ -1,10 +1,10 @@
 import type { ClientLogger } from '@naru/client';
 import type { Clock } from '@naru/runtime';
 
-/** Less is an ordinary correction. */
+/** A smaller jump is an ordinary clock correction. */
 const jumpMinMs = 10_000;
 
-/** Returns a function that warns if the wall clock has jumped since its last call. Commits use the other clock. */
+/** Returns a function that warns if the wall clock has jumped since its last call. Commits use the monotonic clock. */
 export function watchClock(clock: Clock, logger: ClientLogger): () => void {
   let offsetMs = clock.wallMs() - clock.monotonicMs();
   return () => {

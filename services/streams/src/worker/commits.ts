@@ -7,16 +7,16 @@ import { Output } from './output.ts';
 import { Purge } from './purge.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** Above these, a commit comes before its time. */
+/** Exceeding one of these limits triggers an early commit. */
 const uncommittedBytesMax = 64 * 1_024 * 1_024;
 const heldRecordsMax = 100_000;
-/** A thread without work passes on what its caches hold, at most so often. */
+/** The minimum interval at which an idle thread flushes its caches. */
 const idleFlushMs = 100;
 const drainPollMs = 5;
 
 /**
- * Decides when the work of a thread's tasks is sent and committed. The order never changes: caches, records, offsets,
- * and only then the state on the disk. A task is committed between two records, when none of its promises is open.
+ * Decides when the output of a thread's tasks is sent and committed. The order is always caches, records, offsets, and
+ * finally the state on disk. A task is committed between two records, when none of its promises is pending.
  */
 export class Commits {
   readonly sensor: Sensor;
@@ -24,7 +24,7 @@ export class Commits {
   readonly #client: Client;
   readonly #consumer: Consumer;
   readonly #purge: Purge;
-  /** Tasks that have had a promise. They send at their commit, so that the transaction never waits for them. */
+  /** Tasks that have used a promise. They send only when they commit, so that the transaction never waits for them. */
   readonly #asynchronous = new Set<string>();
   #output: Output;
   #status: 'new' | 'ready' | 'abandoned' = 'new';
@@ -58,12 +58,12 @@ export class Commits {
     this.#status = 'ready';
   }
 
-  /** Nothing that was sent since the last commit will be committed. */
+  /** Abandons everything that was sent since the last commit. */
   abandon(): void {
     this.#status = 'abandoned';
   }
 
-  /** Sends what the tasks have written in their turns. */
+  /** Sends the records that the tasks wrote during their turns. */
   async send(tasks: readonly ActiveTask[], isIdle: boolean): Promise<void> {
     const { isExactlyOnce, cacheMaxBytes, threads } = this.#surroundings.settings;
     const isFull = sum(tasks, ({ state }) => state.cacheBytes) > cacheMaxBytes / threads;
@@ -87,7 +87,7 @@ export class Commits {
     try {
       if (tasks.some(({ isDraining, task }) => isDraining && !task.isBusy)) await this.#commit(tasks);
     } finally {
-      // From its end: when commits are slow, there must still be time for records.
+      // Measure the interval from the end of the commit, so that slow commits still leave time for records.
       if (isDue) this.#committedAtMs = this.#nowMs();
     }
   }

@@ -7,7 +7,7 @@ import { openState } from './open-state.ts';
 import { type ChangelogPartition, Restoration } from './restoration.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** The global tables and stores of a thread. Each thread has its own copy, so that it reads them without waiting. */
+/** The global tables and stores of a thread. Each thread has its own copy, so that reads never block. */
 export class GlobalStores {
   state: TaskState | undefined;
   restoration: Restoration | undefined;
@@ -22,12 +22,12 @@ export class GlobalStores {
     this.#host = host;
   }
 
-  /** They have all records that their topics had at the start. */
+  /** Whether the stores contain all records that their topics had at startup. */
   get isReady(): boolean {
     return this.restoration?.isCaughtUp ?? this.#surroundings.topology.globals.length === 0;
   }
 
-  /** Begins to read all partitions of their topics. */
+  /** Starts reading all partitions of the global topics. */
   async start(consumer: Consumer): Promise<void> {
     const { topology, thread } = this.#surroundings;
     if (topology.globals.length === 0) return;
@@ -64,7 +64,7 @@ export class GlobalStores {
     }
   }
 
-  /** Not before the restoration has begun, which may replace the stores. */
+  /** Call this only after the restoration has started, because starting it may replace the stores. */
   #taskOf(state: TaskState): GlobalTask {
     this.#task ??= new GlobalTask(this.#surroundings.topology, state, this.#host);
     return this.#task;

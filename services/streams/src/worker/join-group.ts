@@ -2,7 +2,7 @@ import type { Client } from '@naru/client';
 import { joinApplication, type Membership, type MembershipOptions } from '../assignment/membership.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** Makes a thread a member of its application's group, with the application's settings. */
+/** Joins a thread to its application's group, using the application's settings. */
 export function join(
   { topology, settings, thread, directory, runtime }: Surroundings,
   client: Client,

@@ -13,9 +13,9 @@ import type { ActiveTask } from './active-task.ts';
 import { isPassing } from './recoverable-errors.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** Transactions of a killed instance end after this time, and block what is behind them until then. */
+/** The transaction of a killed instance is aborted after this time. Until then, it blocks reads of later records. */
 const transactionTimeoutMs = 10_000;
-/** More than a batch and its only record need besides key, value and headers. */
+/** An upper bound on the overhead of a single-record batch, excluding key, value and headers. */
 const overheadBytes = 128;
 const abortMs = 1_000;
 
@@ -26,14 +26,14 @@ interface Refusal {
 }
 
 /**
- * Writes the records of all tasks of a thread, and commits their offsets: with exactly-once in the same transaction,
- * otherwise after them. After an error it is replaced.
+ * Writes the records of all tasks of a thread and commits their offsets. With exactly-once, offsets are committed in
+ * the same transaction; otherwise they are committed after the records. The object is replaced after an error.
  */
 export class Output {
   readonly #producer: Producer;
   readonly #isExactlyOnce: boolean;
   readonly #recordBytesMax: number;
-  /** Topic → number of partitions. Forgotten at each commit, because topics grow. */
+  /** The partition count of each topic. Cleared at each commit, because partitions can be added. */
   readonly #partitions = new Map<string, number>();
   readonly #refusals: Refusal[] = [];
   #isInTransaction = false;
@@ -44,19 +44,19 @@ export class Output {
       transactionalId: `${applicationId}-${instanceId}-${thread}`,
       transactionTimeoutMs: Math.max(transactionTimeoutMs, 2 * commitInterval),
     };
-    // Asked for by name, idempotence makes the SDK refuse weaker acks, with which a changelog could lose records.
+    // With explicit idempotence, the SDK rejects weaker acks, with which a changelog could lose records.
     const defaults = { lingerMs: 10, batchSize: 131_072, enableIdempotence: true };
     this.#producer = client.producer({ ...defaults, ...(isExactlyOnce ? transactional : {}), ...producer });
     this.#isExactlyOnce = isExactlyOnce;
     this.#recordBytesMax = Number(producer.maxRequestSize ?? 1_048_576) - overheadBytes;
   }
 
-  /** Ends the transaction that this thread has left open, also before a kill -9. */
+  /** Ends any transaction that this thread left open, including one from before a kill -9. */
   async start(): Promise<void> {
     if (this.#isExactlyOnce) await this.#producer.initTransactions();
   }
 
-  /** Hands the outbox of a task to the producer. Waits while the producer has no memory. */
+  /** Passes the outbox of a task to the producer. Waits while the producer's buffer is full. */
   async write(task: ActiveTask): Promise<void> {
     const records = task.outbox;
     if (records.length === 0) return;
@@ -74,15 +74,15 @@ export class Output {
       }
     }
     await this.#producer.ready();
-    // Dead letters of the records that were refused.
+    // Write the dead letters of the rejected records.
     await this.write(task);
   }
 
-  /** Handles the records that the brokers have refused. */
+  /** Handles the records that the brokers have rejected. */
   async check(): Promise<void> {
     for (const { task, record, error } of this.#refusals.splice(0)) {
       if (isPassing(error)) throw error;
-      // The transaction has failed with it, so it cannot be skipped.
+      // The record has failed the transaction, so it cannot be skipped.
       if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error);
       refuse(task, record, error);
       await this.write(task);
@@ -111,12 +111,12 @@ export class Output {
   async #commitTransaction(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
     await this.#begin();
     try {
-      // The last records travel while the offsets do.
+      // Send the last records concurrently with the offsets.
       void this.#producer.flush();
       await this.#producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
       await this.#producer.commitTransaction();
     } catch (error) {
-      // A refused record names its operator.
+      // Prefer the error of a rejected record, because it names the operator.
       await this.check();
       throw error;
     }
@@ -140,7 +140,7 @@ export class Output {
 
   #sendOne(task: ActiveTask, record: TaskRecord, partitions: number): void {
     const { topic, key, value, timestamp, headers } = record;
-    // The producer would notice it, too, but only by failing the transaction.
+    // The producer would also detect this, but only by failing the transaction.
     if (sizeOf(record) > this.#recordBytesMax) {
       const message = `a record of ${sizeOf(record)} bytes is too large for ${topic}: raise the producer's maxRequestSize`;
       throw new RecordTooLargeError(message, { topic });
@@ -155,7 +155,7 @@ export class Output {
   }
 }
 
-/** Only a result can be skipped. Without a change, the store and its changelog would differ. */
+/** Only a result can be skipped. Skipping a changelog record would make the store and its changelog diverge. */
 function refuse({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
   if (kind !== 'result') throw new ProcessingError(writer, error);
   task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });

@@ -3,7 +3,7 @@ import type { Admin, OffsetToCommit } from '@naru/client';
 /** How often processed records are deleted, as in Java. */
 const intervalMs = 30_000;
 
-/** Deletes the records of repartition topics that were processed: these topics have no retention time. */
+/** Deletes processed records from repartition topics, which have no retention time. */
 export class Purge {
   readonly #admin: Admin;
   readonly #topics: ReadonlySet<string>;
@@ -19,7 +19,7 @@ export class Purge {
     this.#purgedAt = now();
   }
 
-  /** Called after a commit. What cannot be deleted now is deleted next time. */
+  /** Called after a commit. A failed deletion is retried next time. */
   committed(offsets: readonly OffsetToCommit[]): void {
     for (const offset of offsets)
       if (this.#topics.has(offset.topic)) this.#processed.set(`${offset.topic}-${offset.partition}`, offset);

@@ -27,7 +27,7 @@ const ofGroup = [
   StaleMemberEpochError,
 ];
 
-/** A new producer cures these. */
+/** Errors that a new producer resolves. */
 const ofProducer = [
   TransactionAbortableError,
   ProducerFencedError,
@@ -38,12 +38,12 @@ const ofProducer = [
   UnknownTransactionEndError,
 ];
 
-/** The group has changed while offsets were committed. */
+/** Whether the group changed while offsets were being committed. */
 export function isOfGroup(error: unknown): boolean {
   return ofGroup.some((kind) => error instanceof kind);
 }
 
-/** Errors after which it helps to repeat the work since the last commit. */
+/** Whether reprocessing from the last commit can recover from an error. */
 export function isPassing(error: unknown): boolean {
   if (!(error instanceof KafkaError)) return error instanceof RetriedError;
   if (error instanceof TransactionAbortableError && error.cause instanceof KafkaError) return isPassing(error.cause);

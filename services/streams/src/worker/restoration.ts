@@ -2,14 +2,14 @@ import type { CommittedOffset, TopicPartition } from '@naru/client';
 import type { ChangelogPosition, TaskState } from '../stores/task-state.ts';
 import type { SourceRecord } from '../tasks/record-queue.ts';
 
-/** A partition from which a store is filled. */
+/** A partition from which a store is restored. */
 export interface ChangelogPartition extends TopicPartition {
   readonly store: string;
-  /** An input topic of the task. The store must not get ahead of its committed offset. */
+  /** True for an input topic of the task. The store must not advance beyond the topic's committed offset. */
   readonly isInput: boolean;
 }
 
-/** Such a partition as the cluster has it. */
+/** A changelog partition with its current bounds in the cluster. */
 export interface ChangelogBounds extends ChangelogPartition {
   readonly topicId: string;
   readonly beginning: number;
@@ -26,16 +26,16 @@ export interface RestorationParts {
   readonly kind: 'active' | 'standby' | 'global';
   readonly state: TaskState;
   readonly partitions: readonly ChangelogPartition[];
-  /** Fetches the offsets of the task's input. */
+  /** Fetches the committed offsets of the task's input. */
   readonly committed: () => Promise<readonly CommittedOffset[]>;
-  /** Default: the record is a change of the store. */
+  /** Applies a record. By default, the record is treated as a change of the store. */
   readonly apply?: (record: SourceRecord) => void;
 }
 
-/** The stores of one task, while they are filled from their changelogs. */
+/** The restoration of one task's stores from their changelogs. */
 export class Restoration {
   readonly parts: RestorationParts;
-  /** Undefined until their bounds are known. */
+  /** Undefined until the bounds of the changelogs are known. */
   changelogs: readonly ReadChangelog[] | undefined;
   committed: readonly CommittedOffset[] = [];
   #isSaved = true;
@@ -44,14 +44,14 @@ export class Restoration {
     this.parts = parts;
   }
 
-  /** The stores have everything that was in the changelogs at the beginning. */
+  /** Whether the stores contain everything that the changelogs held when the restoration started. */
   get isCaughtUp(): boolean {
     return this.changelogs?.every(({ position, end }) => position >= end) ?? false;
   }
 
   /**
-   * Goes on where the stores are. Returns a changelog that they do not fit, for example one that was created again:
-   * then they were emptied.
+   * Resumes from the positions of the stores. If the stores do not match a changelog, for example because the topic was
+   * recreated, wipes them and returns that changelog.
    */
   begin(bounds: readonly ChangelogBounds[]): ChangelogBounds | undefined {
     const { state } = this.parts;
@@ -76,7 +76,7 @@ export class Restoration {
     this.advance(changelog, offset + 1);
   }
 
-  /** Also called without records: markers and aborted records have offsets, too. */
+  /** Also called without records, because transaction markers and aborted records occupy offsets too. */
   advance(changelog: ReadChangelog, position: number): void {
     const reached = changelog.isInput ? Math.min(position, changelog.end) : position;
     if (reached <= changelog.position) return;
@@ -84,7 +84,7 @@ export class Restoration {
     this.#isSaved = false;
   }
 
-  /** Writes what was restored so far. */
+  /** Persists the state that has been restored so far. */
   save(): void {
     if (this.#isSaved) return;
     this.parts.state.commit(this.changelogs?.map(positionOf) ?? []);

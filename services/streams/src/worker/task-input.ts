@@ -2,7 +2,7 @@ import type { CommittedOffset, Consumer, TopicPartition } from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import type { RecordQueue } from '../tasks/record-queue.ts';
 
-/** One partition of an active task: where the consumer is in it, and whether the task has to wait for it. */
+/** One input partition of an active task. Tracks the consumer's position, and whether the task must wait for it. */
 export class TaskInput {
   readonly place: TopicPartition;
   readonly queue: RecordQueue;
@@ -31,13 +31,13 @@ export class TaskInput {
     this.regulate();
   }
 
-  /** Records that are not processed yet; undefined before the first fetch. */
+  /** The number of unprocessed records, or undefined before the first fetch. */
   get lag(): number | undefined {
     const unfetched = this.#consumer.currentLag(this.place);
     return unfetched === undefined ? undefined : Number(unfetched) + this.queue.length;
   }
 
-  /** Whether the other partitions have to wait when the queue is empty: a record with a lower time may still come. */
+  /** Whether other partitions must wait while this queue is empty, because an earlier record may still arrive. */
   expectsRecords(nowMs: number): boolean {
     const { maxTaskIdle } = this.#settings;
     if (maxTaskIdle < 0) return false;
@@ -45,12 +45,12 @@ export class TaskInput {
     return this.#consumer.currentLag(this.place) !== 0n || nowMs - this.#hadRecordsAtMs < maxTaskIdle;
   }
 
-  /** No partition of the task has records: the wait begins again with the next one. */
+  /** Called when no partition of the task has records. The wait restarts with the next record. */
   rest(): void {
     this.#hadRecordsAtMs = undefined;
   }
 
-  /** Pauses the partition while enough of its records wait. */
+  /** Pauses the partition while enough of its records are buffered. */
   regulate(): void {
     const isFull = this.queue.length >= this.#settings.bufferedRecordsPerPartition;
     if (isFull === this.#isPaused) return;
@@ -59,7 +59,9 @@ export class TaskInput {
     else this.#consumer.resume([this.place]);
   }
 
-  /** The offset of the next record to process. It passes markers, so that the lag of the group reaches 0. */
+  /**
+   * Returns the offset of the next record to process. It skips transaction markers, so that the group's lag reaches 0.
+   */
   async next(): Promise<bigint | undefined> {
     const { first, last } = this.queue;
     if (first !== undefined) return first.origin.offset;

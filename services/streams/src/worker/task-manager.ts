@@ -9,7 +9,7 @@ import { openState } from './open-state.ts';
 import { Restoration } from './restoration.ts';
 import type { Surroundings } from './thread-context.ts';
 
-/** A task whose stores are open: at rest between two roles, restoring or standing by, or running. */
+/** A task whose stores are open. It is between two roles, restoring, on standby, or running. */
 export interface OpenTask {
   readonly id: string;
   readonly group: TaskGroup;
@@ -19,10 +19,10 @@ export interface OpenTask {
   active: ActiveTask | undefined;
 }
 
-/** Opens, restores, starts and closes the tasks of a thread, until they are as the group has assigned them. */
+/** Opens, restores, starts and closes the tasks of a thread until they match the group's assignment. */
 export class TaskManager {
   readonly open = new Map<string, OpenTask>();
-  /** What the group has assigned. */
+  /** The group's current assignment. */
   active = new Map<string, readonly TopicPartition[]>();
   standby: ReadonlySet<string> = new Set();
   running: readonly ActiveTask[] = [];
@@ -52,7 +52,7 @@ export class TaskManager {
     }
   }
 
-  /** Closes active tasks. What they have not committed is dropped. */
+  /** Closes active tasks and discards their uncommitted work. */
   revoke(taskIds: Iterable<string>): void {
     for (const id of taskIds) {
       this.active.delete(id);
@@ -61,12 +61,12 @@ export class TaskManager {
     }
   }
 
-  /** Takes the running tasks back to their last commit. They are restored from there. */
+  /** Rolls the running tasks back to their last commit, from which they are restored. */
   rollBack(): void {
     for (const task of this.open.values()) if (task.active !== undefined) this.#close(task);
   }
 
-  /** Takes the next step with each task that is not as it was assigned. */
+  /** Advances each task that does not match the assignment by one step. */
   reconcile(): void {
     for (const id of [...this.active.keys(), ...this.standby]) {
       const task = this.open.get(id) ?? this.#open(id);
@@ -77,7 +77,7 @@ export class TaskManager {
     }
   }
 
-  /** Records of tasks that do not run are dropped: those read their partitions again when they start. */
+  /** Drops the records of tasks that are not running. Those tasks fetch them again when they start. */
   add(records: readonly ConsumerRecord[]): void {
     let last: TopicPartition | undefined;
     let reader: ActiveTask | undefined;
@@ -90,7 +90,7 @@ export class TaskManager {
     }
   }
 
-  /** How much of each task's changelogs this instance has. */
+  /** Returns how much of each task's changelogs this instance has. */
   offsetSums(): Map<string, number> {
     const sums = this.#surroundings.directory.offsetSums();
     for (const { id, active, restoration } of this.open.values()) {
@@ -111,7 +111,7 @@ export class TaskManager {
     );
   }
 
-  /** Undefined while another thread has not closed the task yet. */
+  /** Returns undefined while another thread still has the task open. */
   #open(id: string): OpenTask | undefined {
     const [groupId, partition = 0] = id.split('_').map(Number);
     const group = this.#groups.find((one) => one.id === groupId) as TaskGroup;
@@ -159,7 +159,7 @@ export class TaskManager {
     if (restoration !== undefined) this.#reader.remove(restoration);
   }
 
-  /** One task's error must not keep the others open. */
+  /** An error in one task must not prevent the other tasks from being closed. */
   #close(task: OpenTask): void {
     this.open.delete(task.id);
     this.running = this.running.filter((one) => one !== task.active);

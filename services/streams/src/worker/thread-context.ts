@@ -5,20 +5,20 @@ import type { HostTasks } from '../assignment/member.ts';
 import type { StateDirectory } from '../stores/engine/state-directory.ts';
 import type { Topology } from '../topology/topology.ts';
 
-/** How far a store is filled from one partition of its changelog. */
+/** The progress of restoring a store from one partition of its changelog. */
 export interface RestoreProgress {
   readonly taskId: string;
   readonly store: string;
   readonly topic: string;
   readonly partition: number;
-  /** The offset up to which the store was on the disk. */
+  /** The offset at which the restoration started. Earlier changes were already on disk. */
   readonly start: number;
   readonly position: number;
-  /** The store is ready when the position is here. */
+  /** The offset at which the restoration is complete. */
   readonly end: number;
 }
 
-/** What a thread is doing, and its tasks by their ids. */
+/** The state of a thread and the ids of its tasks. */
 export interface ThreadStatus {
   /** `rebalancing` includes the time in which tasks restore their stores. */
   readonly state: 'rebalancing' | 'running';
@@ -27,11 +27,11 @@ export interface ThreadStatus {
   readonly hosts: ReadonlyMap<string, HostTasks>;
 }
 
-/** What all parts of a thread's work share. */
+/** The dependencies that all components of a stream thread share. */
 export interface Surroundings {
   readonly topology: Topology;
   readonly settings: Settings;
-  /** From 1 on. */
+  /** The number of the thread, starting at 1. */
   readonly thread: number;
   readonly directory: StateDirectory;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;

@@ -14,17 +14,17 @@ import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
 import type { Surroundings, ThreadStatus } from './thread-context.ts';
 
-/** A poll waits at most so long, because clocks go on without records. */
+/** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
-/** All tasks together work for so long before heartbeats, timers and queries have their turn. */
+/** The total time for which the tasks run before they yield to heartbeats, timers and queries. */
 const turnMs = 10;
-/** How long a task that is taken away, or closed, may wait for its promises. */
+/** How long a revoked or closing task may wait for its promises. */
 const drainMs = { revoked: 2_000, closed: 5_000 };
 const retryMs = 100;
 const leaveMs = 5_000;
 const woken = Symbol('woken');
 
-/** The work of one thread: polls records, lets the tasks process them, and commits, one step after the other. */
+/** The main loop of a stream thread. It polls for records, lets the tasks process them, and commits, in sequence. */
 export class Worker implements MembershipListener {
   readonly #surroundings: Surroundings;
   readonly #client: Client;
@@ -35,9 +35,9 @@ export class Worker implements MembershipListener {
   readonly #processed: Sensor;
   readonly #checkClock: () => void;
   #hosts: TaskAssignment['hosts'] = new Map();
-  /** Undefined: the tasks have changed since. */
+  /** Undefined if the tasks have changed since the last report. */
   #reportedState: ThreadStatus['state'] | undefined;
-  /** The next poll must not wait. */
+  /** True if the next poll must not block. */
   #hasWork = false;
   #wait: AbortController | undefined;
   /** Set by `stop`. */
@@ -68,7 +68,7 @@ export class Worker implements MembershipListener {
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
 
-  /** Runs until `stop`, or throws the error that ends it. In both cases `close` has to follow. */
+  /** Runs until `stop` is called, or throws a fatal error. In both cases, call `close` afterwards. */
   async run(): Promise<void> {
     const recover = (error: unknown): void => this.#recover(error);
     await this.#globals.start(this.#membership.consumer).catch((error) => this.onError(error));
@@ -81,7 +81,7 @@ export class Worker implements MembershipListener {
     if (this.#failure !== undefined && !this.#isOverdue) throw this.#failure.error;
   }
 
-  /** Commits and ends. After this time it ends without the commit. */
+  /** Commits and stops. After the timeout, it stops without committing. */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#hasEnded) return;
     this.#deadline ??= this.#surroundings.runtime.timers.after(timeoutMs, () => {
@@ -93,7 +93,7 @@ export class Worker implements MembershipListener {
     this.#wake();
   }
 
-  /** Leaves the group, after telling the other instances to stop if that is wanted. */
+  /** Leaves the group. With `stopsApplication`, it first asks the other instances to stop. */
   async close(stopsApplication: boolean): Promise<void> {
     try {
       await this.#commits.close();
@@ -105,13 +105,13 @@ export class Worker implements MembershipListener {
     }
   }
 
-  /** Undefined if this thread cannot answer for the task. */
+  /** Returns undefined if this thread cannot serve the query for the task. */
   async query(taskId: string, query: Query): Promise<QueryResult | undefined> {
     const task = this.#tasks.open.get(taskId);
     const [state, isReady] =
       taskId === 'global' ? [this.#globals.state, this.#globals.isReady] : [task?.state, task?.active !== undefined];
     if (state === undefined || !(isReady || query.stale)) return undefined;
-    // What comes from a changelog is committed, also before it is on the disk.
+    // Data from a changelog is committed, even before it is written to disk.
     return runQuery(state, task?.active === undefined ? { ...query, uncommitted: true } : query);
   }
 
@@ -165,7 +165,7 @@ export class Worker implements MembershipListener {
     this.#report();
     this.#checkClock();
     this.#globals.punctuate();
-    // A rebalance can take longer than a transaction may.
+    // A rebalance can take longer than the transaction timeout.
     if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
     const count = this.#takeTurns();
     await this.#commits.send(this.#tasks.running, count === 0);
@@ -174,7 +174,7 @@ export class Worker implements MembershipListener {
 
   async #startCommits(): Promise<void> {
     this.#report();
-    // Without a pause, an error that comes again at once would take the whole thread.
+    // Without a pause, an error that recurs immediately would monopolize the thread.
     if (this.#tasks.active.size > 0) await sleep(this.#surroundings.runtime.timers, retryMs);
     await this.#commits.start();
   }
@@ -221,10 +221,10 @@ export class Worker implements MembershipListener {
     if (!(await this.#commits.commitNow(running, awaited, waitMs))) this.#rollBack();
   }
 
-  /** Goes back to the last commit. Errors that do not pass then end the thread. */
+  /** Rolls back to the last commit. An unrecoverable error then terminates the thread. */
   #recover(error: unknown): void {
     const { settings, logger } = this.#surroundings;
-    // At least once, the next commit includes these offsets, or the next owner repeats their records.
+    // With at-least-once, the next commit includes these offsets, or the next owner reprocesses their records.
     if (!settings.isExactlyOnce && isOfGroup(error)) return;
     this.#rollBack();
     if (isPassing(error)) logger.warn({ err: error }, 'repeating the work since the last commit');

@@ -7,7 +7,7 @@ const row = (text: string, timestamp = 0): Row<Buffer> => ({ value: bytes(text),
 const keysOf = (found: Iterable<readonly [Buffer, Row<Buffer>]>): string[] =>
   Array.from(found, ([key]) => key.toString('latin1'));
 
-/** Few different keys, also empty ones and beginnings of others, so that they meet. */
+/** Few distinct keys, including empty keys and prefixes of other keys, so that they collide. */
 const someKey = fc.string({ unit: fc.constantFrom('\x00', 'a', 'b', '\xff'), maxLength: 3 });
 const change = fc.record({ key: someKey, value: fc.option(fc.string(), { nil: null }), time: fc.nat() });
 

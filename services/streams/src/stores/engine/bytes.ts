@@ -14,7 +14,7 @@ export function copyOf(source: Buffer, start: number, length: number): Buffer {
   return bytes;
 }
 
-/** Compares a part of `bytes` with a key. Negative: the part comes first. */
+/** Compares a part of `bytes` with a key. The result is negative if the part sorts first. */
 export function compareAt(bytes: Uint8Array, start: number, length: number, key: Uint8Array): number {
   const shared = Math.min(length, key.length);
   for (let i = 0; i < shared; i++) {
@@ -28,7 +28,7 @@ export function compare(a: Uint8Array, b: Uint8Array): number {
   return compareAt(a, 0, a.length, b);
 }
 
-/** Keys come from outside. The seed differs between instances, so no fixed set of keys collides everywhere. */
+/** Keys are untrusted. The seed differs between instances, so no fixed set of keys collides on all of them. */
 export function hashOf(key: Uint8Array, seed: number): number {
   let hash = seed ^ Math.imul(key.length, 0x85ebca6b);
   for (let i = 0; i < key.length; i++) {

@@ -7,7 +7,7 @@ export type Entry = readonly [key: Buffer, row: Row<Buffer>];
 /** The committed rows of a store, or of one part of it. */
 export interface CommittedTable {
   get(key: Buffer): Row<Buffer> | undefined;
-  /** The first rows of a walk. Fewer than `limit`: there are no more. */
+  /** Returns the first rows of a traversal. Fewer than `limit` rows means that there are no more. */
   page(walk: Walk, limit: number): readonly Entry[];
 }
 
@@ -17,18 +17,18 @@ export interface ChangelogPosition {
   readonly partition: number;
   /** The next offset to restore. */
   readonly offset: number;
-  /** Tells the topic from an earlier one of the same name. */
+  /** Distinguishes the topic from an earlier topic with the same name. */
   readonly topicId: string;
 }
 
-/** Says which store a table belongs to. Ids are not used twice. */
+/** Identifies the store that a table belongs to. Ids are never reused. */
 export interface TableName {
   readonly id: number;
   readonly store: string;
   readonly part: number | null;
 }
 
-/** All that a commit keeps besides rows. */
+/** The metadata that a commit stores together with the rows. */
 export interface Checkpoint {
   readonly positions: readonly ChangelogPosition[];
   readonly tables: readonly TableName[];
@@ -39,12 +39,12 @@ export const emptyCheckpoint: Checkpoint = { positions: [], tables: [], numbers:
 
 /** The committed state of a task. */
 export interface Database {
-  /** For the hashes of keys in memory. */
+  /** The seed for hashing keys in memory. */
   readonly seed: number;
   readonly checkpoint: Checkpoint;
   /** Undefined until a checkpoint lists the table. */
   table(id: number): CommittedTable | undefined;
-  /** Writes all or nothing. Creates the tables that are new in the checkpoint and drops those that it lacks. */
+  /** Writes atomically. Creates the tables that are new in the checkpoint, and drops those that it no longer lists. */
   write(checkpoint: Checkpoint, changes: ReadonlyMap<number, RowMap>): void;
   /** Throws the error of an earlier read or write, if there was one. */
   check(): void;

@@ -28,7 +28,7 @@ export function lockDirectory(path: string, owner: Owner): DirectoryLock {
       return lock();
     } catch (error) {
       if (explain(error, path, 'in-use').problem !== 'damaged') throw error;
-      // Only the id is lost. The file is emptied, not deleted, so that two instances still meet at the same lock.
+      // Only the id is lost. The file is truncated rather than deleted, so that all instances still lock the same file.
       truncateSync(file);
       return lock();
     }

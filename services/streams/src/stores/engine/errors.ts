@@ -1,12 +1,12 @@
 /**
- * What is wrong with state on disk.
+ * The reason why state on disk cannot be used.
  *
- * - `in-use`: another instance has the directory.
+ * - `in-use`: another instance has locked the directory.
  * - `task-in-use`: another thread has not closed the task yet.
- * - `other-application`: the directory has the state of another `applicationId`.
- * - `newer-format`: a later release wrote it.
- * - `not-writable`: no permission, no room, or a failing disk.
- * - `damaged`: a task's file is damaged. It is deleted when the task is closed.
+ * - `other-application`: the directory contains the state of another `applicationId`.
+ * - `newer-format`: a later release wrote the state.
+ * - `not-writable`: a permission is missing, or the disk is full or failing.
+ * - `damaged`: a task's file is corrupt. It is deleted when the task is closed.
  */
 export type StateDirectoryProblem =
   | 'in-use'
@@ -25,10 +25,10 @@ const cures: Readonly<Record<StateDirectoryProblem, string>> = {
   damaged: 'The file is discarded, and the task restores its state from the changelogs',
 };
 
-/** State on disk cannot be used. The message says why and what to do. */
+/** State on disk cannot be used. The message states the cause and the fix. */
 export class StateDirectoryError extends Error {
   override readonly name = 'StateDirectoryError';
-  /** What is wrong. */
+  /** The kind of problem. */
   readonly problem: StateDirectoryProblem;
   /** The directory or file. */
   readonly path: string;

@@ -2,34 +2,34 @@ import { compareAt } from './bytes.ts';
 import type { RowArena } from './row-arena.ts';
 import { sortedIds } from './sort-keys.ts';
 
-/** A walk through keys. An undefined bound is the end of the table. */
+/** A traversal of a key range. An undefined bound means the end of the table. */
 export interface Walk {
   start: Buffer | undefined;
   includesStart: boolean;
-  /** The last key in the direction of the walk, included. */
+  /** The last key in the direction of the traversal, inclusive. */
   readonly end: Buffer | undefined;
   readonly reverse: boolean;
 }
 
-/** A block is split when it has more rows, so that an insertion moves few of them. */
+/** A block is split when it exceeds this many rows, so that an insertion moves few rows. */
 const blockRowsMax = 64;
-/** The order is built again each time the common prefix shrinks. This bounds how often. */
+/** The index is rebuilt each time the common prefix shrinks. This limit bounds the number of rebuilds. */
 const prefixBytesMax = 32;
 
 /**
- * Rows as pairs of a hint and a row's number. The hint is the six bytes after the prefix that all keys have in common.
- * Most comparisons end at it and need not fetch a key from another place in memory.
+ * Rows as pairs of a hint and a row id. The hint is the six bytes after the prefix that all keys share. Most
+ * comparisons are decided by the hint, and need not load a key from elsewhere in memory.
  */
 type Block = number[];
 
-/** The order of the rows in an arena that is not empty, kept up while rows are added. */
+/** A sorted index of the rows in a non-empty arena, maintained as rows are added. */
 export class KeyOrder {
   readonly #rows: RowArena;
   readonly #prefix: Buffer;
   readonly #blocks: Block[] = [];
   /** The last row of each block but the last. */
   readonly #lasts: Block = [];
-  /** Where the last search ended. A walk goes on from there without a search. */
+  /** The position at which the last search ended. A traversal continues from there without another search. */
   #block = 0;
   #index = 0;
 
@@ -53,7 +53,7 @@ export class KeyOrder {
     return ids;
   }
 
-  /** False: the key lacks the common prefix, and the order must be built again. */
+  /** Returns false if the key lacks the common prefix. The index must then be rebuilt. */
   add(id: number, key: Uint8Array): boolean {
     const hint = this.#hintOf(key);
     if (!Number.isFinite(hint)) return false;
@@ -67,7 +67,7 @@ export class KeyOrder {
     return true;
   }
 
-  /** The first row of a walk, or -1. */
+  /** Returns the first row of a traversal, or -1. */
   first(walk: Walk): number {
     const id = (this.#next(walk) ?? -1) | 0;
     if (id < 0 || walk.end === undefined) return id;
@@ -85,7 +85,7 @@ export class KeyOrder {
     return this.#block > 0 ? blocks[this.#block - 1]?.at(-1) : undefined;
   }
 
-  /** Moves to the place where the key is or belongs. Returns whether it is there. */
+  /** Moves to the position of the key, or to its insertion point. Returns whether the key exists. */
   #seek(key: Uint8Array, hint: number): boolean {
     if (this.#isAt(key, hint)) return true;
     this.#block = this.#countBefore(this.#lasts, key, hint);
@@ -110,7 +110,7 @@ export class KeyOrder {
     return at < block.length && block[at] === hint && this.#rows.compare(block[at + 1]! | 0, key) === 0;
   }
 
-  /** Infinite for a key without the common prefix: it comes before or after all rows. */
+  /** Returns an infinite hint for a key without the common prefix, because it sorts before or after all rows. */
   #hintOf(key: Uint8Array): number {
     const { length } = this.#prefix;
     const order = compareAt(key, 0, Math.min(length, key.length), this.#prefix);
@@ -121,7 +121,7 @@ export class KeyOrder {
   }
 }
 
-/** Returns the offset after them. */
+/** Returns the offset after the copied ids. */
 function copyIds(block: Block, target: Int32Array, offset: number): number {
   for (let i = 1; i < block.length; i += 2) target[offset + (i >> 1)] = block[i]!;
   return offset + (block.length >> 1);

@@ -4,22 +4,22 @@ import type { CommittedTable, Entry } from './database.ts';
 import type { Walk } from './key-order.ts';
 import { RowMap } from './row-map.ts';
 
-/** Most ranges are short or are left early, so pages begin small and grow. */
+/** Most ranges are short or are abandoned early, so pages start small and grow. */
 const firstPageRows = 8;
 const pageRowsMax = 512;
 
-/** What the rows of a task share. */
+/** The state that all stores of a task share. */
 interface Owner {
   readonly seed: number;
   uncommittedBytes: number;
 }
 
-/** Committed rows, and above them in memory all changes since the last commit. */
+/** Committed rows, overlaid with the in-memory changes since the last commit. */
 export class LayeredRows implements Rows {
   changes: RowMap;
   #committed: CommittedTable | undefined;
   readonly #owner: Owner;
-  /** No row has a lower key. Without it a store that is used as a queue would walk over its tombstones each time. */
+  /** No row has a lower key. Without this bound, a store used as a queue would scan its tombstones on every read. */
   #floor: Buffer = Buffer.alloc(0);
 
   constructor(committed: CommittedTable | undefined, owner: Owner) {
@@ -60,7 +60,7 @@ export class LayeredRows implements Rows {
       const kept = page[index];
       const id = changes.first(walk);
       if (id < 0 && kept === undefined) return;
-      // Positive: the committed row comes first. Of the same key, the change wins.
+      // Positive if the committed row sorts first. For equal keys, the uncommitted change wins.
       const order = id < 0 ? 1 : kept === undefined ? -1 : changes.compare(id, kept[0]) * (reverse ? -1 : 1);
       if (order >= 0) index++;
       walk.start = order > 0 ? kept![0] : changes.key(id);
@@ -72,7 +72,7 @@ export class LayeredRows implements Rows {
     }
   }
 
-  /** Forgets the changes: they are in this table now, or the rows were dropped. */
+  /** Discards the changes, because they are now in this table or the rows were dropped. */
   reset(committed: CommittedTable | undefined): void {
     this.#committed = committed;
     this.#owner.uncommittedBytes -= this.changes.bytes;

@@ -4,12 +4,12 @@ import type { Walk } from './key-order.ts';
 import { RowMap } from './row-map.ts';
 import { TaskStorage } from './task-storage.ts';
 
-/** Storage that ends with the process. */
+/** Creates storage that is lost when the process exits. */
 export function memoryStorage(seed = 0): TaskStorage {
   return new TaskStorage(new MemoryDatabase(seed));
 }
 
-/** Committed state in memory. It can be opened again after it was closed. */
+/** Committed state in memory. It can be reopened after it was closed. */
 export class MemoryDatabase implements Database {
   checkpoint: Checkpoint = emptyCheckpoint;
   #tables = new Map<number, MemoryTable>();

@@ -1,10 +1,12 @@
 import type { Row } from '../rows.ts';
 import { RowMap } from './row-map.ts';
 
-/** The room that the read caches of a thread share. Each time half of it is filled, all of them age. */
+/**
+ * The memory that the read caches of a thread share. Each time half of it is filled, all caches start a new generation.
+ */
 export class ReadCacheBudget {
   readonly caches: Set<ReadCache> = new Set();
-  /** For the hashes of keys in memory. */
+  /** The seed for hashing keys in memory. */
   readonly seed: number;
   readonly #maxBytes: number;
   #bytes = 0;
@@ -22,7 +24,7 @@ export class ReadCacheBudget {
   }
 }
 
-/** Committed rows of a table that were read lately, also missing ones. Two generations make a hit one lookup. */
+/** Caches recently read committed rows of a table, including misses. With two generations, a hit costs one lookup. */
 export class ReadCache {
   readonly #budget: ReadCacheBudget;
   #young: RowMap;
@@ -45,7 +47,7 @@ export class ReadCache {
     return row;
   }
 
-  /** Follows a commit. Rows that are only written, as in a restore, take no room. */
+  /** Applies a commit. Rows that are only written, as in a restore, are not cached. */
   update(changes: RowMap): void {
     for (let id = 0; id < changes.size && this.#young.size + this.#old.size > 0; id++) {
       const key = changes.key(id);

@@ -2,13 +2,13 @@ import type { Row } from '../rows.ts';
 import { compareAt, copyInto, copyOf } from './bytes.ts';
 import { seal, trailerBytes } from './row-format.ts';
 
-/** Before each key: its length, that of the value (-1: none), and the size of the whole place. */
+/** The header before each key holds the key length, the value length (-1 for none) and the size of the whole slot. */
 const headerBytes = 12;
 const arenaBytesMax = 2 ** 32 - 1;
 
 /**
- * Copies of rows in one buffer, numbered from 0. They cost the garbage collector nothing, keep no fetch response alive,
- * and go to SQLite as they are. A row without a value is a tombstone.
+ * Copies of rows in one buffer, numbered from 0. They add no garbage collection cost, keep no fetch response alive, and
+ * are passed to SQLite unchanged. A row without a value is a tombstone.
  */
 export class RowArena {
   size = 0;
@@ -17,10 +17,10 @@ export class RowArena {
   #view = new DataView(this.#buffer);
   #starts = new Uint32Array(8);
   #end = 0;
-  /** The places that rows have left for larger ones. */
+  /** The size of the slots that were abandoned when their rows grew. */
   #abandoned = 0;
 
-  /** The size of the rows, with their share of the tables that find them. */
+  /** The size of the rows, including their share of the lookup tables. */
   get bytes(): number {
     return this.#end - this.#abandoned + this.size * 32;
   }
@@ -43,13 +43,15 @@ export class RowArena {
     return { value: copyOf(this.#bytes, at, length), timestamp: this.#view.getFloat64(at + length, true) };
   }
 
-  /** Negative: the key of the row comes before this one. */
+  /** Returns a negative number if the row's key sorts before `key`. */
   compare(id: number, key: Uint8Array): number {
     const start = this.#starts[id]!;
     return compareAt(this.#bytes, start + headerBytes, this.#view.getInt32(start, true), key);
   }
 
-  /** Three bytes of a key from `depth` on, then in two bits how many of them exist. Such numbers sort like the keys. */
+  /**
+   * Packs three bytes of a key, starting at `depth`, with their count in two bits. These numbers sort like the keys.
+   */
   digit(id: number, depth: number): number {
     const start = this.#starts[id]!;
     const count = Math.min(3, this.#view.getInt32(start, true) - depth);
@@ -57,7 +59,7 @@ export class RowArena {
     return (((this.#view.getUint32(start + headerBytes + depth) >>> 8) >>> missingBits) << (missingBits + 2)) | count;
   }
 
-  /** Adds the key and the value of a row as they are on disk. They are views, valid until the next write. */
+  /** Appends the key and value of a row in their on-disk format. Both are views that are valid until the next write. */
   pushColumns(id: number, columns: Uint8Array[]): void {
     const keyAt = this.#starts[id]! + headerBytes;
     const valueAt = keyAt + this.#view.getInt32(keyAt - headerBytes, true);
@@ -96,7 +98,7 @@ export class RowArena {
     this.#end += size;
   }
 
-  /** Moves the rows to a new buffer, without the abandoned places. */
+  /** Moves the rows to a new buffer, without the abandoned slots. */
   #makeRoom(more: number): void {
     const needed = this.#end - this.#abandoned + more;
     if (needed > arenaBytesMax) throw new RangeError('a store has more than 4 GiB in memory: use a stateDir');

@@ -7,7 +7,7 @@ export const trailerBytes = 12;
 
 const basis = 0x811c9dc5 | 0;
 
-/** Writes the checksum of a row that has its key right before its value. */
+/** Writes the checksum of a row whose key directly precedes its value. */
 export function seal(bytes: Buffer, start: number, end: number): void {
   bytes.writeInt32LE(checksum(basis, bytes, start, end - 4), end - 4);
 }

@@ -3,10 +3,10 @@ import { KeyOrder, type Walk } from './key-order.ts';
 import { RowArena } from './row-arena.ts';
 import { rowsMax, sortedIds } from './sort-keys.ts';
 
-/** Rows by the hashes of their keys. They are kept in order only from the first walk on, which may never come. */
+/** A hash map of rows. The sorted index is built on the first traversal, which may never happen. */
 export class RowMap extends RowArena {
   readonly seed: number;
-  /** Open addressing, at most half full. Pairs of a hash and a row's number plus 1; 0 is a free slot. */
+  /** Open addressing, at most half full. Each slot holds a hash and a row id plus 1, so 0 marks a free slot. */
   #slots = new Int32Array(16);
   #order: KeyOrder | undefined;
 
@@ -15,12 +15,12 @@ export class RowMap extends RowArena {
     this.seed = seed;
   }
 
-  /** The number of a key's row, or -1. */
+  /** Returns the id of a key's row, or -1. */
   find(key: Uint8Array): number {
     return this.size === 0 ? -1 : this.#slots[this.#slotOf(key, hashOf(key, this.seed)) + 1]! - 1;
   }
 
-  /** Returns the number of the row. A key keeps its number. */
+  /** Returns the id of the row. The id of a key never changes. */
   set(key: Uint8Array, value: Uint8Array | null, timestamp: number): number {
     const hash = hashOf(key, this.seed);
     const slot = this.#slotOf(key, hash);
@@ -36,14 +36,14 @@ export class RowMap extends RowArena {
     return id;
   }
 
-  /** The first row of a walk, which may be a tombstone, or -1. */
+  /** Returns the first row of a traversal, which may be a tombstone, or -1. */
   first(walk: Walk): number {
     if (this.size === 0) return -1;
     this.#order ??= new KeyOrder(this);
     return this.#order.first(walk);
   }
 
-  /** The numbers of all rows in the order of their keys. */
+  /** Returns the ids of all rows in key order. */
   sorted(): Int32Array {
     return this.#order?.ids() ?? sortedIds(this);
   }

@@ -1,6 +1,6 @@
 import type { RowArena } from './row-arena.ts';
 
-/** A digit of 26 bits and a row's number fit into one double. */
+/** A digit of 26 bits and a row id fit into one double. */
 export const rowsMax: number = 2 ** 27;
 
 /** Rows whose keys are the same up to `depth`. */
@@ -10,12 +10,12 @@ interface Run {
   readonly depth: number;
 }
 
-/** The numbers of all rows in the order of their keys. It sorts plain numbers, three bytes of the keys at a time. */
+/** Returns the ids of all rows in key order. Sorts plain numbers that each cover three bytes of a key. */
 export function sortedIds(rows: RowArena): Int32Array {
   const ids = new Int32Array(rows.size).map((_, id) => id);
   const packed = new Float64Array(rows.size);
   const runs: Run[] = [{ from: 0, to: rows.size, depth: 0 }];
-  // The steps are functions of their own: V8 deoptimizes nested loops of such different lengths again and again.
+  // The steps are separate functions, because V8 repeatedly deoptimizes nested loops of such different lengths.
   for (let run = runs.pop(); run !== undefined; run = runs.pop()) {
     if (!pack(rows, run, ids, packed)) packed.subarray(run.from, run.to).sort();
     unpack(run, packed, ids, runs);

@@ -8,7 +8,8 @@ import { ChecksumError, explain, openLocked, stateFormat } from './sqlite.ts';
 import { SqliteTable, type TableFile } from './sqlite-table.ts';
 import type { TaskFiles } from './task-files.ts';
 
-// A commit is not synced. A power cut may take the last commits back, each as a whole; the changelogs have them.
+// A commit is not synced. A power failure may roll back the latest commits, each atomically, but the changelogs contain
+// their data.
 const settings = `
   PRAGMA journal_mode = WAL;
   PRAGMA wal_autocheckpoint = 16384;

@@ -6,15 +6,15 @@ import { ReadCache, type ReadCacheBudget } from './read-cache.ts';
 import { blobOf, readRow } from './row-format.ts';
 import type { RowMap } from './row-map.ts';
 
-/** What the tables of a file share. */
+/** The state that the tables of a file share. */
 export interface TableFile {
   readonly connection: DatabaseSync;
   readonly budget: ReadCacheBudget;
-  /** Takes note of an error and throws it with its cure. */
+  /** Records an error, and rethrows it with advice on how to fix it. */
   fail(error: unknown): never;
 }
 
-/** A statement with this many rows takes half the time for each. */
+/** Writing this many rows in one statement halves the time per row. */
 const rowsPerStatement = 64;
 
 /** One table of a task's file. Its name is a number, so the name of a store never reaches SQL. */
@@ -104,7 +104,7 @@ export class SqliteTable implements CommittedTable {
     const [after, before, order] = reverse ? ['<', '>', 'DESC'] : ['>', '<', 'ASC'];
     const first = start === undefined ? 'TRUE' : `k ${after}${includesStart ? '=' : ''} ?`;
     const last = end === undefined ? 'TRUE' : `k ${before}= ?`;
-    // The limit is no parameter: that would double the time of a short range.
+    // The limit is not a bound parameter, because that would double the time of a short range query.
     const sql = `FROM ${this.#name} WHERE ${first} AND ${last} ORDER BY k ${order} LIMIT ${limit}`;
     const statement = select(this.#file.connection, `SELECT k AS "0", v AS "1" ${sql}`);
     this.#pages.set(shape, statement);
@@ -112,19 +112,19 @@ export class SqliteTable implements CommittedTable {
   }
 }
 
-/** With OR FAIL, SQLite keeps no journal to undo the statement alone. A failure ends the transaction anyway. */
+/** With OR FAIL, SQLite keeps no statement journal. A failure aborts the whole transaction anyway. */
 function upsert(table: string, rows: number): string {
   return `INSERT OR FAIL INTO ${table} VALUES ${Array(rows).fill('(?, ?)')} ON CONFLICT DO UPDATE SET v = excluded.v`;
 }
 
-/** An empty Buffer may have no address, which SQLite takes for NULL. This one has. */
+/** An empty Buffer may have a null pointer, which SQLite treats as NULL. This Buffer has an address. */
 const emptyKey = Buffer.alloc(1).subarray(0, 0);
 
 function bindable(key: Buffer): Buffer {
   return key.length === 0 ? emptyKey : key;
 }
 
-/** Rows are cheaper as arrays. Early releases of Node 22 only return objects, so columns are named by their places. */
+/** Rows are cheaper as arrays. Early releases of Node 22 return only objects, so columns are named by their indexes. */
 function select(connection: DatabaseSync, sql: string): StatementSync {
   const statement = connection.prepare(sql);
   statement.setReturnArrays?.(true);

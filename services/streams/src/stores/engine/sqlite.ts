@@ -1,10 +1,10 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { StateDirectoryError } from './errors.ts';
 
-/** The format of a state directory and its files. A release refuses higher numbers. */
+/** The format version of a state directory and its files. A release rejects higher versions. */
 export const stateFormat = 1;
 
-/** Not imported: the package must load on Node 20, which has no SQLite. */
+/** Loaded on demand, because the package must load on Node 20, which has no SQLite. */
 function sqlite(): { readonly DatabaseSync: typeof DatabaseSync } | undefined {
   return process.getBuiltinModule?.('node:sqlite');
 }
@@ -33,7 +33,7 @@ export function openLocked<T>(path: string, prepare: (connection: DatabaseSync) 
   }
 }
 
-/** Bytes that SQLite has returned are not those that were written. */
+/** The bytes that SQLite returned differ from the bytes that were written. */
 export class ChecksumError extends Error {}
 
 /** SQLITE_BUSY and SQLITE_LOCKED. */
@@ -41,7 +41,7 @@ const lockedCodes = [5, 6];
 /** SQLITE_ERROR (a table or column is missing), SQLITE_CORRUPT and SQLITE_NOTADB. */
 const damageCodes = [1, 11, 26];
 
-/** Turns an error of SQLite or the file system into one with a cure. */
+/** Converts a SQLite or file system error into an error that suggests a fix. */
 export function explain(error: unknown, path: string, locked: 'in-use' | 'task-in-use'): StateDirectoryError {
   if (error instanceof StateDirectoryError) return error;
   const { errcode = 0, message } = error as Error & { errcode?: number };

@@ -123,7 +123,7 @@ test('reads a directory of format 1', () => {
   expect([directory.processId, directory.offsetSums().get('0_0')]).toEqual(['old', 2]);
   const { state, store } = new ActiveState(window('s', text, { size: 1, retention: 10 }), directory.openTask('0_0'));
   expect(state.position('s')).toEqual({ offset: 2, topicId: 't' });
-  // The file also has a window at 0, which is forgotten.
+  // The file also has a window at 0, which has expired.
   expect([...store.fetchAll({ from: 0, to: 99 })]).toEqual([
     { key: { key: 'a', window: { start: 20, end: 21 } }, value: 'v20', timestamp: 20 },
   ]);

@@ -10,26 +10,26 @@ import { SqliteDatabase } from './sqlite-database.ts';
 import { TaskFiles } from './task-files.ts';
 import { TaskStorage } from './task-storage.ts';
 
-/** What a worker thread needs to use the directory of its process. It survives a structured clone. */
+/** The data that a worker thread needs to use its process's directory. It can be copied by structured clone. */
 export interface SharedStateDirectory {
-  /** The directory of this instance alone. Undefined: state is kept in memory. */
+  /** The directory that belongs exclusively to this instance. If undefined, state is kept in memory. */
   readonly path: string | undefined;
-  /** For `lock`: a new random id, which is used if the directory has none yet. */
+  /** A new random id, which `lock` uses if the directory has none yet. */
   readonly processId: string;
-  /** Room for rows that were read from disk, in each thread. Default: 64 MiB. */
+  /** The size of each thread's cache of rows read from disk. Default: 64 MiB. */
   readonly readCacheBytes?: number | undefined;
 }
 
-/** `0_3`, or `global` with an optional name. Other folders are not ours. */
+/** Matches `0_3`, or `global` with an optional name. Other directories are ignored. */
 const taskIds = /^(\d+_\d+|global[\w.-]*)$/;
 
-/** Where an instance keeps the state of its tasks. Its methods throw `StateDirectoryError`. */
+/** The directory in which an instance keeps the state of its tasks. Its methods throw `StateDirectoryError`. */
 export class StateDirectory {
   readonly shared: SharedStateDirectory;
   readonly #budget: ReadCacheBudget;
   #lock: DirectoryLock | undefined;
 
-  /** Takes the directory for this process. Without `node:sqlite` it is not touched: see `isPersistent`. */
+  /** Locks the directory for this process. Without `node:sqlite`, the directory is not used; see `isPersistent`. */
   static lock({ applicationId, ...shared }: SharedStateDirectory & { readonly applicationId: string }): StateDirectory {
     if (shared.path === undefined || !hasSqlite()) return new StateDirectory({ ...shared, path: undefined });
     const path = resolve(shared.path);
@@ -39,7 +39,7 @@ export class StateDirectory {
     return directory;
   }
 
-  /** For a thread of the process that has the lock. */
+  /** Opens the directory in a thread of the process that holds the lock. */
   constructor(shared: SharedStateDirectory) {
     this.shared = shared;
     this.#budget = new ReadCacheBudget(
@@ -48,17 +48,17 @@ export class StateDirectory {
     );
   }
 
-  /** Stays the same over restarts, so that the instance gets its tasks back. */
+  /** Stable across restarts, so that the instance is assigned the same tasks again. */
   get processId(): string {
     return this.shared.processId;
   }
 
-  /** False: state is kept in memory, because there is no path or this Node has no SQLite. */
+  /** False if state is kept in memory, because there is no path or this version of Node has no SQLite. */
   get isPersistent(): boolean {
     return this.shared.path !== undefined;
   }
 
-  /** A damaged file is replaced by an empty one; `discarded` of the result then says why. */
+  /** A corrupt file is replaced by an empty one, and the result's `discarded` gives the reason. */
   openTask(taskId: string): TaskStorage {
     const files = this.#filesOf(taskId);
     if (files === undefined) return memoryStorage(this.#budget.seed);
@@ -71,7 +71,7 @@ export class StateDirectory {
     }
   }
 
-  /** The tasks that have a folder, open or not. Global state is left out. */
+  /** Returns the tasks that have a directory, whether open or not. Global state is excluded. */
   taskIds(): string[] {
     const { path } = this.shared;
     return path !== undefined && existsSync(path) ? readdirSync(path).filter((name) => /^\d+_\d+$/.test(name)) : [];

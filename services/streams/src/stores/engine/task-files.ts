@@ -5,7 +5,7 @@ import { join } from 'node:path';
 export class TaskFiles {
   readonly folder: string;
   readonly database: string;
-  /** The database is locked while a thread has it, so the assignor's hint has a file of its own. */
+  /** The database is locked while a thread has it open, so the hint for the assignor is in a separate file. */
   readonly #offsetSum: string;
 
   constructor(folder: string) {
@@ -19,7 +19,7 @@ export class TaskFiles {
       const text = readFileSync(this.#offsetSum, 'latin1').trim();
       return /^\d{1,16}$/.test(text) && existsSync(this.database) ? Number(text) : undefined;
     } catch {
-      // Without the hint a task may go to another instance. That costs time, not state.
+      // Without the hint, a task may be assigned to another instance. That costs time but loses no state.
       return undefined;
     }
   }
@@ -35,7 +35,7 @@ export class TaskFiles {
   }
 
   remove(): void {
-    // The database goes first: without its write-ahead log it could be half of a commit.
+    // Delete the database first, because without its write-ahead log it could contain a partial commit.
     rmSync(this.database, { force: true });
     rmSync(this.folder, { recursive: true, force: true });
   }

@@ -14,7 +14,7 @@ describe('in memory', () => {
 
 describe('in SQLite', () => {
   const path = mkdtempSync(join(tmpdir(), 'naru-storage-'));
-  // The read cache is so small that its rows age all the time.
+  // The read cache is so small that rows are constantly evicted.
   const directory = new StateDirectory({ path, processId: 'p', readCacheBytes: 300 });
   let storage: TaskStorage | undefined;
   afterAll(() => {

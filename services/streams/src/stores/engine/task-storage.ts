@@ -9,9 +9,9 @@ interface OpenTable {
 
 /** The stores of a task. Changes stay in memory until `commit`, and only then reach the database. */
 export class TaskStorage {
-  /** About what the changes since the last commit take in memory. */
+  /** The approximate memory used by the changes since the last commit. */
   uncommittedBytes = 0;
-  /** Set if the task's file was damaged and has been deleted: what was wrong with it. */
+  /** The reason why the task's file was deleted, if it was corrupt. */
   readonly discarded: string | undefined;
   readonly #database: Database;
   readonly #tables = new Set<OpenTable>();
@@ -29,7 +29,7 @@ export class TaskStorage {
     for (const name of tables) this.#open(name);
   }
 
-  /** For the hashes of keys in memory. */
+  /** The seed for hashing keys in memory. */
   get seed(): number {
     return this.#database.seed;
   }
@@ -51,12 +51,12 @@ export class TaskStorage {
     };
   }
 
-  /** A store as of the last commit, to be read before the next one. */
+  /** Returns a store as of the last commit. It is valid until the next commit. */
   committed(store: string): StoreStorage {
     return new TaskStorage(this.#database).of(store);
   }
 
-  /** Writes the changes and these positions, all or nothing. Other positions stay as they are. */
+  /** Atomically writes the changes and these positions. Other positions are unchanged. */
   commit(positions: readonly ChangelogPosition[]): void {
     const merged = new Map<string, ChangelogPosition>();
     for (const { store, partition, offset, topicId } of [...this.#positions, ...positions])
@@ -73,14 +73,14 @@ export class TaskStorage {
     this.#positions = checkpoint.positions;
   }
 
-  /** Drops the rows, numbers and positions of a store, for good with the next commit. */
+  /** Drops the rows, numbers and positions of a store. The next commit makes this permanent. */
   forget(store: string): void {
     this.#drop((name) => name.store === store);
     this.#numbers.delete(store);
     this.#positions = this.#positions.filter((position) => position.store !== store);
   }
 
-  /** Deletes everything, also what was committed. */
+  /** Deletes all state, including committed state. */
   wipe(): void {
     this.#drop(() => true);
     this.#numbers.clear();
@@ -93,7 +93,7 @@ export class TaskStorage {
     this.#database.check();
   }
 
-  /** Drops what is not committed. */
+  /** Discards uncommitted changes. */
   close(): void {
     this.uncommittedBytes = 0;
     this.#database.close();

@@ -10,7 +10,9 @@ const contentOf = (rows: Rows): [string, string][] =>
   Array.from(rows.range({}), ([key, { value }]) => [key.toString('latin1'), value.toString('latin1')]);
 const position = (store: string, offset: number) => ({ store, partition: 0, offset, topicId: 't' });
 
-/** The behaviour of `TaskStorage`. `reopen` closes what it has returned before, and opens the same state again. */
+/**
+ * The behaviour of `TaskStorage`. `reopen` closes the storage that it last returned, and opens the same state again.
+ */
 export function storageContract(reopen: () => TaskStorage): void {
   const empty = (): TaskStorage => {
     const storage = reopen();
