@@ -105,8 +105,8 @@ export class ClusterMembership {
   }
 
   /**
-   * Why the last attempt to register failed, while it is being retried. Examples: the broker id belongs to another
-   * broker; the connection to the coordinators was lost.
+   * The error of the last registration attempt, while registration is being retried. For example, the broker id belongs
+   * to another broker, or the connection to the coordinators was lost.
    */
   get registrationError(): Error | undefined {
     return this.#registrationError;

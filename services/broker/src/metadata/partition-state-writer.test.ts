@@ -87,7 +87,7 @@ describe('an ISR change', () => {
     };
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'topic-gone' });
     expect(cluster.image.topics.get('t')?.partitions[0]?.state?.leader).toBe(2);
-    // It is not written either when the metadata already shows the new topic.
+    // The change is not written either if the metadata already includes the new topic.
     const other = { ...change, topicId: 'of-another-topic' };
     expect(await writer.changeIsr(other)).toEqual({ ok: false, reason: 'topic-gone' });
   });

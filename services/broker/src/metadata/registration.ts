@@ -21,7 +21,7 @@ import { paths, rootPaths } from './znode-paths.ts';
  */
 const attemptsMax = 10;
 
-/** Why a broker cannot register. The operator must resolve `broker-id-taken`. */
+/** The broker cannot register. The operator must resolve `broker-id-taken`. */
 export class RegistrationError extends Error {
   override readonly name = 'RegistrationError';
   readonly code: 'broker-id-taken' | 'contended';

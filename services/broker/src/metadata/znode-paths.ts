@@ -1,8 +1,8 @@
 import { parsePatternKey, type ResourcePattern } from './acl.ts';
 
 /**
- * The paths of the coordinator's tree, in the layout of ZooKeeper-era Kafka, which Kafka users know. Paths are built
- * and parsed only in this file.
+ * The paths of the coordinator's tree, in the layout of ZooKeeper-era Kafka. Paths are built and parsed only in this
+ * file.
  */
 export const paths = {
   clusterId: '/cluster/id',

@@ -61,7 +61,7 @@ export class WatchedDisk {
     return this.#freeBytes < fullBytes || this.#clock.monotonicMs() - this.#refusedAtMs < refusedMs;
   }
 
-  /** Why the disk cannot be written to; undefined when it can. */
+  /** The reason why the disk is not writable, or undefined if it is writable. */
   get fullness(): string | undefined {
     return this.isFull
       ? `the disk is full: ${this.room}; this broker stores no records until space is freed`

@@ -98,7 +98,7 @@ export class StateLog<StateRecord> implements Watcher {
         for (const records of result.records) this.#replay(records);
         offset = result.nextOffset;
       } else if (result.kind === 'out-of-range' && result.logStartOffset > offset) {
-        // Old segments were deleted meanwhile.
+        // Old segments were deleted in the meantime.
         offset = result.logStartOffset;
       } else {
         // The log is corrupt, and this broker resigns as the partition's leader (row 21).

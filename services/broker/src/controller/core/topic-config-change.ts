@@ -17,7 +17,7 @@ export interface ConfigChange {
 
 /**
  * Changes a topic's overrides. A lower `min.insync.replicas` may allow the ISR of a partition to acknowledge records
- * that the members of the ELR do not have. So the same multi removes the ELR of such a partition.
+ * that the members of the ELR do not have, so the same multi clears the ELR of such a partition.
  */
 export function planAlterTopicConfig(
   view: ClusterView,

@@ -38,7 +38,7 @@ export interface NamedPartition {
   readonly partition: number;
 }
 
-/** Topics that do not exist are left out. */
+/** Topics that do not exist are omitted. */
 export function partitionsById(named: readonly NamedPartition[], catalog: TopicCatalog): PartitionSet {
   const keys = new Set<string>();
   for (const { topic, partition } of named) {
@@ -48,7 +48,7 @@ export function partitionsById(named: readonly NamedPartition[], catalog: TopicC
   return keys;
 }
 
-/** Topics that do not exist are left out. */
+/** Topics that do not exist are omitted. */
 export function partitionsByName(keys: PartitionSet, catalog: TopicCatalog): readonly NamedPartition[] {
   return topicPartitions(keys).flatMap(({ topicId, partitions }) => {
     const topic = catalog.nameOf(topicId);

@@ -243,7 +243,7 @@ describe('the message with the token', () => {
     'n,,\x01auth=Bearer a\x01auth=Bearer b\x01\x01',
     'n,,\x01auth=Bearer a b\x01\x01',
     'n,,\x01auth=Bearer a\x01=x\x01\x01',
-  ])('%j is refused', (text) => {
+  ])('%j is rejected', (text) => {
     expect(parseBearer(Buffer.from(text))).toBeUndefined();
   });
 

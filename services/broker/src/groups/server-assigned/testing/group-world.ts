@@ -38,7 +38,7 @@ export interface WorldMember {
   owned: PartitionSet;
   /** The assignment that the client has received but not adopted yet, if any. */
   newAssignment: PartitionSet | undefined;
-  /** It waits for the response to a heartbeat. */
+  /** The client is waiting for the response to a heartbeat. */
   waiting: boolean;
   isGone: boolean;
 }
