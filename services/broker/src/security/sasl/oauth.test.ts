@@ -54,8 +54,8 @@ test('a token of the issuer identifies the user until it expires', async () => {
     validMs: expect.closeTo(300_000, -4),
   });
   // The token has expired, but is within the allowed clock skew.
-  const ended = await validator.validate(await token('alice', { seconds: -10 }));
-  expect(ended).toEqual({ user: 'alice', validMs: expect.closeTo(20_000, -4) });
+  const expired = await validator.validate(await token('alice', { seconds: -10 }));
+  expect(expired).toEqual({ user: 'alice', validMs: expect.closeTo(20_000, -4) });
   const forever = await validator.validate(await token('alice', { seconds: 1e13 }));
   expect(forever).toEqual({ user: 'alice', validMs: 365 * 86_400_000 });
 });
@@ -65,7 +65,7 @@ describe('a token is rejected', () => {
   const claimsOf = (token: string): string => token.split('.')[1] as string;
 
   test.each<[string, Partial<TokenOptions>, string]>([
-    ['that has ended', { seconds: -31 }, 'the token of "alice" expired at 20'],
+    ['that has expired', { seconds: -31 }, 'the token of "alice" expired at 20'],
     ['that is not valid yet', { claims: { nbf: 9_999_999_999 } }, 'is not valid before 2286'],
     ['that was issued in the future', { claims: { iat: 9_999_999_999 } }, 'compare the clocks'],
     [
@@ -114,7 +114,7 @@ describe('a token is rejected', () => {
       claims,
       encoded({ ...JSON.parse(Buffer.from(claims, 'base64url').toString()), sub: 'admin' }),
     );
-    expect(await validator.validate(changed)).toEqual({ reason: expect.stringContaining('was changed') });
+    expect(await validator.validate(changed)).toEqual({ reason: expect.stringContaining('was modified') });
   });
 
   test('that is no token at all, whatever it is', async () => {
@@ -216,12 +216,12 @@ test('a rejected client first receives an error challenge, then receives the err
     validMs: 60_000,
   });
   authenticator.begin('OAUTHBEARER');
-  const ended = formatBearer(await token('alice', { seconds: -100 }));
-  expect(await authenticator.respond(ended)).toEqual({ kind: 'challenge', token: Buffer.from(bearerRefusal) });
+  const expired = formatBearer(await token('alice', { seconds: -100 }));
+  expect(await authenticator.respond(expired)).toEqual({ kind: 'challenge', token: Buffer.from(bearerRefusal) });
   expect(await authenticator.respond(bearerAcknowledgement)).toEqual({ kind: 'refused' });
   expect([authenticator.isDue, events]).toEqual([
     true,
-    ['User:alice 60000', expect.stringContaining('OAUTHBEARER failed: the token of "alice" ended')],
+    ['User:alice 60000', expect.stringContaining('OAUTHBEARER failed: the token of "alice" expired')],
   ]);
 });
 
