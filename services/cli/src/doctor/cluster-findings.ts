@@ -23,7 +23,7 @@ const missingController: Finding = {
   severity: 'error',
   what: 'the cluster has no controller',
   why: 'no leaders can be elected and no topics can be created.',
-  fix: 'check that a majority of the coordinators is running. /readyz or the log of a broker reports the cause.',
+  remedy: 'check that a majority of the coordinators is running. /readyz or the log of a broker reports the cause.',
 };
 
 function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonly Finding[] {
@@ -34,7 +34,7 @@ function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonl
       severity: 'error',
       what: `broker ${id} cannot be reached at its advertised address ${host}:${port}: ${unreachable}`,
       why: `clients learn this address from the cluster and use it for every partition that broker ${id} leads, regardless of their bootstrap servers.${own}`,
-      fix: `set advertised.listeners of broker ${id} to a name and port that this machine can reach, or open the port in the firewall.`,
+      remedy: `set advertised.listeners of broker ${id} to a name and port that this machine can reach, or open the port in the firewall.`,
     },
   ];
 }
@@ -48,7 +48,7 @@ function ownConditions({ id, health }: BrokerView): readonly Finding[] {
       severity === 'error'
         ? 'the broker cannot serve requests normally.'
         : 'the broker serves requests, but is degraded.',
-    fix: `see the condition ${name} in docs/operations/monitoring.md.`,
+    remedy: `see the condition ${name} in docs/operations/monitoring.md.`,
   }));
 }
 
@@ -60,7 +60,7 @@ function clock({ id, health }: BrokerView): readonly Finding[] {
       severity: 'warning',
       what: `the clock of broker ${id} is at least ${(Math.abs(skewMs) / 1_000).toFixed(1)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the clock of this machine`,
       why: 'timestamps of records, retention by time and the order of merged logs depend on clocks.',
-      fix: 'run chrony or systemd-timesyncd on every host. timedatectl shows whether the clock is synchronized.',
+      remedy: 'run chrony or systemd-timesyncd on every host. timedatectl shows whether the clock is synchronized.',
     },
   ];
 }
@@ -81,7 +81,8 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       severity: 'error',
       what: `${countText(offline.length, 'partition')} no leader: ${listed(offline.map(({ name }) => name))}`,
       why: 'clients cannot write to them or read from them.',
-      fix: 'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
+      remedy:
+        'start the brokers with their replicas. If they are lost: docs/operations/recovery.md, Partitions without a leader.',
     });
   }
   if (behind.length > 0) {
@@ -90,7 +91,7 @@ function replicasInSync(topics: readonly TopicView[]): readonly Finding[] {
       severity: refusing.length > 0 ? 'error' : 'warning',
       what: `${countText(behind.length, 'partition')} replicas that are not in sync${refused}: ${listed(behind.map(({ name }) => name))}`,
       why: 'they survive fewer failures than planned.',
-      fix: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
+      remedy: `start broker ${missing.join(', ')}, or wait until it has caught up.`,
     });
   }
   return findings;
@@ -111,7 +112,7 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: brokers > 1 ? 'warning' : 'note',
       what: `${countText(single.length, 'topic')} a single replica: ${listed(single)}`,
       why: 'their partitions cannot be used while that broker is down, and are lost with its disk.',
-      fix: 'add replicas with kafka-reassign-partitions.sh; default.replication.factor=3 applies to new topics.',
+      remedy: 'add replicas with kafka-reassign-partitions.sh; default.replication.factor=3 applies to new topics.',
     });
   }
   if (tight.length > 0) {
@@ -119,7 +120,7 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: 'warning',
       what: `min.insync.replicas needs every replica of ${tight.length === 1 ? 'a topic' : `${tight.length} topics`}: ${listed(tight.map(({ name }) => name))}`,
       why: 'writes with acks=all stop whenever one broker restarts.',
-      fix: 'set min.insync.replicas to one less than the number of replicas, for example 2 of 3.',
+      remedy: 'set min.insync.replicas to one less than the number of replicas, for example 2 of 3.',
     });
   }
   return findings;
@@ -134,7 +135,7 @@ function racks(brokers: readonly BrokerView[]): readonly Finding[] {
         severity: 'warning',
         what: `broker ${without.join(', ')} has no rack, and the others have one`,
         why: 'replicas are spread over racks only if every broker has one.',
-        fix: 'set broker.rack on every broker, for example to its zone.',
+        remedy: 'set broker.rack on every broker, for example to its zone.',
       },
     ];
   }
@@ -146,7 +147,7 @@ function racks(brokers: readonly BrokerView[]): readonly Finding[] {
       severity: 'warning',
       what: `the racks are uneven: ${sizes.map(({ rack, size }) => `${rack} has ${size}`).join(', ')} brokers`,
       why: 'each rack gets about as many replicas as the others, so brokers of small racks store and serve more.',
-      fix: 'add brokers to the small racks.',
+      remedy: 'add brokers to the small racks.',
     },
   ];
 }
@@ -159,7 +160,7 @@ function hosts(brokers: readonly BrokerView[]): readonly Finding[] {
       severity: isLoopback(host) ? 'note' : 'warning',
       what: `all ${brokers.length} brokers run on one host, ${host}`,
       why: 'a failure of this host stops the cluster, however many replicas there are.',
-      fix: 'for anything but tests, run the brokers on three hosts or more.',
+      remedy: 'for anything but tests, run the brokers on three hosts or more.',
     },
   ];
 }
@@ -171,7 +172,7 @@ export function coordinators(count: number): readonly Finding[] {
       severity: 'warning',
       what: `there are ${count} coordinators, an even number`,
       why: `${count} survive no more failures than ${count - 1}, because a majority must run.`,
-      fix: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md explains how to add a coordinator.`,
+      remedy: `run ${count + 1} or ${count - 1}; docs/operations/maintenance.md explains how to add a coordinator.`,
     },
   ];
 }

@@ -25,7 +25,7 @@ export async function examineCluster(connection: Connection): Promise<Examinatio
       severity: 'error',
       what: `no broker responds at ${servers.join(', ')}: ${error.message}`,
       why: 'clients cannot start.',
-      fix: 'check the address and port, that the brokers are running, and that no firewall blocks the connection.',
+      remedy: 'check the address and port, that the brokers are running, and that no firewall blocks the connection.',
     };
     return { seen: [], findings: [finding], notChecked: [] };
   }
@@ -43,7 +43,7 @@ function unreachableServer(server: string, problem: string | undefined): readonl
       severity: 'warning',
       what: `the bootstrap server ${server} cannot be reached: ${problem}`,
       why: 'clients can start only while another bootstrap server is running.',
-      fix: 'start it, or remove it from bootstrap.servers of the clients.',
+      remedy: 'start it, or remove it from bootstrap.servers of the clients.',
     },
   ];
 }

@@ -4,7 +4,7 @@ export interface Finding {
   readonly severity: 'error' | 'warning' | 'note';
   readonly what: string;
   readonly why: string;
-  readonly fix: string;
+  readonly remedy: string;
 }
 
 export interface Examination {
@@ -32,7 +32,7 @@ export function isHealthy({ findings }: Examination): boolean {
 export function textOf(examination: Examination): string {
   const { seen, findings, notChecked } = examination;
   const blocks = findings.map(
-    ({ severity, what, why, fix }) => `${severity}: ${what}\n  why it matters: ${why}\n  what to do: ${fix}`,
+    ({ severity, what, why, remedy }) => `${severity}: ${what}\n  why it matters: ${why}\n  what to do: ${remedy}`,
   );
   const end = isHealthy(examination) ? ['No problems found.'] : [];
   return [...seen, ...notChecked.map((each) => `not checked: ${each}`), ...blocks, ...end]

@@ -17,7 +17,7 @@ export async function examineHost(files: readonly string[]): Promise<readonly Ex
     severity: 'warning',
     what: `this is Node ${version}`,
     why: `nodes are tested and measured with Node ${nodeMajor}.`,
-    fix: `install Node ${nodeMajor}, or a release archive that includes it.`,
+    remedy: `install Node ${nodeMajor}, or a release archive that includes it.`,
   };
   const read = files.map(readNode);
   const nodes = read.filter((each) => 'name' in each);
@@ -31,8 +31,8 @@ function readNode(path: string): NodeFile | Finding {
     return readNodeFile(path);
   } catch (error) {
     const what = `a node cannot start with ${path}: ${(error as Error).message}`;
-    const fix = 'correct the file; docs/operations/configuration.md explains its format.';
-    return { severity: 'error', what, why: 'the node exits immediately.', fix };
+    const remedy = 'correct the file; docs/operations/configuration.md explains its format.';
+    return { severity: 'error', what, why: 'the node exits immediately.', remedy };
   }
 }
 
@@ -61,7 +61,7 @@ function processFindings({ name, connectionsMax }: NodeFile, running: ProcessVie
       severity: 'warning',
       what: `${name} may open ${openFilesMax} files and sockets, and has ${openFiles} open${connectionsMax > 0 ? `; max.connections allows ${connectionsMax} connections more` : ''}`,
       why: 'at the limit it accepts no connections and cannot open logs.',
-      fix: 'raise the limit to 100000: LimitNOFILE= in the systemd unit, or ulimit -n before the start.',
+      remedy: 'raise the limit to 100000: LimitNOFILE= in the systemd unit, or ulimit -n before the start.',
     });
   }
   if (swappedBytes > swappedBytesMax) {
@@ -69,7 +69,7 @@ function processFindings({ name, connectionsMax }: NodeFile, running: ProcessVie
       severity: 'warning',
       what: `${mebibytes(swappedBytes)} of the memory of ${name} are swapped out`,
       why: 'the node stalls while the pages are read back, and may lose its session.',
-      fix: 'turn swap off, set vm.swappiness=1, or set MemorySwapMax=0 in the systemd unit.',
+      remedy: 'turn swap off, set vm.swappiness=1, or set MemorySwapMax=0 in the systemd unit.',
     });
   }
   const isTight = memoryMaxBytes !== undefined && residentBytes > memoryShareMax * memoryMaxBytes;
@@ -79,7 +79,7 @@ function processFindings({ name, connectionsMax }: NodeFile, running: ProcessVie
       severity: 'warning',
       what: `${name} uses ${mebibytes(residentBytes)} of memory and may use ${mebibytes(memoryMaxBytes)}${kills}`,
       why: 'the system kills a process that needs more than its limit.',
-      fix: 'raise MemoryMax= of the systemd unit, or the memory limit of the container.',
+      remedy: 'raise MemoryMax= of the systemd unit, or the memory limit of the container.',
     });
   }
   return findings;
