@@ -84,10 +84,10 @@ async function echoes(port: number, inFlight: number, bytes: number, seconds: nu
   };
   const closed = new Promise<void>((resolve) => {
     produce.handle({
-      onMessage: (answer) => {
+      onMessage: (response) => {
         const now = performance.now();
         if (now >= deadline) return produce.end();
-        latencies.push(now - (sentAt[answer.correlationId % 65_536] as number));
+        latencies.push(now - (sentAt[response.correlationId % 65_536] as number));
         sendOne();
       },
       onClose: () => resolve(),

@@ -89,8 +89,8 @@ export class ConnectWorker implements AsyncDisposable {
   async run(name: string, config: Readonly<Record<string, string>>): Promise<void> {
     const body = JSON.stringify(config);
     const headers = { 'content-type': 'application/json' };
-    const answer = await fetch(`${this.#url}/connectors/${name}/config`, { method: 'PUT', headers, body });
-    if (!answer.ok) throw new Error(`Connect rejected ${name}: ${await answer.text()}`);
+    const response = await fetch(`${this.#url}/connectors/${name}/config`, { method: 'PUT', headers, body });
+    if (!response.ok) throw new Error(`Connect rejected ${name}: ${await response.text()}`);
     let status: Status = {};
     for (const until = performance.now() + runningMsMax; performance.now() < until; await delay(250)) {
       status = (await this.#get(`/connectors/${name}/status`)) ?? {};
@@ -119,8 +119,8 @@ export class ConnectWorker implements AsyncDisposable {
 
   async #get(path: string): Promise<Status | undefined> {
     try {
-      const answer = await fetch(this.#url + path, { signal: AbortSignal.timeout(10_000) });
-      return answer.ok ? ((await answer.json()) as Status) : undefined;
+      const response = await fetch(this.#url + path, { signal: AbortSignal.timeout(10_000) });
+      return response.ok ? ((await response.json()) as Status) : undefined;
     } catch {
       return undefined;
     }

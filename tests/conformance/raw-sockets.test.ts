@@ -57,7 +57,7 @@ class Peer {
   readonly socket: Socket;
   readonly closed: Promise<void>;
   readonly #frames = new FrameSplitter(1_000_000);
-  readonly #answers: Uint8Array[] = [];
+  readonly #responses: Uint8Array[] = [];
   #onResponse: () => void = () => {};
 
   constructor() {
@@ -68,7 +68,8 @@ class Peer {
     this.socket.on('error', () => {});
     this.socket.on('data', (bytes) => {
       this.#frames.push(bytes);
-      for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next()) this.#answers.push(frame);
+      for (let frame = this.#frames.next(); frame !== undefined; frame = this.#frames.next())
+        this.#responses.push(frame);
       this.#onResponse();
     });
   }
@@ -83,13 +84,13 @@ class Peer {
   }
 
   /** Waits for the next responses and returns their correlation ids, in order of arrival. */
-  async answers(count: number): Promise<readonly number[]> {
-    while (this.#answers.length < count) {
+  async responses(count: number): Promise<readonly number[]> {
+    while (this.#responses.length < count) {
       await new Promise<void>((resolve) => {
         this.#onResponse = resolve;
       });
     }
-    return this.#answers.splice(0, count).map((frame) => new Reader(frame).int32());
+    return this.#responses.splice(0, count).map((frame) => new Reader(frame).int32());
   }
 }
 
@@ -160,7 +161,7 @@ test('connections.max.idle.ms: idle connections and those with an incomplete req
   await Promise.all([idle.closed, half.closed]);
   // The second disconnect is counted but not logged, because it has the same host and reason.
   expect(log.map(({ reason }) => reason)).toEqual(['idle']);
-  expect(await waiting.answers(1)).toEqual([7]);
+  expect(await waiting.responses(1)).toEqual([7]);
 });
 
 test('a long poll does not delay a produce request on the same connection, whose response keeps its order', async () => {
@@ -177,7 +178,7 @@ test('a long poll does not delay a produce request on the same connection, whose
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
   await using producer = client.producer();
   await producer.send({ topic: 'raw', value: 'ends the poll' });
-  expect(await peer.answers(3)).toEqual([1, 3, 4]);
+  expect(await peer.responses(3)).toEqual([1, 3, 4]);
 });
 
 test('a request that arrives byte by byte is served', async () => {
@@ -186,5 +187,5 @@ test('a request that arrives byte by byte is served', async () => {
   for (const byte of frameOf(apis.metadata, 9, 5, { topics: [] })) {
     await new Promise((resolve) => peer.socket.write(Buffer.of(byte), resolve));
   }
-  expect(await peer.answers(1)).toEqual([5]);
+  expect(await peer.responses(1)).toEqual([5]);
 });

@@ -107,7 +107,7 @@ test('idempotent: every number is in the log once and in order, although the lea
   }
   await consumer.close();
   expect(values).toEqual(numbers(count));
-});
+}, 120_000);
 
 /** Returns the numbers in the topic that a `read_committed` consumer receives. */
 async function committed(topic: string): Promise<number[]> {

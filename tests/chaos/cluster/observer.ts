@@ -168,7 +168,7 @@ async function coordinatorLeader(coordinators: readonly string[]): Promise<numbe
   return leaders[0]?.number ?? 0;
 }
 
-async function answer(request: ObserverRequest): Promise<number> {
+async function handle(request: ObserverRequest): Promise<number> {
   switch (request.command) {
     case 'watch':
       await watch(request.coordinators);
@@ -193,7 +193,7 @@ async function answer(request: ObserverRequest): Promise<number> {
 }
 
 process.on('message', (request: ObserverRequest) => {
-  answer(request).then(
+  handle(request).then(
     (value) => process.send?.({ id: request.id, ok: true, value } satisfies ObserverMessage),
     (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message } satisfies ObserverMessage),
   );

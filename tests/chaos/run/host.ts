@@ -14,10 +14,10 @@ import { ProxyNetwork } from '../network/proxies.ts';
 export interface Host {
   readonly namespaces: NamespaceNetwork | undefined;
   /** The reason why namespaces are not available. */
-  readonly namespacesRefused: string;
+  readonly namespacesUnavailable: string;
   readonly shim: string | undefined;
   /** The reason why the shim is not available. */
-  readonly shimRefused: string;
+  readonly shimUnavailable: string;
   readonly canMount: boolean;
   readonly canLimitFiles: boolean;
   /** Releases everything. */
@@ -27,16 +27,16 @@ export interface Host {
 /** Throws a UsageError if the requested network is not available. */
 export function probeHost(wanted: NetworkKind | undefined): Host {
   let namespaces: NamespaceNetwork | undefined;
-  let namespacesRefused = 'not asked for';
+  let namespacesUnavailable = 'not asked for';
   if (wanted !== 'proxies') {
     try {
       namespaces = new NamespaceNetwork(endpoints);
     } catch (error) {
-      namespacesRefused = (error as Error).message.split('\n').join(' ').trim();
+      namespacesUnavailable = (error as Error).message.split('\n').join(' ').trim();
     }
   }
   if (wanted === 'namespaces' && namespaces === undefined) {
-    throw new UsageError(`this host does not permit network namespaces: ${namespacesRefused}`);
+    throw new UsageError(`this host does not permit network namespaces: ${namespacesUnavailable}`);
   }
   // The shim is not placed in the output directory, because LD_PRELOAD cannot contain a path with a space.
   const directory = mkdtempSync(join(tmpdir(), 'naru-chaos-shim-'));
@@ -47,9 +47,9 @@ export function probeHost(wanted: NetworkKind | undefined): Host {
   };
   return {
     namespaces,
-    namespacesRefused,
+    namespacesUnavailable,
     shim: shim.library,
-    shimRefused: shim.refused,
+    shimUnavailable: shim.refused,
     canMount: probeMount(),
     canLimitFiles: spawnSync('prlimit', ['--nofile=64', 'true']).status === 0,
     close,
@@ -70,21 +70,22 @@ function probeMount(): boolean {
 }
 
 /** Lines for the head of a report. */
-export function describeHost({ namespaces, namespacesRefused, shim, shimRefused, canMount }: Host): string[] {
+export function describeHost({ namespaces, namespacesUnavailable, shim, shimUnavailable, canMount }: Host): string[] {
   const network =
     namespaces === undefined
-      ? `user-space TCP proxies (network namespaces: ${namespacesRefused})`
+      ? `user-space TCP proxies (network namespaces: ${namespacesUnavailable})`
       : `network namespaces${namespaces.canDelay ? '' : '; user-space TCP proxies for delayed messages (this kernel has no netem)'}`;
   return [
     `network: ${network}`,
-    `syncs, clocks: ${shim === undefined ? `no preloaded shim (${shimRefused}); cells with failing or slow syncs, wrong clocks and power loss are skipped` : 'a preloaded shim'}`,
+    `syncs, clocks: ${shim === undefined ? `no preloaded shim (${shimUnavailable}); cells with failing or slow syncs, wrong clocks and power loss are skipped` : 'a preloaded shim'}`,
     `disks: ${canMount ? 'tmpfs of a fixed size for cells with a full disk' : 'mounting is not permitted, cells with a full disk are skipped'}`,
   ];
 }
 
 /** Returns the reason why the cell cannot run on this host, or undefined if it can. */
 export function missing(cell: Cell, host: Host): string | undefined {
-  if (cell.fault.needs.includes('shim') && host.shim === undefined) return `no preloaded shim (${host.shimRefused})`;
+  if (cell.fault.needs.includes('shim') && host.shim === undefined)
+    return `no preloaded shim (${host.shimUnavailable})`;
   if (cell.fault.needs.includes('mount') && !host.canMount) return 'mounting is not permitted';
   if (cell.fault.needs.includes('prlimit') && !host.canLimitFiles) return 'prlimit is not available';
   return undefined;

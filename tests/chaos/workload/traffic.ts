@@ -42,7 +42,7 @@ export type TrafficRequest =
   | { readonly id: number; readonly command: 'group-catch-up'; readonly timeoutMs: number }
   | { readonly id: number; readonly command: 'acked' };
 
-export type TrafficAnswer =
+export type TrafficResponse =
   | { readonly id: number; readonly ok: true; readonly value: number }
   | { readonly id: number; readonly ok: false; readonly message: string };
 
@@ -279,7 +279,7 @@ class Traffic {
 
 let traffic: Traffic | undefined;
 
-async function answer(request: TrafficRequest): Promise<number> {
+async function handle(request: TrafficRequest): Promise<number> {
   if (request.command === 'start') {
     traffic = new Traffic(request.options);
     traffic.start();
@@ -302,9 +302,9 @@ async function answer(request: TrafficRequest): Promise<number> {
 }
 
 process.on('message', (request: TrafficRequest) => {
-  answer(request).then(
-    (value) => process.send?.({ id: request.id, ok: true, value } satisfies TrafficAnswer),
-    (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message } satisfies TrafficAnswer),
+  handle(request).then(
+    (value) => process.send?.({ id: request.id, ok: true, value } satisfies TrafficResponse),
+    (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message } satisfies TrafficResponse),
   );
 });
 process.on('disconnect', () => {

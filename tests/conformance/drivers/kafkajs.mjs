@@ -25,12 +25,12 @@ const prompt = { maxWaitTimeInMs: 200 };
 
 function securityOf({ ca, certificate, key, mechanism, username, password, token } = {}) {
   const oauthBearerProvider = async () => ({ value: readFileSync(token, 'utf8') });
-  const login = token ? { oauthBearerProvider } : { username, password };
+  const credentials = token ? { oauthBearerProvider } : { username, password };
   const files = { ca, cert: certificate, key };
   const given = Object.entries(files).filter(([, path]) => path !== undefined);
   return {
     ssl: ca && Object.fromEntries(given.map(([name, path]) => [name, readFileSync(path, 'utf8')])),
-    sasl: mechanism && { mechanism: mechanism.toLowerCase(), ...login },
+    sasl: mechanism && { mechanism: mechanism.toLowerCase(), ...credentials },
   };
 }
 

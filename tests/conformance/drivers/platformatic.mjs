@@ -9,11 +9,11 @@ const path = require.resolve('@platformatic/kafka');
 const { Admin, ConfigResourceTypes, Consumer, MessagesStreamModes, Producer, stringDeserializers, stringSerializers } = await import(pathToFileURL(path).href);
 
 function securityOf({ ca, certificate, key, mechanism, username, password, token } = {}) {
-  const login = token ? { token: readFileSync(token, 'utf8') } : { username, password };
+  const credentials = token ? { token: readFileSync(token, 'utf8') } : { username, password };
   const files = Object.entries({ ca, cert: certificate, key }).filter(([, path]) => path !== undefined);
   return {
     ...(ca && { tls: Object.fromEntries(files.map(([name, file]) => [name, readFileSync(file, 'utf8')])) }),
-    ...(mechanism && { sasl: { mechanism, ...login } }),
+    ...(mechanism && { sasl: { mechanism, ...credentials } }),
   };
 }
 

@@ -22,12 +22,12 @@ export function lostStreamsAssignment(bootstrapServers: string): Scenario {
     const link = new CoordinatorLink(cluster, { kind: 'group', id: name });
     let memberEpoch = 0;
     const beat = async (): Promise<groups.StreamsGroupHeartbeatResponse> => {
-      const answer = await retried(cluster, cluster.nowMs() + timeoutMs, () =>
+      const response = await retried(cluster, cluster.nowMs() + timeoutMs, () =>
         link.call(groupMethods.streamsGroupHeartbeat, heartbeatOf(name, memberEpoch), { timeoutMs }),
       );
-      if (answer.errorCode !== 0) throw new Error(`code ${answer.errorCode}: ${answer.errorMessage}`);
-      memberEpoch = answer.memberEpoch;
-      return answer;
+      if (response.errorCode !== 0) throw new Error(`code ${response.errorCode}: ${response.errorMessage}`);
+      memberEpoch = response.memberEpoch;
+      return response;
     };
     try {
       const lost = loseFirstTasks();
@@ -50,8 +50,8 @@ function loseFirstTasks(): { count: number } {
     KafkaConnection.prototype,
     'call',
     async function (this: KafkaConnection, ...sent: Parameters<typeof call>) {
-      const answer: { readonly activeTasks?: readonly unknown[] | null } = await call.apply(this, sent);
-      if (lost.count > 0 || !answer.activeTasks?.length) return answer;
+      const response: { readonly activeTasks?: readonly unknown[] | null } = await call.apply(this, sent);
+      if (lost.count > 0 || !response.activeTasks?.length) return response;
       lost.count++;
       this.close();
       throw await this.ended;

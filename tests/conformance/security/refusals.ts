@@ -13,11 +13,11 @@ export async function checkRefusals(
   { servers, accesses }: SecuredCluster,
   list: CheckList,
 ): Promise<void> {
-  const login = accesses.find(({ protocol }) => protocol === 'SASL_SSL') as Access;
-  const { ca } = login;
+  const sasl = accesses.find(({ protocol }) => protocol === 'SASL_SSL') as Access;
+  const { ca } = sasl;
   const cases: readonly (readonly [title: string, access: Access, at: keyof SecuredCluster['servers'], RegExp])[] = [
-    ['a wrong password', { ...login, password: 'wrong' }, 'SASL_SSL', refused],
-    ['an unknown user', { ...login, username: 'bob' }, 'SASL_SSL', refused],
+    ['a wrong password', { ...sasl, password: 'wrong' }, 'SASL_SSL', refused],
+    ['an unknown user', { ...sasl, username: 'bob' }, 'SASL_SSL', refused],
     ['no certificate where one is required', { protocol: 'SSL', ca: ca as string }, 'SSL', /SSL/i],
     ['TLS at a port without it', { protocol: 'SSL', ca: ca as string }, 'PLAINTEXT', /SSL/i],
   ];

@@ -29,7 +29,7 @@ export class Load {
   readonly #failures: string[] = [];
   readonly #read: Delivered[] = [];
   /** The lines that the clients wrote to standard error. */
-  readonly #complaints: string[] = [];
+  readonly #errorLines: string[] = [];
   readonly #producer: Running;
   readonly #consumer: Running;
 
@@ -100,7 +100,7 @@ export class Load {
     const { stdout, stderr } = client.process;
     if (stdout === null || stderr === null) throw new Error('the client has no output');
     createInterface({ input: stdout }).on('line', (line) => handle(JSON.parse(line)));
-    createInterface({ input: stderr }).on('line', (line) => this.#complaints.push(line));
+    createInterface({ input: stderr }).on('line', (line) => this.#errorLines.push(line));
   }
 
   /** Throws when `progress` has not changed for too long. */
@@ -113,7 +113,7 @@ export class Load {
         deadline = performance.now() + idleMs;
       }
       if (performance.now() > deadline)
-        throw new Error(`timed out waiting for ${what}: ${this.#complaints.at(-1) ?? 'the clients report no error'}`);
+        throw new Error(`timed out waiting for ${what}: ${this.#errorLines.at(-1) ?? 'the clients report no error'}`);
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }

@@ -39,8 +39,8 @@ async function inFreshHosts(
   }
   results.say('building the release');
   const releases = await buildReleases(version === earlier.version);
-  if (releases.earlierRefused !== undefined) {
-    results.skip('rolling upgrade', releases.earlierRefused);
+  if (releases.earlierUnavailable !== undefined) {
+    results.skip('rolling upgrade', releases.earlierUnavailable);
     return;
   }
   const world = await World.open();

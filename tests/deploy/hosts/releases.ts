@@ -30,7 +30,7 @@ export interface Releases {
   readonly folder: string;
   readonly version: string;
   /** The reason why the requested earlier release is not available. */
-  readonly earlierRefused: string | undefined;
+  readonly earlierUnavailable: string | undefined;
 }
 
 /** Builds the archives. Throws if the current release cannot be built. */
@@ -41,9 +41,9 @@ export async function buildReleases(wantsEarlier: boolean): Promise<Releases> {
   const argv = ['scripts/release/main.ts', '--target', `linux-${process.arch}`, '--output', folder];
   const built = await run(process.execPath, argv, { cwd: project, timeoutMs });
   if (built.status !== 0) throw new Error(`npm run release: ${lastLine(built.stderr || built.stdout)}`);
-  const earlierRefused = wantsEarlier ? await buildEarlier(folder) : undefined;
+  const earlierUnavailable = wantsEarlier ? await buildEarlier(folder) : undefined;
   writeFileSync(join(folder, 'SHA256SUMS'), checksums(folder));
-  return { folder, version, earlierRefused };
+  return { folder, version, earlierUnavailable };
 }
 
 export async function buildEarlier(folder: string): Promise<string | undefined> {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import type { Form, Part, Results } from '../part.ts';
 import { checkChangeToTls } from './containers/change-to-tls.ts';
-import { checkPods, namespacesRefused } from './containers/checks.ts';
+import { checkPods, namespacesUnavailable } from './containers/checks.ts';
 import { buildControlPlane, builtControlPlane } from './control-plane/build.ts';
 import { ControlPlane } from './control-plane/control-plane.ts';
 import { checkAccepted, checkCertManager, checkGuard } from './control-plane/manifests-check.ts';
@@ -16,7 +16,7 @@ export const changePart: Part = { name: 'kubernetes-to-tls', run: changeToTls };
 
 async function changeToTls(results: Results, form: Form): Promise<void> {
   if (form === 'short') return;
-  const reason = podsRefused();
+  const reason = podsUnavailable();
   if (reason === undefined) await checkChangeToTls(results);
   else results.skip('everything', reason);
 }
@@ -42,8 +42,8 @@ function hasKubectl(): boolean {
   return spawnSync('kubectl', ['version', '--client']).status === 0;
 }
 
-function podsRefused(): string | undefined {
-  return hasKubectl() ? namespacesRefused() : noKubectl;
+function podsUnavailable(): string | undefined {
+  return hasKubectl() ? namespacesUnavailable() : noKubectl;
 }
 
 /** Runs the checks that require no server. */

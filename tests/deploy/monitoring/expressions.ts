@@ -33,6 +33,6 @@ export function dashboardFiles(): string[] {
  * Makes comparisons return 0 or 1. Otherwise, `errors > 0` would return an empty result both for a healthy cluster and
  * for a missing metric.
  */
-export function withAnswer(expression: string): string {
+export function withBoolComparisons(expression: string): string {
   return expression.replaceAll(/ (==|!=|<=|>=|<|>) (?=\d)/g, ' $1 bool ');
 }

@@ -12,7 +12,7 @@ import { isInstalled, Program, run } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import type { Part, Results } from '../part.ts';
 import { bookExpressions } from './book-dashboard.ts';
-import { dashboardExpressions, dashboardFiles, type Expression, withAnswer } from './expressions.ts';
+import { dashboardExpressions, dashboardFiles, type Expression, withBoolComparisons } from './expressions.ts';
 import { copyConfiguration, Prometheus, shippedFolder } from './prometheus.ts';
 import { Traffic } from './traffic.ts';
 
@@ -70,17 +70,17 @@ async function checkHealthyCluster(results: Results, cluster: LocalCluster, prom
     const name = `the dashboard ${basename(file, '.json')}`;
     if (name.endsWith('hosts') && !(await isInstalled(nodeExporter)))
       results.skip(name, `${nodeExporter} is not installed`);
-    else await checkAnswers(results, prometheus, name, dashboardExpressions(file));
+    else await checkExpressions(results, prometheus, name, dashboardExpressions(file));
   }
   const alerts = (await prometheus.alerts()).map(({ name, query }) => ({ place: name, text: query }));
-  await checkAnswers(results, prometheus, 'the alerts', alerts);
-  await checkAnswers(results, prometheus, "the book's dashboard", bookExpressions);
+  await checkExpressions(results, prometheus, 'the alerts', alerts);
+  await checkExpressions(results, prometheus, "the book's dashboard", bookExpressions);
   const fired = await prometheus.firedAlerts();
   results.check('no alert fires on a healthy cluster', fired.length === 0, fired.join(', '));
 }
 
 /** Rates return data only after the second scrape, so expressions with an empty result are retried for a while. */
-async function checkAnswers(
+async function checkExpressions(
   results: Results,
   prometheus: Prometheus,
   subject: string,
@@ -88,8 +88,8 @@ async function checkAnswers(
 ): Promise<void> {
   let silent = expressions;
   await until(async () => {
-    const answers = await Promise.all(silent.map(({ text }) => prometheus.series(withAnswer(text))));
-    silent = silent.filter((_, i) => answers[i]?.length === 0);
+    const series = await Promise.all(silent.map(({ text }) => prometheus.series(withBoolComparisons(text))));
+    silent = silent.filter((_, i) => series[i]?.length === 0);
     return silent.length === 0;
   });
   const isGood = expressions.length > 0 && silent.length === 0;

@@ -44,8 +44,8 @@ export class Prometheus implements AsyncDisposable {
 
   /** Returns the labels of each series. Throws the message of Prometheus if it does not accept the expression. */
   async series(expression: string): Promise<Readonly<Record<string, string>>[]> {
-    type Answer = { readonly result: readonly { readonly metric: Readonly<Record<string, string>> }[] };
-    const { result } = await this.#get<Answer>('query', { query: expression });
+    type ApiResponse = { readonly result: readonly { readonly metric: Readonly<Record<string, string>> }[] };
+    const { result } = await this.#get<ApiResponse>('query', { query: expression });
     return result.map(({ metric }) => metric);
   }
 

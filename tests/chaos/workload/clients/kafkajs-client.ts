@@ -79,8 +79,8 @@ export class KafkaJsClient implements TestedClient {
       const messages = sends.map(({ partition, value }) => ({ partition, value }));
       const request = { topic, acks: acks === 'all' ? -1 : 1, timeout: requestTimeoutMs, messages };
       try {
-        const [answer] = await producer.send(request);
-        settle(sends, Number(answer?.baseOffset ?? -1));
+        const [response] = await producer.send(request);
+        settle(sends, Number(response?.baseOffset ?? -1));
       } catch (error) {
         // The error does not show whether an attempt was appended.
         for (const { done } of sends) done('unknown', -1, String(error));

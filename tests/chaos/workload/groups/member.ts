@@ -145,7 +145,7 @@ function indexes(partitions: readonly TopicPartition[]): number[] {
 
 let member: Member | undefined;
 
-async function answer(request: MemberRequest): Promise<number> {
+async function handle(request: MemberRequest): Promise<number> {
   if (request.command === 'join') {
     member = new Member(request.options);
     member.start();
@@ -156,7 +156,7 @@ async function answer(request: MemberRequest): Promise<number> {
 }
 
 process.on('message', (request: MemberRequest) => {
-  answer(request).then(
+  handle(request).then(
     () => process.send?.({ id: request.id, ok: true, value: 0 }),
     (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message }),
   );

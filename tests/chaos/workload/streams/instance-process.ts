@@ -55,7 +55,7 @@ function log(...parts: readonly unknown[]): void {
   console.error(new Date().toISOString(), process.pid, ...parts);
 }
 
-async function answer(request: InstanceRequest): Promise<void> {
+async function handle(request: InstanceRequest): Promise<void> {
   if (request.command === 'close') return application?.close();
   application = new Streams(topologyOf(request.topic), request.options);
   application.on('state', (state) => log(state));
@@ -66,7 +66,7 @@ async function answer(request: InstanceRequest): Promise<void> {
 }
 
 process.on('message', (request: InstanceRequest) => {
-  answer(request).then(
+  handle(request).then(
     () => process.send?.({ id: request.id, ok: true }),
     (error: Error) => {
       log(error);

@@ -41,7 +41,7 @@ function writerOf(historyFile: string): (event: object) => void {
   return (event) => writeSync(file, `${JSON.stringify(event)}\n`);
 }
 
-async function answer(request: ProcessRequest): Promise<void> {
+async function handle(request: ProcessRequest): Promise<void> {
   switch (request.command) {
     case 'write':
       working = new Writer(clientFor(request.process.servers), request.role, writerOf(request.process.historyFile));
@@ -64,7 +64,7 @@ async function answer(request: ProcessRequest): Promise<void> {
 }
 
 process.on('message', (request: ProcessRequest) => {
-  answer(request).then(
+  handle(request).then(
     () => process.send?.({ id: request.id, ok: true, value: 0 }),
     (error: Error) => process.send?.({ id: request.id, ok: false, message: `${error.name}: ${error.message}` }),
   );

@@ -46,7 +46,7 @@ export class Succession {
   #isSpared = false;
   #done: Promise<void> | undefined;
   /** The reasons why processes exited although they had not been replaced. */
-  readonly surprises: string[] = [];
+  readonly unexpectedExits: string[] = [];
 
   constructor(options: SuccessionOptions) {
     this.#options = options;
@@ -83,15 +83,15 @@ export class Succession {
       const ended = life.ended.then((reason) => ({ reason }));
       const end = await Promise.race([ended, this.#untilReplaced(life, lifeMinMs + lifeSpreadMs * dice())]);
       if (end !== undefined) {
-        await this.#bury(life.agent);
+        await this.#dispose(life.agent);
         const reason = end.reason ?? 'it stopped';
         note(`${name} exited unexpectedly: ${reason}`);
-        if (!mayTimeOut || !reason.startsWith('ProducerFencedError')) this.surprises.push(`${name}: ${reason}`);
+        if (!mayTimeOut || !reason.startsWith('ProducerFencedError')) this.unexpectedExits.push(`${name}: ${reason}`);
       } else if (this.#stopping.signal.aborted) {
         if (await this.#finish(life)) return;
       } else if (dice() < 0.5 || !life.isWorking) {
         note(`${name} is killed and replaced`);
-        await this.#bury(life.agent, 'SIGKILL');
+        await this.#dispose(life.agent, 'SIGKILL');
       } else {
         note(`${name} is frozen and replaced`);
         life.agent.signal('SIGSTOP');
@@ -100,14 +100,14 @@ export class Succession {
     }
     // If the last process was killed or has failed, another process completes its open transactions.
     for (let attempt = 0; attempt < lastAttempts; attempt++) if (await this.#finish(this.#begin())) return;
-    this.surprises.push(`${name} could not finish its work`);
+    this.unexpectedExits.push(`${name} could not finish its work`);
   }
 
   /** Lets the process finish its work. Returns false if it failed. */
   async #finish({ agent, ended }: Life): Promise<boolean> {
     await agent.request({ command: 'stop' }).catch(() => undefined);
     const reason = await Promise.race([ended, delay(endTimeoutMs).then(() => 'it did not stop in time')]);
-    await this.#bury(agent);
+    await this.#dispose(agent);
     if (reason !== undefined) this.#options.note(`${this.#options.name} failed during its shutdown: ${reason}`);
     return reason === undefined;
   }
@@ -127,10 +127,10 @@ export class Succession {
     agent.signal('SIGCONT');
     const reason = await Promise.race([ended, delay(endTimeoutMs).then(() => 'it did not detect that it was fenced')]);
     this.#options.note(`${this.#options.name} resumed and exited: ${reason}`);
-    await this.#bury(agent);
+    await this.#dispose(agent);
   }
 
-  async #bury(agent: Agent, signal?: NodeJS.Signals): Promise<void> {
+  async #dispose(agent: Agent, signal?: NodeJS.Signals): Promise<void> {
     if (signal !== undefined) agent.signal(signal);
     await agent.close();
     this.#living.delete(agent);

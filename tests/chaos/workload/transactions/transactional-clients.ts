@@ -122,7 +122,7 @@ export class TransactionalClients {
 
   /** The reasons why processes exited although they had not been replaced. */
   get failures(): readonly string[] {
-    return [...this.#writers, this.#copier].flatMap(({ surprises }) => surprises);
+    return [...this.#writers, this.#copier].flatMap(({ unexpectedExits }) => unexpectedExits);
   }
 
   get history(): TransactionsHistory {

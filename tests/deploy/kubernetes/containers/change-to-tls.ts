@@ -5,7 +5,7 @@ import { ClusterSecrets } from '../secrets.ts';
 import { lastWords, readyLimitMs } from './checks.ts';
 import { PodCluster } from './pod-cluster.ts';
 import type { RunningPod } from './running-pod.ts';
-import { login, topic, writeUntil } from './writing.ts';
+import { credentials, topic, writeUntil } from './writing.ts';
 
 const overlay = 'three-zones-plaintext';
 
@@ -27,7 +27,7 @@ export async function checkChangeToTls(results: Results): Promise<void> {
     const create = ['--create', '--topic', topic, '--partitions', '6'];
     await cluster.client.exec(['kafka-topics.sh', '--bootstrap-server', 'naru:9092', ...create]);
     await checkSteps(results, cluster, ['naru:9092'], [accepting, using]);
-    await checkSteps(results, cluster, ['naru:9096', ...login], [secured]);
+    await checkSteps(results, cluster, ['naru:9096', ...credentials], [secured]);
     await checkRefusal(results, cluster);
   } finally {
     await cluster.remove();
@@ -82,7 +82,7 @@ async function checkRefusal(results: Results, { client }: PodCluster): Promise<v
   const [plaintext, anonymous, admin] = await Promise.all([
     client.exec([...list, `${host}:9092`]),
     client.exec([...list, `${host}:9096`]),
-    client.exec([...list, `${host}:9096`, ...login]),
+    client.exec([...list, `${host}:9096`, ...credentials]),
   ]);
   const isRight = plaintext.status !== 0 && anonymous.status !== 0 && admin.stdout.includes(topic);
   const seen = [plaintext, anonymous, admin].map(({ status, stdout, stderr }) => `${status} ${stdout}${stderr}`);

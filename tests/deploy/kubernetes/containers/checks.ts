@@ -7,13 +7,13 @@ import { ClusterSecrets } from '../secrets.ts';
 import { PodCluster } from './pod-cluster.ts';
 import type { RunningPod } from './running-pod.ts';
 import { checkRenewal, checkSecrecy } from './secret-checks.ts';
-import { login, topic, writeSome, writeUntil } from './writing.ts';
+import { credentials, topic, writeSome, writeUntil } from './writing.ts';
 
 export const readyLimitMs = 240_000;
 
 /** Runs the pods of a deployment as processes, with their commands, settings, probes and preStop hooks. */
 export async function checkPods(results: Results, manifests: readonly Manifest[], form: Form): Promise<void> {
-  const refusal = namespacesRefused();
+  const refusal = namespacesUnavailable();
   if (refusal !== undefined) {
     results.skip('the processes of the pods', refusal);
     return;
@@ -40,7 +40,7 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
 }
 
 /** Returns the reason why the test cannot create namespaces on this machine, if there is one. */
-export function namespacesRefused(): string | undefined {
+export function namespacesUnavailable(): string | undefined {
   if (process.getuid?.() !== 0) return 'only root may create network namespaces';
   const { status, stderr, error } = spawnSync('unshare', ['--net', '--mount', '--pid', '--fork', 'ip', 'link'], {
     encoding: 'utf8',
@@ -54,11 +54,11 @@ export function lastWords({ pod, output }: RunningPod): string {
 }
 
 async function checkProbes(results: Results, { pods }: PodCluster): Promise<void> {
-  const answers = await Promise.all(pods.map((pod) => pod.probe(pod.pod.container.livenessProbe)));
+  const probed = await Promise.all(pods.map((pod) => pod.probe(pod.pod.container.livenessProbe)));
   results.check(
     'liveness probes succeed',
-    answers.every((status) => status === 200),
-    answers.join(),
+    probed.every((status) => status === 200),
+    probed.join(),
   );
   const wrong = await Promise.all(pods.map((pod) => pod.probe({ httpGet: { path: '/no-such-page', port: 'http' } })));
   results.check(
@@ -70,9 +70,9 @@ async function checkProbes(results: Results, { pods }: PodCluster): Promise<void
 
 async function checkClients(results: Results, { client }: PodCluster): Promise<void> {
   const create = ['--create', '--topic', topic, '--partitions', '6'];
-  const created = await client.exec(['kafka-topics.sh', '--bootstrap-server', 'naru:9096', ...login, ...create]);
+  const created = await client.exec(['kafka-topics.sh', '--bootstrap-server', 'naru:9096', ...credentials, ...create]);
   results.check('a client in the namespace authenticates and creates a topic', created.status === 0, created.stderr);
-  const { acked, errors } = await writeSome(client, ['broker-1.logs.example.com:9098', ...login], 100);
+  const { acked, errors } = await writeSome(client, ['broker-1.logs.example.com:9098', ...credentials], 100);
   results.check('a client outside writes through the advertised addresses', acked === 100, errors);
 }
 
@@ -97,7 +97,7 @@ async function checkLostDisk(results: Results, cluster: PodCluster): Promise<voi
  */
 async function checkRollingUpdate(results: Results, cluster: PodCluster): Promise<void> {
   const ending = new AbortController();
-  const writing = writeUntil(ending.signal, cluster.client, ['naru:9096', ...login]);
+  const writing = writeUntil(ending.signal, cluster.client, ['naru:9096', ...credentials]);
   const [first, second, third] = cluster.brokers as [RunningPod, RunningPod, RunningPod];
   await cluster.stop(third);
   const secondStops = cluster.stop(second);

@@ -54,8 +54,8 @@ export class PodCluster {
     let waiting = pods;
     while (waiting.length > 0 && Date.now() < end && !pods.some(({ hasEnded }) => hasEnded)) {
       await sleep(500);
-      const answers = await Promise.all(waiting.map(isReady));
-      for (const pod of waiting.filter((_, i) => answers[i])) this.#serving.add(pod);
+      const probed = await Promise.all(waiting.map(isReady));
+      for (const pod of waiting.filter((_, i) => probed[i])) this.#serving.add(pod);
       this.#publishNames();
       waiting = waiting.filter((pod) => !this.#serving.has(pod));
     }

@@ -2,7 +2,7 @@ import type { RunningPod } from './running-pod.ts';
 
 export const topic = 'orders';
 /** The user `admin`, from a file in the pods of brokers. */
-export const login = ['--command-config', '/etc/naru/admin.properties'];
+export const credentials = ['--command-config', '/etc/naru/admin.properties'];
 /** How many records the producer sends before its results are read. */
 const batchRecords = 500;
 

@@ -12,7 +12,7 @@ export interface ApiObject {
   };
 }
 
-export interface Answer<T> {
+export interface ApiResponse<T> {
   readonly status: number;
   readonly body: T;
 }
@@ -32,7 +32,7 @@ export class ApiClient {
   }
 
   /** Also resolves if the server returns an error status. */
-  call<T>(method: string, path: string, body?: object): Promise<Answer<T>> {
+  call<T>(method: string, path: string, body?: object): Promise<ApiResponse<T>> {
     const type = method === 'PATCH' ? 'application/strategic-merge-patch+json' : 'application/json';
     const text = body === undefined ? '' : JSON.stringify(body);
     const options = {
@@ -53,9 +53,9 @@ export class ApiClient {
       const calling = request(options, async (response) => {
         const chunks: Uint8Array[] = [];
         for await (const chunk of response) chunks.push(chunk);
-        const answer = Buffer.concat(chunks).toString();
+        const received = Buffer.concat(chunks).toString();
         const isJson = response.headers['content-type']?.startsWith('application/json') ?? false;
-        resolve({ status: response.statusCode ?? 0, body: isJson ? JSON.parse(answer) : answer });
+        resolve({ status: response.statusCode ?? 0, body: isJson ? JSON.parse(received) : received });
       });
       calling.on('error', reject);
       calling.end(text);

@@ -22,7 +22,7 @@ const controllers = [
   'namespace-controller',
 ];
 
-export interface KubectlAnswer {
+export interface KubectlResult {
   readonly status: number;
   readonly output: string;
 }
@@ -72,7 +72,7 @@ export class ControlPlane {
     this.#run('kube-scheduler', this.#program, common);
   }
 
-  async kubectl(args: readonly string[], input = ''): Promise<KubectlAnswer> {
+  async kubectl(args: readonly string[], input = ''): Promise<KubectlResult> {
     const all = ['--kubeconfig', this.#kubeconfig, ...args];
     const { status, stdout, stderr } = await run('kubectl', all, { input, timeoutMs: 600_000 });
     return { status: status === 0 ? 0 : 1, output: `${stdout}${stderr}`.trim() };
@@ -126,8 +126,8 @@ export class ControlPlane {
     while (Date.now() < end) {
       const ended = this.#processes.find(({ exitCode }) => exitCode !== null);
       if (ended !== undefined) throw new Error(`${ended.spawnargs[0]} exited: ${this.#lastLines(ended)}`);
-      const answer = await this.api.call('GET', '/readyz').catch(() => undefined);
-      if (answer?.status === 200) return;
+      const response = await this.api.call('GET', '/readyz').catch(() => undefined);
+      if (response?.status === 200) return;
       await sleep(500);
     }
     throw new Error(`the API server is not ready after ${startLimitMs / 1000} seconds`);

@@ -1,7 +1,7 @@
 import type { Results } from '../../part.ts';
 import { kustomizations, type Manifest, render, renderOwn, renderText } from '../manifests.ts';
 import { certManagerDefinitions } from './build.ts';
-import type { ControlPlane, KubectlAnswer } from './control-plane.ts';
+import type { ControlPlane, KubectlResult } from './control-plane.ts';
 
 const trial = ['apply', '--dry-run=server', '--validate=strict', '-f', '-'];
 
@@ -33,7 +33,7 @@ async function addNamespace(plane: ControlPlane, name: string): Promise<void> {
 export async function checkGuard(results: Results, plane: ControlPlane): Promise<void> {
   const name = 'running';
   await addNamespace(plane, name);
-  const apply = async (overlay: string): Promise<KubectlAnswer> => {
+  const apply = async (overlay: string): Promise<KubectlResult> => {
     const text = await renderText(`deploy/k8s/overlays/${overlay}`);
     return plane.kubectl(['apply', '-f', '-'], text.replaceAll('namespace: naru-staging', `namespace: ${name}`));
   };
@@ -70,6 +70,6 @@ function listOf(items: readonly Manifest[]): string {
 /**
  * Warnings count as failures, because Kubernetes only warns about pods that the policy of their namespace will reject.
  */
-function isClean({ status, output }: KubectlAnswer): boolean {
+function isClean({ status, output }: KubectlResult): boolean {
   return status === 0 && !output.includes('Warning');
 }
