@@ -10,7 +10,7 @@ describe('feature levels', () => {
     expect(decode({ transactions: true, streams_groups: true })).toEqual({ transactions: 1, streams_groups: 1 });
   });
 
-  test('are also written as the boolean fields that release 0f6ea45 reads', () => {
+  test('are also written as the boolean fields that release 0.2.0 reads', () => {
     expect(encodeFeatures(supportedFeatures)).toMatchObject({ transactions: true, streams_groups: true });
   });
 
