@@ -114,7 +114,7 @@ test('an application does not start without its topics', async () => {
   await expect(app.start()).rejects.toThrow('create the topics that the application reads: nothing');
 });
 
-test('worker threads share the tasks, answer queries and report their errors', async () => {
+test('worker threads share the tasks, serve queries and report their errors', async () => {
   await createTopics('visits');
   const module = new URL('./threaded-topology.ts', import.meta.url);
   const options = {

@@ -67,7 +67,7 @@ function order(customer: string, total: number, timestamp = Date.now()): Produce
   return { topic: 'orders', value: JSON.stringify({ customer, total }), timestamp };
 }
 
-test('word-count.ts goes on with the right counts', slow, async () => {
+test('word-count.ts resumes with the right counts', slow, async () => {
   await start('word-count.ts');
   const read = readerOf('word-counts');
   const counts = async () => Object.fromEntries((await read()).map(({ key, value }) => [key, value?.readBigInt64BE()]));
@@ -80,7 +80,7 @@ test('word-count.ts goes on with the right counts', slow, async () => {
   await expect.poll(counts, patiently).toEqual({ to: 2n, be: 2n, or: 1n, not: 1n });
 });
 
-test('orders-with-customers.ts keeps its customers, and skips what is no order', slow, async () => {
+test('orders-with-customers.ts keeps its customers, and skips invalid orders', slow, async () => {
   await start('orders-with-customers.ts');
   const read = readerOf('named-orders');
   const joined = async () => (await read()).map(({ value }) => Object.values(JSON.parse(String(value))).join()).sort();
@@ -93,7 +93,7 @@ test('orders-with-customers.ts keeps its customers, and skips what is no order',
   await expect.poll(joined, patiently).toEqual(['ada,1,Ada Lovelace', 'ada,2,Ada Lovelace', 'bob,3,']);
 });
 
-test('revenue-by-window.ts goes on with its sums, and serves them', slow, async () => {
+test('revenue-by-window.ts resumes with its sums, and serves them', slow, async () => {
   const port = String(await freePort());
   const query = async () => (await fetch(`http://localhost:${port}/stores/revenue?key=ada`)).json();
   const earlier = Date.now() - 60_000;

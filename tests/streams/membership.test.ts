@@ -187,7 +187,7 @@ describe('a classic group', () => {
     expect(a.assignment?.active).toEqual(new Map([['0_0', [{ topic: 'log-b', partition: 0 }]]]));
   });
 
-  test('tells a thread whose tasks have other numbers than those of the leader', async () => {
+  test('notifies a thread whose tasks have other numbers than those of the leader', async () => {
     const group = await TestGroup.start();
     group.join('a');
     await group.until(4);
@@ -197,7 +197,7 @@ describe('a classic group', () => {
     await group.until(4, 0);
   });
 
-  test('goes on beside a member whose user data cannot be read', async () => {
+  test('continues alongside a member whose user data cannot be read', async () => {
     const group = await TestGroup.start();
     const a = group.join('a');
     await group.until(4);
@@ -211,7 +211,7 @@ describe('a classic group', () => {
     ]);
   });
 
-  test('shares tasks with eager instances, and refuses them once it rebalances cooperatively', async () => {
+  test('shares tasks with eager instances, and rejects them once it rebalances cooperatively', async () => {
     const group = await TestGroup.start({ numStandbyReplicas: 1 });
     const { consumer } = stranger(group, eager);
     await group.cluster.sim.runUntil(() => consumer.assignment().length === 4);
@@ -252,7 +252,7 @@ describe('a static member', () => {
     await group.until(0, 3, 3);
   });
 
-  test('finds partitions that were added while it was away', async () => {
+  test('finds partitions that were added while it was offline', async () => {
     const { group } = await killedLeader();
     await group.done(group.admin.createPartitions([{ topic: 'in', count: 6 }]));
     await group.wait(500);
@@ -260,7 +260,7 @@ describe('a static member', () => {
     await group.until(0, 3, 3);
   });
 
-  test('tells the others its new endpoint', async () => {
+  test('notifies the others of its new endpoint', async () => {
     const { group, b } = await killedLeader();
     group.join('again', { ...named, endpoint: '[::1]:81' });
     await group.wait(2_000);
@@ -277,7 +277,7 @@ describe('a static member', () => {
   });
 });
 
-test('settings that cannot work are refused by name', async () => {
+test('settings that cannot work are rejected by name', async () => {
   const group = await TestGroup.start();
   const refused = {
     applicationServer: { endpoint: 'host:80/path' },

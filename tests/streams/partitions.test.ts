@@ -67,7 +67,7 @@ describe('a foreign-key join', () => {
     ['g1', 'g2'],
     [null, 'g1'],
     [null, '9'],
-  ])('deletes a result when its row becomes %s and, before the answer, %s', (first, second) => {
+  ])('deletes a result when its row becomes %s and, before the response, %s', (first, second) => {
     const tasks = new PartitionedTasks(topologyNamed('foreign-key-join'), partitions);
     tasks.pipe('right', 'f', 'F');
     tasks.pipe('left', 'p', 'f1');

@@ -43,7 +43,7 @@ function watchRestoring({ app }: Instance): () => number {
 }
 
 describe('state', () => {
-  test('a restart goes on from the disk; a damaged file or a new changelog is restored', async () => {
+  test('a restart resumes from the disk; a damaged file or a new changelog is restored', async () => {
     const world = await World.start(['in', 'out']);
     const options = { stateDir: temporaryFolder(), cacheMaxBytes: 0, processingGuarantee: 'at_least_once' } as const;
     const countThree = async () => {
@@ -64,7 +64,7 @@ describe('state', () => {
     expect(await countThree()).toEqual({ count: 3n, restored: 0 });
   });
 
-  test('a directory in use is refused, and the files of a task that has moved are deleted', async () => {
+  test('a directory in use is rejected, and the files of a task that has moved are deleted', async () => {
     const world = await World.start(['in', 'out']);
     const stateDir = temporaryFolder();
     const { app } = await world.run(counting, { stateDir, stateCleanupDelay: '1s' });
@@ -76,7 +76,7 @@ describe('state', () => {
     await world.sim.complete(app.close());
   });
 
-  test('a standby answers stale queries and takes over without restoring', async () => {
+  test('a standby serves stale queries and takes over without restoring', async () => {
     const world = await World.start(['in', 'out']);
     const start = (host: string) => world.run(counting, { numStandbyReplicas: 1, applicationServer: `${host}:80` });
     const [first, second] = [await start('first'), await start('second')];
@@ -147,7 +147,7 @@ describe('state', () => {
 });
 
 describe.each(guarantees)('%s', (processingGuarantee) => {
-  test('a promise that never settles holds up its task only, is reported, and loses no record', async () => {
+  test('a promise that never settles blocks only its task, is reported, and loses no record', async () => {
     const world = await World.start(['in', 'out']);
     const signals: AbortSignal[] = [];
     const hanging = piped((stream) =>
@@ -214,7 +214,7 @@ describe.each(guarantees)('%s', (processingGuarantee) => {
 });
 
 describe('errors', () => {
-  test('a result that the broker refuses becomes the only dead letter of its batch', async () => {
+  test('a result that the broker rejects becomes the only dead letter of its batch', async () => {
     const world = await World.start(['in', 'dead']);
     const compacted = { name: 'out', partitions: 2, configs: { 'cleanup.policy': 'compact' } };
     await world.sim.complete(world.client.admin().createTopics([compacted]).orThrow());
@@ -261,7 +261,7 @@ describe('errors', () => {
     expect(String(instance.failure)).toMatch(/results: .*out/);
   });
 
-  test('commits and schedules go on when the clock jumps', async () => {
+  test('commits and schedules continue when the clock jumps', async () => {
     const world = await World.start(['in', 'out']);
     const ticking = piped((stream) =>
       stream.process(({ schedule, forward, taskId }) => {

@@ -83,7 +83,7 @@ function newRecordIn(body: unknown): NewRecord {
     value: contentIn(fields.value, 'value'),
     headers: headers.map((header) => {
       if (!Array.isArray(header) || typeof header[0] !== 'string') {
-        throw new HttpError(400, 'each of headers must be a name and a value');
+        throw new HttpError(400, 'each header must be a name and a value');
       }
       return [header[0], contentIn(header[1], 'a header')];
     }),

@@ -49,7 +49,7 @@ export class ClusterAccess {
     if (this.#consumers >= consumersMax) {
       throw new HttpError(
         503,
-        `${consumersMax} readers are open on this broker: close a live view, or use another broker`,
+        `${consumersMax} consumers are already in use by this console: close a live view, or use another broker`,
       );
     }
     this.#consumers++;

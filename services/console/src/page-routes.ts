@@ -39,7 +39,7 @@ export function pageRoutes(options: PageOptions): Route[] {
     handle: (request) => {
       const { view } = request.params;
       if (view !== undefined && !views.includes(view)) throw new HttpError(404, `the console has no page ${view}`);
-      return files.answer('index.html', request);
+      return files.serve('index.html', request);
     },
   });
   return [
@@ -47,7 +47,7 @@ export function pageRoutes(options: PageOptions): Route[] {
       method: 'GET',
       path: '/console/assets/:version/:file',
       isPrivate: true,
-      handle: (request) => files.answer(request.params.file as string, request),
+      handle: (request) => files.serve(request.params.file as string, request),
     },
     ...['', '/', '/:view', '/:view/:name', '/:view/:name/:tab'].map((path) => document(`/console${path}`)),
   ];
@@ -65,7 +65,7 @@ class PageFiles {
     this.#options = options;
   }
 
-  answer(name: string, { headers, params }: HttpRequest): HttpResponse {
+  serve(name: string, { headers, params }: HttpRequest): HttpResponse {
     const files = this.#read();
     const text = files.get(name);
     const { version = this.#version } = params;

@@ -9,5 +9,7 @@ export function milliseconds(duration: Duration): number {
     /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(`${duration}${typeof duration === 'number' ? 'ms' : ''}`) ?? [];
   const total = Number(count) * (units[unit] ?? Number.NaN);
   if (Number.isSafeInteger(total)) return total;
-  throw new RangeError(`'${duration}' is no duration: use whole milliseconds, or text such as '30s', '5m' or '2h'`);
+  throw new RangeError(
+    `'${duration}' is not a valid duration: use whole milliseconds, or a string such as '30s', '5m' or '2h'`,
+  );
 }

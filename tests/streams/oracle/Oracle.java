@@ -28,7 +28,7 @@ import org.apache.kafka.streams.state.ValueAndTimestamp;
 import org.apache.kafka.streams.test.TestRecord;
 
 /**
- * Plays the inputs of golden files through Apache Kafka's TopologyTestDriver and writes its answers into them. The
+ * Plays the inputs of golden files through Apache Kafka's TopologyTestDriver and writes its results into them. The
  * format of the files is in ../golden-file.ts.
  */
 public final class Oracle {
@@ -74,7 +74,7 @@ public final class Oracle {
                     readTopics(driver, lines);
                 }
             }
-            // The stores of Java that are ordered by time also list some windows that are forgotten.
+            // The stores of Java that are ordered by time also list some windows that have expired.
             if (run.stream().noneMatch(line -> line.startsWith("topology tumbling-emit-on-close")))
                 readStores(driver, lines);
             if (run.get(0).startsWith("#")) lines.add(topology.describe().toString());

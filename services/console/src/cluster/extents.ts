@@ -7,7 +7,7 @@ import { topicNamed } from './topics.ts';
 
 /** Sizes are cached for this long, because they change slowly and require a request to every broker. */
 const sizesAgeMs = 10_000;
-const answerMs = 2_000;
+const requestTimeoutMs = 2_000;
 
 /** The log directory of each broker, or undefined if the broker did not respond. */
 type Directories = ReadonlyMap<number, LogDirDescription | undefined>;
@@ -17,7 +17,7 @@ export class LogSizes {
   readonly #access: ClusterAccess;
   readonly #view: BrokerView;
   readonly #clock: Clock;
-  #last: { readonly atMs: number; readonly answer: Promise<Directories> } | undefined;
+  #last: { readonly atMs: number; readonly directories: Promise<Directories> } | undefined;
 
   constructor(view: BrokerView, access: ClusterAccess) {
     this.#view = view;
@@ -77,16 +77,16 @@ export class LogSizes {
     const atMs = this.#clock.monotonicMs();
     if (this.#last === undefined || atMs - this.#last.atMs > sizesAgeMs) {
       const ids = [...this.#view.cluster.brokers.keys()];
-      const answers = ids.map(async (id) => [id, await this.#directoryOf(id)] as const);
-      this.#last = { atMs, answer: Promise.all(answers).then((entries) => new Map(entries)) };
+      const responses = ids.map(async (id) => [id, await this.#directoryOf(id)] as const);
+      this.#last = { atMs, directories: Promise.all(responses).then((entries) => new Map(entries)) };
     }
-    return this.#last.answer;
+    return this.#last.directories;
   }
 
   /** Returns undefined instead of failing if the broker does not respond. */
   async #directoryOf(id: number): Promise<LogDirDescription | undefined> {
     try {
-      const described = await this.#access.admin.describeLogDirs([id], { timeoutMs: answerMs });
+      const described = await this.#access.admin.describeLogDirs([id], { timeoutMs: requestTimeoutMs });
       return described.get(id)?.[0];
     } catch {
       return undefined;

@@ -28,11 +28,11 @@ export function overviewOf(view: BrokerView): Overview {
 }
 
 /** These conditions cover some partitions. The overview derives the same problems for all partitions from metadata. */
-const saidOfAllPartitions = ['partitions-without-leader', 'under-min-isr', 'controller-missing'];
+const partitionConditions = ['partitions-without-leader', 'under-min-isr', 'controller-missing'];
 
 function conditionsOf({ conditions, brokerId }: BrokerView): Problem[] {
   return conditions
-    .filter(({ name }) => !saidOfAllPartitions.includes(name))
+    .filter(({ name }) => !partitionConditions.includes(name))
     .map(({ severity, text }) => ({ severity, text: `broker ${brokerId}: ${text}` }));
 }
 
@@ -40,12 +40,12 @@ function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Pro
   const away = [...absences].filter(([id, { unregistered }]) => !unregistered && !brokers.has(id)).map(([id]) => id);
   const problems: Problem[] = [];
   if (!brokers.has(controllerId))
-    problems.push({ severity: 'error', text: 'No controller: no topic is created and no leader replaced' });
+    problems.push({ severity: 'error', text: 'No controller: topics cannot be created and leaders cannot be elected' });
   if (away.length > 0) {
     const names = `${away.length === 1 ? 'Broker' : 'Brokers'} ${away.sort((a, b) => a - b).join(', ')}`;
     problems.push({
       severity: 'warning',
-      text: `${names} ${away.length === 1 ? 'is' : 'are'} away`,
+      text: `${names} ${away.length === 1 ? 'is' : 'are'} offline`,
       link: '/console/timeline',
     });
   }
@@ -63,7 +63,7 @@ function partitionProblems(counts: PartitionCounts, topics: Readonly<Record<Heal
   const plural = (health: Health, one: string, many: string): string => (counts[health] === 1 ? one : many);
   return [
     ...problem('error', 'offline', `${plural('offline', 'has', 'have')} no leader and cannot be used`),
-    ...problem('error', 'under-min-isr', `${plural('under-min-isr', 'refuses', 'refuse')} writes with acks=all`),
+    ...problem('error', 'under-min-isr', `${plural('under-min-isr', 'rejects', 'reject')} writes with acks=all`),
     ...problem(
       'warning',
       'under-replicated',

@@ -1,6 +1,6 @@
 /** The broker rejected the request. The message gives the reason. */
-export class RefusedError extends Error {
-  override readonly name = 'RefusedError';
+export class RejectedError extends Error {
+  override readonly name = 'RejectedError';
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -9,24 +9,31 @@ export class RefusedError extends Error {
   }
 }
 
-const answerMs = 15_000;
+const requestTimeoutMs = 15_000;
 
 export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /** Sends a GET request to the broker that serves this page. */
-export function get<Answer>(path: string, parameters: Parameters, signal: AbortSignal): Promise<Answer> {
-  return ask(`${path}${queryOf(parameters)}`, { signal: AbortSignal.any([signal, AbortSignal.timeout(answerMs)]) });
+export function get<Result>(path: string, parameters: Parameters, signal: AbortSignal): Promise<Result> {
+  return ask(`${path}${queryOf(parameters)}`, {
+    signal: AbortSignal.any([signal, AbortSignal.timeout(requestTimeoutMs)]),
+  });
 }
 
-export function post<Answer>(path: string, body: unknown): Promise<Answer> {
+export function post<Result>(path: string, body: unknown): Promise<Result> {
   const headers = { 'content-type': 'application/json' };
-  return ask(path, { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(answerMs) });
+  return ask(path, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(requestTimeoutMs),
+  });
 }
 
-async function ask<Answer>(path: string, request: RequestInit): Promise<Answer> {
+async function ask<Result>(path: string, request: RequestInit): Promise<Result> {
   const response = await fetch(path.startsWith('/') ? path : `/console/api/${path}`, request);
-  if (response.ok) return (await response.json()) as Answer;
-  throw new RefusedError(response.status, (await response.text()).trim());
+  if (response.ok) return (await response.json()) as Result;
+  throw new RejectedError(response.status, (await response.text()).trim());
 }
 
 /** Omits empty parameters. */

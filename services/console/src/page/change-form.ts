@@ -11,7 +11,7 @@ export interface ChangeForm {
   readonly path: string;
   readonly body: (form: FormData) => unknown;
   /** Returns the confirmation message. */
-  readonly done: (answer: never) => string;
+  readonly done: (response: never) => string;
 }
 
 /** Creates a form that changes the cluster. Returns null if the console is read-only. */

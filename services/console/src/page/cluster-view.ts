@@ -31,8 +31,8 @@ export function clusterView(view: View): void {
       show();
       // This request queries every node, so the page does not wait for it.
       void get<Nodes>('nodes', {}, view.signal).then(
-        (answer) => {
-          nodes = answer;
+        (response) => {
+          nodes = response;
           show();
         },
         () => {},
@@ -56,14 +56,14 @@ function clusterPage(overview: Overview, nodes: Nodes, timeline: Timeline | unde
       fact('Controller', controller === null ? 'none' : `broker ${controller}`),
       fact(
         'Coordinators',
-        coordinators.map(({ address, role }) => `${address} ${role ?? 'does not answer'}`).join(', '),
+        coordinators.map(({ address, role }) => `${address} ${role ?? 'not responding'}`).join(', '),
       ),
     ),
     h('h2', {}, 'Brokers'),
     brokerTable(overview, disks),
-    h('h2', {}, 'Last events'),
+    h('h2', {}, 'Recent events'),
     timeline === undefined ? h('p') : storyList(timeline, storiesShown),
-    h('p', {}, h('a', { href: '/console/timeline' }, 'Whole timeline')),
+    h('p', {}, h('a', { href: '/console/timeline' }, 'Full timeline')),
   ];
 }
 
@@ -78,8 +78,8 @@ function nodeProblems({ disks, coordinators }: Nodes): Problem[] {
   const full = disks.filter((disk) => freePercentOf(disk) < freePercentMin);
   const silent = coordinators.filter(({ role }) => role === null);
   return [
-    ...full.map((disk) => `Broker ${disk.id} has ${freePercentOf(disk)} % of its disk left`),
-    ...silent.map(({ address }) => `The coordinator at ${address} does not answer`),
+    ...full.map((disk) => `Broker ${disk.id} has ${freePercentOf(disk)} % free disk space`),
+    ...silent.map(({ address }) => `The coordinator at ${address} is not responding`),
   ].map((text) => ({ severity: 'warning', text }));
 }
 
@@ -112,9 +112,9 @@ const columns: readonly Column[] = [
   { title: 'State' },
   { title: 'Address' },
   { title: 'Rack' },
-  { title: 'Leads', isNumber: true, hint: 'Partitions that the broker leads' },
+  { title: 'Leaders', isNumber: true, hint: 'Partitions that the broker leads' },
   { title: 'Replicas', isNumber: true },
-  { title: 'Not in sync', isNumber: true },
+  { title: 'Out of sync', isNumber: true },
   { title: 'Data', isNumber: true },
   { title: 'Disk free', isNumber: true },
 ];
@@ -143,7 +143,13 @@ function brokerTable({ brokers, controller }: Overview, disks: readonly BrokerDi
 function stateOf({ state, awaySinceMs }: BrokerSummary, isController: boolean): HTMLElement {
   const since = awaySinceMs === null ? '' : ` for ${durationText(Date.now() - awaySinceMs)}`;
   const role = isController ? h('span', { class: 'badge controller' }, 'controller') : null;
-  return h('span', {}, h('span', { class: `badge ${state}` }, `${state}${since}`), ' ', role);
+  return h(
+    'span',
+    {},
+    h('span', { class: `badge ${state}` }, `${state === 'away' ? 'offline' : state}${since}`),
+    ' ',
+    role,
+  );
 }
 
 function freeSpace(disk: BrokerDisk | undefined): HTMLElement {

@@ -21,7 +21,7 @@ const offsetColumns: readonly Column[] = [
   { title: 'Committed', isNumber: true, hint: 'Offset of the next record to read' },
   { title: 'End', isNumber: true },
   { title: 'Lag', isNumber: true },
-  { title: 'Read by' },
+  { title: 'Consumer' },
 ];
 
 /** Shows one group, with its members, their assignments and their lag. */
@@ -76,7 +76,7 @@ function groupPage(group: GroupDetail): (HTMLElement | null)[] {
       'p',
       {},
       groupState(state),
-      ` ${plural(lag, 'message')} behind. Broker ${coordinator} coordinates the group`,
+      ` Lag: ${plural(lag, 'message')}. The coordinator is broker ${coordinator}`,
       assignor === '' ? '.' : `; partitions are assigned by ${assignor}.`,
     ),
     h('h2', {}, 'Members'),
@@ -85,7 +85,7 @@ function groupPage(group: GroupDetail): (HTMLElement | null)[] {
       : table('Members', memberColumns, members.map(memberRow)),
     h('h2', {}, 'Offsets'),
     offsets.length === 0
-      ? h('p', { class: 'empty' }, 'The group has committed nothing.')
+      ? h('p', { class: 'empty' }, 'The group has no committed offsets.')
       : table(
           'Offsets',
           offsetColumns,

@@ -4,15 +4,15 @@ import { plural } from './format.ts';
 
 const words: Readonly<Record<Health, string>> = {
   offline: 'no leader',
-  'under-min-isr': 'refuses writes',
-  'under-replicated': 'not all in sync',
+  'under-min-isr': 'under min ISR',
+  'under-replicated': 'under-replicated',
   healthy: 'in sync',
 };
 
 /** The singular and plural forms. */
 const clauses = {
   offline: ['has no leader', 'have no leader'],
-  'under-min-isr': ['refuses writes with acks=all', 'refuse writes with acks=all'],
+  'under-min-isr': ['rejects writes with acks=all', 'reject writes with acks=all'],
   'under-replicated': ['has a replica that is not in sync', 'have a replica that is not in sync'],
 } as const;
 

@@ -1,5 +1,5 @@
 import type { Content, RecordView, WrittenRecord } from '../api-types.ts';
-import { get, post, queryOf, RefusedError } from './api.ts';
+import { get, post, queryOf, RejectedError } from './api.ts';
 import { isWritable, report } from './change-form.ts';
 import { preview, sizeOf, wholeText } from './content-text.ts';
 import { h, render } from './dom.ts';
@@ -55,9 +55,9 @@ function showWhole(place: Element, topic: string, record: RecordView): void {
   const again = h(
     'button',
     { type: 'button', onclick: () => void resend(place, topic, record) },
-    'Write a copy to the end',
+    'Resend to this partition',
   );
-  const all = h('button', { type: 'button', onclick: () => void load() }, 'Load all of it');
+  const all = h('button', { type: 'button', onclick: () => void load() }, 'Load the full message');
   render(
     place,
     part('Key', key, 'no key'),
@@ -79,7 +79,7 @@ function showWhole(place: Element, topic: string, record: RecordView): void {
       const path = `topics/${encodeURIComponent(topic)}/record`;
       showWhole(place, topic, await get<RecordView>(path, { partition, offset }, new AbortController().signal));
     } catch (error) {
-      const text = error instanceof RefusedError ? error.message : 'The broker does not answer.';
+      const text = error instanceof RejectedError ? error.message : 'The broker is not responding.';
       place.append(h('p', { class: 'error', role: 'alert' }, text));
     }
   }

@@ -1,5 +1,5 @@
 import type { RecordPage, RecordView, TopicDetail } from '../api-types.ts';
-import { get, type Parameters, queryOf, RefusedError } from './api.ts';
+import { get, type Parameters, queryOf, RejectedError } from './api.ts';
 import { h, render } from './dom.ts';
 import { numberText, plural } from './format.ts';
 import { type MessageChoice, messageControls } from './message-controls.ts';
@@ -98,7 +98,7 @@ class MessageBrowser {
         await pause(pauseMs);
       } catch (error) {
         if (signal.aborted) return;
-        if (error instanceof RefusedError && error.status < 500) throw error;
+        if (error instanceof RejectedError && error.status < 500) throw error;
         this.#fail(error);
         await pause(retryMs);
       }
@@ -108,13 +108,18 @@ class MessageBrowser {
   #show(page: RecordPage): void {
     const { live } = this.#choice;
     const count = this.#records.length;
-    const found = this.#choice.key !== '' || this.#choice.text !== '' ? ` found in ${numberText(this.#scanned)}` : '';
+    const found =
+      this.#choice.key !== '' || this.#choice.text !== '' ? ` found in ${numberText(this.#scanned)} scanned` : '';
     const next = live ? null : page.next;
     render(
       this.#result,
       page.offline.length > 0 &&
-        h('p', { class: 'error' }, `Without a leader, and so not read: partition ${page.offline.join(', ')}.`),
-      h('p', { class: 'quiet' }, `${plural(count, 'message')}${found}${live ? '; new ones appear on top' : ''}`),
+        h('p', { class: 'error' }, `Partitions skipped because they have no leader: ${page.offline.join(', ')}.`),
+      h(
+        'p',
+        { class: 'quiet' },
+        `${plural(count, 'message')}${found}${live ? '; new messages appear at the top' : ''}`,
+      ),
       count === 0 ? h('p', { class: 'empty' }, this.#nothing(page)) : messageList(this.#topic, this.#records),
       next !== null &&
         h(
@@ -123,7 +128,7 @@ class MessageBrowser {
           h(
             'button',
             { type: 'button', onclick: () => void this.#read(next) },
-            page.isPartial ? 'Search on' : 'Show more',
+            page.isPartial ? 'Continue search' : 'Show more',
           ),
         ),
     );
@@ -136,11 +141,11 @@ class MessageBrowser {
     if (isFiltered) return 'No message matches.';
     return this.#choice.from === 'newest' || this.#choice.from === 'oldest'
       ? 'This topic has no messages.'
-      : 'There is no message from there on.';
+      : 'There are no messages at or after this position.';
   }
 
   #fail(error: unknown): void {
-    const text = error instanceof RefusedError ? error.message : 'The broker does not answer.';
+    const text = error instanceof RejectedError ? error.message : 'The broker is not responding.';
     const again = h('button', { type: 'button', onclick: () => this.start() }, 'Try again');
     render(this.#result, h('p', { class: 'error', role: 'alert' }, text, ' ', again));
   }

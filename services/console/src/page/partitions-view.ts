@@ -20,8 +20,8 @@ export function partitionsView(view: View, name: string): void {
   keepFresh(
     view,
     (signal) => get<TopicDetail>(path, {}, signal),
-    (answer) => {
-      detail = answer;
+    (response) => {
+      detail = response;
       show();
       void get<readonly PartitionExtent[]>(`${path}/extents`, {}, view.signal).then(
         (found) => {
@@ -38,10 +38,10 @@ function partitionPage(topic: TopicDetail, extents: ReadonlyMap<number, Partitio
   const { brokers, counts, minInsyncReplicas, partitions, total, isBeingDeleted } = topic;
   const columns: Column[] = [
     { title: 'Partition', isNumber: true },
-    ...brokers.map(({ id, isRunning }) => ({ title: `Broker ${id}${isRunning ? '' : ' (away)'}` })),
+    ...brokers.map(({ id, isRunning }) => ({ title: `Broker ${id}${isRunning ? '' : ' (offline)'}` })),
     { title: 'First offset', isNumber: true },
     { title: 'End offset', isNumber: true },
-    { title: 'Size', isNumber: true, hint: 'On the disk of the leader' },
+    { title: 'Size', isNumber: true, hint: 'Size on the disk of the leader' },
   ];
   const rows = partitions.map((partition) => {
     const extent = extents.get(partition.partition);
@@ -73,8 +73,8 @@ function partitionPage(topic: TopicDetail, extents: ReadonlyMap<number, Partitio
 
 function neededText(minInsyncReplicas: number): string {
   return minInsyncReplicas === 1
-    ? 'One replica in sync is enough to write.'
-    : `Writes with acks=all need ${minInsyncReplicas} replicas in sync.`;
+    ? 'Writes require one in-sync replica.'
+    : `Writes with acks=all require ${minInsyncReplicas} in-sync replicas.`;
 }
 
 function replicaOn(broker: TopicDetail['brokers'][number], partition: PartitionDetail): HTMLElement | null {
@@ -85,6 +85,6 @@ function replicaOn(broker: TopicDetail['brokers'][number], partition: PartitionD
     h('span', { class: `replica ${state}`, title: text }, text);
   if (leader === id) return replica('leads', 'leader');
   if (isr.includes(id)) return replica('follows', removing.includes(id) ? 'leaving' : 'in sync');
-  if (!isRunning) return replica('away', 'away');
-  return replica('behind', adding.includes(id) ? 'joining' : 'behind');
+  if (!isRunning) return replica('away', 'offline');
+  return replica('behind', adding.includes(id) ? 'joining' : 'lagging');
 }

@@ -4,13 +4,13 @@ import { h, render } from './dom.ts';
 import { table } from './table.ts';
 import { keepFresh, type View } from './view.ts';
 
-const columns = [{ title: 'Setting' }, { title: 'Value' }, { title: 'Default' }, { title: 'Set by' }];
+const columns = [{ title: 'Setting' }, { title: 'Value' }, { title: 'Default' }, { title: 'Source' }];
 
 const sources: Readonly<Record<string, string>> = {
-  'dynamic-topic': 'the topic',
-  'dynamic-broker': 'the broker, while running',
-  'dynamic-default-broker': 'all brokers, while running',
-  'static-broker': "the broker's properties file",
+  'dynamic-topic': 'topic override',
+  'dynamic-broker': 'dynamic broker setting',
+  'dynamic-default-broker': 'dynamic cluster-wide default',
+  'static-broker': 'broker properties file',
   default: 'default',
 };
 
@@ -26,12 +26,12 @@ export function settingsView(view: Pick<View, 'place' | 'signal'>, path: string,
         view.place,
         h('h2', {}, 'Changed'),
         changed.length === 0
-          ? h('p', { class: 'calm' }, 'All settings have their defaults.')
+          ? h('p', { class: 'calm' }, 'All settings have their default values.')
           : settingTable('Changed settings', changed),
         h(
           'details',
           {},
-          h('summary', {}, `${others.length} with their defaults`),
+          h('summary', {}, `${others.length} with default values`),
           settingTable('Other settings', others),
         ),
       );

@@ -20,15 +20,15 @@ export function storyList({ stories, sinceMs }: Timeline, max: number): HTMLElem
   const since = h(
     'p',
     { class: 'quiet' },
-    `This broker has watched since ${timeText(sinceMs)}. Other brokers may know more.`,
+    `This broker has recorded events since ${timeText(sinceMs)}. Other brokers may have earlier events.`,
   );
-  if (shown.length === 0) return h('div', {}, h('p', {}, 'Nothing has happened.'), since);
+  if (shown.length === 0) return h('div', {}, h('p', {}, 'No events.'), since);
   const items = shown.map((story) => h('li', { key: story.id, class: story.severity }, ...storyOf(story)));
   return h('div', {}, h('ol', { class: 'timeline' }, ...items), shown.length === stories.length && since);
 }
 
 function storyOf({ startedMs, endedMs, title, steps }: Story): (Node | string)[] {
-  const state = endedMs === null ? h('span', { class: 'badge under-replicated' }, 'goes on') : '';
+  const state = endedMs === null ? h('span', { class: 'badge under-replicated' }, 'ongoing') : '';
   if (steps.length === 0) return [timeOf(startedMs), ' ', h('span', {}, title)];
   return [
     timeOf(startedMs),

@@ -19,11 +19,7 @@ export function topicView(view: View): void {
     return h('a', { href: path === '' ? base : `${base}/${path}`, 'aria-current': current }, title);
   });
   const place = h('div');
-  view.place.append(
-    h('h1', {}, name),
-    h('nav', { class: 'tabs', 'aria-label': 'Parts of the topic' }, ...links),
-    place,
-  );
+  view.place.append(h('h1', {}, name), h('nav', { class: 'tabs', 'aria-label': 'Topic sections' }, ...links), place);
   (tabs.find(({ path }) => path === tab) ?? tabs[0]).open({ ...view, place }, name);
 }
 

@@ -22,7 +22,7 @@ const columns: readonly Column[] = [
   { title: 'State', order: 'health' },
   { title: 'Partitions', order: 'partitions', isNumber: true },
   { title: 'Replicas', order: 'replicas', isNumber: true },
-  { title: 'Size', order: 'size', isNumber: true, hint: 'Of all replicas' },
+  { title: 'Size', order: 'size', isNumber: true, hint: 'Total size of all replicas' },
 ];
 
 /** Lists the topics. The broker filters and sorts them, so the page stays small regardless of their number. */
@@ -133,7 +133,7 @@ function emptyList({ search, internal }: Choice): HTMLElement {
   return h(
     'p',
     { class: 'empty' },
-    `There is no topic yet${internal ? '' : ' besides internal ones'}. Create one: `,
+    `There are no topics yet${internal ? '' : ' besides internal ones'}. Create one: `,
     h('code', {}, create),
   );
 }

@@ -1,4 +1,4 @@
-import { RefusedError } from './api.ts';
+import { RejectedError } from './api.ts';
 import { h, render } from './dom.ts';
 import { exactTimeText, timeText } from './format.ts';
 
@@ -26,10 +26,10 @@ export interface Repeated {
  * Shows a response and refreshes it while the page is visible. If the broker does not respond, the last state remains
  * visible with its time.
  */
-export function keepFresh<Answer>(
+export function keepFresh<Result>(
   { place, signal }: Pick<View, 'place' | 'signal'>,
-  ask: (signal: AbortSignal) => Promise<Answer>,
-  show: (answer: Answer) => void,
+  ask: (signal: AbortSignal) => Promise<Result>,
+  show: (response: Result) => void,
 ): Repeated {
   let timer: ReturnType<typeof setTimeout> | undefined;
   let asking = new AbortController();
@@ -40,15 +40,15 @@ export function keepFresh<Answer>(
     asking = new AbortController();
     const own = AbortSignal.any([signal, asking.signal]);
     try {
-      const answer = await ask(own);
+      const response = await ask(own);
       if (own.aborted) return;
-      show(answer);
+      show(response);
       shownMs = Date.now();
       fresh(shownMs);
     } catch (error) {
       if (own.aborted) return;
-      if (shownMs === undefined || error instanceof RefusedError) showError(place, error);
-      if (!(error instanceof RefusedError)) stale(shownMs);
+      if (shownMs === undefined || error instanceof RejectedError) showError(place, error);
+      if (!(error instanceof RejectedError)) stale(shownMs);
     }
     // Rendering the response may already have triggered a reload.
     if (!own.aborted) timer = setTimeout(() => void repeat(), refreshMs);
@@ -65,8 +65,8 @@ export function keepFresh<Answer>(
 }
 
 function showError(place: HTMLElement, error: unknown): void {
-  const isRefused = error instanceof RefusedError;
-  const text = isRefused ? error.message : 'The broker does not answer. This page tries again every few seconds.';
+  const isRejected = error instanceof RejectedError;
+  const text = isRejected ? error.message : 'The broker is not responding. This page retries every few seconds.';
   render(place, h('p', { class: 'error', role: 'alert' }, text));
 }
 
@@ -79,9 +79,9 @@ function fresh(timeMs: number): void {
 function stale(timeMs: number | undefined): void {
   const place = document.getElementById('freshness') as HTMLElement;
   const since = timeMs === undefined ? '' : `; the state is as of ${timeText(timeMs)}`;
-  if (place.className !== 'stale') announce(`The broker does not answer${since}`);
+  if (place.className !== 'stale') announce(`The broker is not responding${since}`);
   place.className = 'stale';
-  render(place, `no answer${since}`);
+  render(place, `no response${since}`);
 }
 
 /** Announces a message to screen readers. */

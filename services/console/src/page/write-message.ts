@@ -10,7 +10,7 @@ export function writeMessageForm(topic: string): HTMLElement | null {
     fields: [
       field('Key', h('input', { name: 'key', placeholder: 'none' })),
       field('Value', h('textarea', { name: 'value', rows: 5 })),
-      field('Headers', h('textarea', { name: 'headers', rows: 2, placeholder: 'name: value, one on each line' })),
+      field('Headers', h('textarea', { name: 'headers', rows: 2, placeholder: 'name: value, one per line' })),
       h('label', { class: 'check' }, h('input', { type: 'checkbox', name: 'tombstone' }), ' Tombstone: null as value'),
     ],
     body: recordIn,

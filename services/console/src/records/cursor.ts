@@ -16,7 +16,7 @@ export function formatCursor({ direction, offsets }: Cursor): string {
 export function parseCursor(text: string, partitions: number): Cursor {
   const [, direction, list] = /^(newer|older):((?:\d{1,9}=\d{1,16}(?:,|$))+)$/.exec(text) ?? [];
   if (direction === undefined || list === undefined) {
-    throw new HttpError(400, `after must be the 'next' or 'tail' of an earlier answer, not '${text.slice(0, 50)}'`);
+    throw new HttpError(400, `after must be the 'next' or 'tail' of an earlier response, not '${text.slice(0, 50)}'`);
   }
   const offsets = list.split(',').map((item) => item.split('=').map(Number) as [number, number]);
   const beyond = offsets.find(([partition]) => partition >= partitions);

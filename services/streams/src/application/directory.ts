@@ -15,7 +15,8 @@ export function lockStateDirectory(settings: Settings, processId: string, logger
   if (stateDir === false || (stateDir === undefined && client.runtime !== undefined)) return lock();
   if (stateDir !== undefined) {
     const directory = lock(stateDir);
-    if (!directory.isPersistent) logger.warn({ stateDir }, 'stores are in memory: this Node has no node:sqlite');
+    if (!directory.isPersistent)
+      logger.warn({ stateDir }, 'keeping stores in memory: this version of Node has no node:sqlite');
     return directory;
   }
   // Several instances may run on one machine without a setting, so each uses the first unlocked directory.
@@ -25,7 +26,7 @@ export function lockStateDirectory(settings: Settings, processId: string, logger
       return lock(join(folder, `${instanceId.replace(/[^\w-]/g, '_')}-${number}`));
     } catch (err) {
       if (err instanceof StateDirectoryError && err.problem === 'in-use') continue;
-      logger.warn({ err }, "stores are in memory: set 'stateDir'");
+      logger.warn({ err }, "keeping stores in memory: set 'stateDir'");
       return lock();
     }
   }
@@ -50,7 +51,7 @@ export function startCleanup({ directory, delayMs, timers, logger, assignedTasks
       unused = assigned === undefined ? [] : directory.taskIds().filter((id) => !assigned.includes(id));
       for (const id of unused) if (before.includes(id)) directory.removeTask(id);
     } catch (err) {
-      logger.warn({ err }, 'the files of a task that has moved cannot be deleted');
+      logger.warn({ err }, 'failed to delete the files of a migrated task');
     }
     timer = later();
   };

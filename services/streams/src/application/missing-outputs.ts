@@ -17,6 +17,6 @@ export async function warnOfMissingOutputs(
   for (const topic of await admin.describeTopics([...writers.keys()])) {
     if ('partitions' in topic) continue;
     const fields = { operator: writers.get(topic.name), topic: topic.name, err: topic.error };
-    logger.warn(fields, 'the application writes to a topic that it cannot find');
+    logger.warn(fields, 'an output topic of the application was not found');
   }
 }

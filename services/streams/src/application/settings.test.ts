@@ -18,18 +18,18 @@ test("Java's names and text mean the same as ours", () => {
   expect(settingsOf(java)).toMatchObject({ isExactlyOnce: true, commitInterval: 2_000, client: {} });
 });
 
-test('all problems are told at once', () => {
+test('all problems are reported together', () => {
   const wrong = { processingGuarantee: 'exactly_once', thread: 2, consumer: { groupId: 'g' }, 'default.key.serde': '' };
   expect(() => settingsOf({ applicationId: 'app', ...wrong })).toThrow(
     /at_least_once or exactly_once_v2; .* did you mean 'threads'\?; .* Streams sets groupId itself.* option of the operators/,
   );
 });
 
-test.each([undefined, '', '..', 'a/b'])('%j is no application id', (applicationId) => {
+test.each([undefined, '', '..', 'a/b'])('%j is not a valid application id', (applicationId) => {
   expect(() => settingsOf({ applicationId })).toThrow("needs an 'applicationId'");
 });
 
-test('no setting of the SDK is taken for a typing error', () => {
+test('no setting of the SDK is mistaken for a typo', () => {
   const names = [...Object.keys(clientSettings.common), 'logger', 'runtime', 'ssl', 'sasl'];
   const client = Object.fromEntries(names.map((name) => [name, 1]));
   expect(settingsOf({ applicationId: 'app', ...client }).client).toEqual(client);

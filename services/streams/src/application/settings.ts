@@ -29,7 +29,7 @@ const policy = <const T extends string>(...values: readonly T[]): Reader<Failure
   checked(`${values.join(', ')} or a function`, (given) => typeof given === 'function' || values.includes(given as T));
 
 function atLeast(min: number): Reader<number> {
-  const read = checked<number>(`a whole number from ${min} on`, (n) => Number.isSafeInteger(n) && Number(n) >= min);
+  const read = checked<number>(`a whole number of at least ${min}`, (n) => Number.isSafeInteger(n) && Number(n) >= min);
   return (given) => read(numeric(given));
 }
 
@@ -39,7 +39,7 @@ function settingsWithout(...reserved: readonly string[]): Reader<Input> {
     if (typeof given !== 'object' || given === null) throw new RangeError('it must be an object with settings');
     const entries = Object.entries(given).map(([key, value]) => [camelCase(key), value] as const);
     const [taken] = entries.find(([key]) => reserved.includes(key)) ?? [];
-    if (taken !== undefined) throw new RangeError(`Streams sets ${taken} itself: leave it out`);
+    if (taken !== undefined) throw new RangeError(`Streams sets ${taken} itself: remove it`);
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   };
 }
@@ -97,7 +97,7 @@ const javaNames: ReadonlyMap<string, Name> = new Map([
 ]);
 
 /** Java settings that are part of the topology here. */
-const ofTopology = /^default\.(key\.serde|value\.serde|timestamp\.extractor)$|^topology\.optimization$/;
+const topologySettings = /^default\.(key\.serde|value\.serde|timestamp\.extractor)$|^topology\.optimization$/;
 
 const defaults = {
   stateCleanupDelay: 600_000,
@@ -125,8 +125,8 @@ export function settingsOf(options: object): Settings {
   for (const [key, given] of Object.entries(nested(options as Input))) {
     const known = ownName(key);
     if (given === undefined) continue;
-    if (ofTopology.test(key)) {
-      problems.push(`'${key}' is no setting here: give it as an option of the operators, or of build()`);
+    if (topologySettings.test(key)) {
+      problems.push(`'${key}' is not supported as a setting: pass it as an option of the operators, or of build()`);
       continue;
     }
     if (!Object.hasOwn(readers, known)) {

@@ -13,7 +13,7 @@ import { forThreads, RemoteThread } from '../threads/remote-thread.ts';
 import { closeTimeoutMs, type LiveThread, Supervisor } from '../threads/supervisor.ts';
 import { topologyOf, withExports } from '../threads/topology-module.ts';
 import type { Topology } from '../topology/topology.ts';
-import type { RestoreProgress, Surroundings } from '../worker/thread-context.ts';
+import type { RestoreProgress, ThreadContext } from '../worker/thread-context.ts';
 import { Worker } from '../worker/worker.ts';
 import { lockStateDirectory, startCleanup } from './directory.ts';
 import { InstanceStores } from './instance-stores.ts';
@@ -55,7 +55,7 @@ export interface StreamsCloseOptions {
 export class Streams {
   readonly #source: Topology | URL;
   readonly #settings: Settings;
-  readonly #runtime: Surroundings['runtime'];
+  readonly #runtime: ThreadContext['runtime'];
   readonly #logger: ClientLogger;
   readonly #events = new EventEmitter();
   #stores: InstanceStores | undefined;
@@ -75,7 +75,8 @@ export class Streams {
     this.#runtime = settings.client.runtime ?? createClientRuntime();
     this.#logger = new Client(settings.client).logger;
     if (topology instanceof URL) forThreads(settings);
-    else if (!Array.isArray(topology?.nodes)) throw new TopologyError('Streams takes a topology: builder.build()');
+    else if (!Array.isArray(topology?.nodes))
+      throw new TopologyError('Streams requires a topology: pass the result of builder.build()');
     else if (settings.threads === 1) this.#stores = new InstanceStores(topology, settings, () => this.#threads);
     else
       throw new ConfigError(
@@ -115,7 +116,7 @@ export class Streams {
    */
   async start(): Promise<void> {
     if (this.#state !== 'created')
-      throw new TopologyError(`an application is started once; this one is ${this.#state}`);
+      throw new TopologyError(`an application can be started only once; its state is ${this.#state}`);
     this.#become('starting');
     await new Promise<void>((resolve, reject) => {
       this.#ended = this.#run(resolve).catch((error) => {
@@ -148,7 +149,7 @@ export class Streams {
 
   /** Returns a handler that serves queries over HTTP: `createServer(app.queryHandler()).listen(8080)`. */
   queryHandler(options: QueryHandlerOptions = {}): QueryHandler {
-    const onError = (err: unknown): void => this.#logger.warn({ err }, 'a query has failed');
+    const onError = (err: unknown): void => this.#logger.warn({ err }, 'query failed');
     return queryHandler(this.#needStores(), { onError, ...options });
   }
 
@@ -254,7 +255,7 @@ export class Streams {
     try {
       this.#events.emit(event, ...argv);
     } catch (err) {
-      this.#logger.error({ event, err }, 'a listener has failed');
+      this.#logger.error({ event, err }, 'event listener failed');
     }
   }
 }

@@ -84,7 +84,7 @@ export class ClassicGroup implements GroupProtocol {
     const error = userData === null ? undefined : errorOf(info, active);
     this.#remember(info);
     if (error !== undefined) {
-      if (mayBeOld) this.#rebalance('the last run has ended with an error');
+      if (mayBeOld) this.#rebalance('the previous run ended with an error');
       else this.#handover.fail(error);
       return;
     }
@@ -146,7 +146,7 @@ export class ClassicGroup implements GroupProtocol {
     else if (endpoint !== undefined && !hosts.has(endpoint)) this.#rebalance('the endpoint has changed');
     // If the check fails, the rebalance finds the cause and reports it.
     else if (isLeader && !(await this.#leader.isAssignmentComplete().catch(() => false)))
-      this.#rebalance('topics have changed while the leader was away');
+      this.#rebalance('topics changed while the leader was offline');
   }
 
   #rebalance(reason: string): void {

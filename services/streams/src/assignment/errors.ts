@@ -3,6 +3,6 @@ export class ApplicationStoppedError extends Error {
   override readonly name = 'ApplicationStoppedError';
 
   constructor() {
-    super('another instance has stopped the application: its log has the cause');
+    super('another instance has stopped the application: see its log for the cause');
   }
 }

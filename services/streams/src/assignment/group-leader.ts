@@ -37,7 +37,7 @@ export class GroupLeader {
   }
 
   async assign(joined: readonly GroupMember[]): Promise<Assignments> {
-    const { members, refused } = readMembers(joined);
+    const { members, rejected } = readMembers(joined);
     if (members.some(({ info }) => info.errorCode === assignorErrors.shutdown))
       return failAll(joined, assignorErrors.shutdown, '');
     const tasks = await this.#tasksOrError();
@@ -45,14 +45,14 @@ export class GroupLeader {
     // A single member receives all tasks, regardless of its lag.
     const ends = members.length > 1 ? await this.#endOffsetSums(tasks) : undefined;
     const threads = members.map((member) => this.#threadOf(member, ends));
-    const held = joined.flatMap((member) => (refused.has(member.memberId) ? member.ownedPartitions : []));
+    const held = joined.flatMap((member) => (rejected.has(member.memberId) ? member.ownedPartitions : []));
     const heldTasks = tasksOf(this.#options, held);
     const given = assignTasks(
       tasks.filter(({ id }) => !heldTasks.has(id)),
       threads,
       settingsOf(this.#options),
     );
-    return new Map([...refused, ...this.#encode(members, tasks, given)]);
+    return new Map([...rejected, ...this.#encode(members, tasks, given)]);
   }
 
   /** Whether the members have exactly the partitions that exist. */
@@ -148,19 +148,19 @@ function lagOf(offsetSum: number, endSum: number): number {
 }
 
 /** A member whose user data is unreadable receives an error, and does not block the other members. */
-function readMembers(joined: readonly GroupMember[]): { members: Member[]; refused: Assignments } {
+function readMembers(joined: readonly GroupMember[]): { members: Member[]; rejected: Assignments } {
   const members: Member[] = [];
-  const refused: Assignments = new Map();
+  const rejected: Assignments = new Map();
   for (const member of joined) {
     try {
       members.push({ ...member, info: decodeSubscriptionInfo(member.userData) });
     } catch (error) {
       const errorMessage = `the leader cannot read the subscription of this instance: ${(error as Error).message}`;
       const info = { ...emptyAssignmentInfo, errorCode: assignorErrors.assignment, errorMessage };
-      refused.set(member.memberId, { partitions: [], userData: encodeAssignmentInfo(info) });
+      rejected.set(member.memberId, { partitions: [], userData: encodeAssignmentInfo(info) });
     }
   }
-  return { members, refused };
+  return { members, rejected };
 }
 
 /**

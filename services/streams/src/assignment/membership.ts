@@ -70,7 +70,7 @@ class ThreadMembership implements Membership {
     this.#protocol.requestStop();
     while (!this.#protocol.isStopKnown) {
       if (clock.monotonicMs() > deadlineMs)
-        throw new TimeoutError('the group has not answered: the other instances may still be running');
+        throw new TimeoutError('the group did not respond: the other instances may still be running');
       this.consumer.pause();
       await this.consumer.poll(stopPollMs);
     }

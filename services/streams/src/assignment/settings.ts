@@ -39,11 +39,11 @@ export function checkSettings(options: MembershipOptions): void {
 }
 
 function checkStreamsGroup({ topology, applicationId, consumer, numStandbyReplicas }: MembershipOptions): void {
-  const refuse = (what: string, cure: string): never => {
-    throw new ConfigError(`groupProtocol 'streams' does not support ${what}: ${cure}, or use 'classic'`);
+  const reject = (what: string, fix: string): never => {
+    throw new ConfigError(`groupProtocol 'streams' does not support ${what}: ${fix}, or use 'classic'`);
   };
   if (taskGroups(topology, applicationId).some(({ patterns }) => patterns.length > 0))
-    refuse('patterns', 'name the topics');
-  if (consumer.groupInstanceId || consumer['group.instance.id']) refuse('static members', "leave out 'instanceId'");
-  if (numStandbyReplicas) refuse("'numStandbyReplicas'", "set 'group.streams.num.standby.replicas' at the brokers");
+    reject('patterns', 'name the topics');
+  if (consumer.groupInstanceId || consumer['group.instance.id']) reject('static members', "remove 'instanceId'");
+  if (numStandbyReplicas) reject("'numStandbyReplicas'", "set 'group.streams.num.standby.replicas' on the brokers");
 }

@@ -94,7 +94,7 @@ function checkPartitions(needed: readonly NewTopic[], existing: ReadonlyMap<stri
     const count = existing.get(name);
     if (count !== undefined && count !== partitions)
       throw new TopologyError(
-        `the topic ${name} has ${count} partitions, and the application needs ${partitions}. ` +
+        `the topic ${name} has ${count} partitions, but the application needs ${partitions}. ` +
           'If its input topics have changed, stop all instances and delete its internal topics',
       );
   }

@@ -27,7 +27,7 @@ export class FieldReader {
 
   bytes(length: number): Buffer {
     const end = this.#position + length;
-    if (length < 0 || end > this.#bytes.length) throw new UserDataError('a field goes beyond the end of the data');
+    if (length < 0 || end > this.#bytes.length) throw new UserDataError('a field extends beyond the end of the data');
     const bytes = this.#bytes.subarray(this.#position, end);
     this.#position = end;
     return bytes;
@@ -56,7 +56,7 @@ export class FieldReader {
     try {
       return utf8.decode(bytes);
     } catch (cause) {
-      throw new UserDataError('a text is not UTF-8', { cause });
+      throw new UserDataError('a string is not valid UTF-8', { cause });
     }
   }
 

@@ -85,7 +85,7 @@ test('every assignment is read as it was written', () => {
   fc.assert(fc.property(infos, (info) => void expect(decodeAssignmentInfo(encodeAssignmentInfo(info))).toEqual(info)));
 });
 
-test('data that is cut off, too long or of another version is refused', () => {
+test('data that is truncated, too long or of another version is rejected', () => {
   for (const end of javaSubscription.keys())
     expect(() => decodeSubscriptionInfo(javaSubscription.subarray(0, end))).toThrow(UserDataError);
   for (const end of javaAssignment.keys())

@@ -111,7 +111,7 @@ export function decodeAssignmentInfo(bytes: Uint8Array | null): AssignmentInfo {
   const topics = new Map(input.list(() => [input.index(), input.text(2)] as const));
   const indexedTopic = (): string => {
     const topic = topics.get(input.index());
-    if (topic === undefined) throw new UserDataError('a host has a topic that is not listed');
+    if (topic === undefined) throw new UserDataError('a host refers to a topic that is not listed');
     return topic;
   };
   const hosts = (): HostPartitions[] =>
@@ -136,7 +136,7 @@ function writer(): FieldWriter {
 function reader(bytes: Uint8Array | null): FieldReader {
   const input = new FieldReader(bytes ?? new Uint8Array());
   const used = input.int(4);
-  if (used !== version) throw new UserDataError(`it has version ${used}, and only ${version} is supported`);
+  if (used !== version) throw new UserDataError(`the data has version ${used}, but only ${version} is supported`);
   input.int(4);
   return input;
 }

@@ -1,17 +1,17 @@
 import { type Serde, serdes } from '@naru/client';
 import { TopologyError } from '../errors.ts';
 import {
-  answerSubscription,
   type ForeignKeyJoin,
   keepSubscriptions,
   notifySubscribers,
-  resolveAnswers,
+  resolveResponses,
+  respondToSubscription,
   subscribe,
 } from '../operators/foreign-key-join.ts';
 import type { Joiner } from '../operators/joins.ts';
 import type { KeyValue } from '../operators/stateless.ts';
 import { tableSource } from '../operators/table.ts';
-import { type Answer, answerSerde, subscriptionSerde } from '../serialization/subscription-serdes.ts';
+import { responseSerde, type SubscriptionResponse, subscriptionSerde } from '../serialization/subscription-serdes.ts';
 import { keyValue } from '../stores/key-value-store.ts';
 import type { SinkTopic, StreamPartitioner } from '../topology/node.ts';
 import type { Topology } from '../topology/topology.ts';
@@ -78,40 +78,40 @@ function addNodes<K, L, F, R, Result>(
   partitioner: StreamPartitioner<F, unknown> | undefined,
 ): void {
   const { left, right } = join;
-  const { subscriptionTopic, answerTopic } = names;
+  const { subscriptionTopic, responseTopic } = names;
   const stores = [join.subscriptions];
   const subscriptions = { key: right.key, value: subscriptionSerde };
   const toRight = { topic: subscriptionTopic, ...subscriptions, partitioner };
-  const answers: Serde<Answer<R>> = answerSerde(right.value);
+  const responses: Serde<SubscriptionResponse<R>> = responseSerde(right.value);
   const children = { result: names.result, retry: `${names.resolve}-retry` };
   topology
     .addInternalTopic(subscriptionTopic)
-    .addInternalTopic(answerTopic)
+    .addInternalTopic(responseTopic)
     .addProcessor(names.subscribe, { parents: [names.left] }, subscribe(join))
     .addSink(names.subscriptionSink, { ...toRight, parents: [names.subscribe] })
     .addSource(names.subscriptionSource, { topics: [subscriptionTopic], ...subscriptions })
     .addProcessor(names.keep, { parents: [names.subscriptionSource], stores }, keepSubscriptions(join))
     .addProcessor(
-      names.answer,
+      names.respond,
       { parents: [names.keep], stores: right.reader.stores() },
-      answerSubscription(right.reader),
+      respondToSubscription(right.reader),
     )
     .addProcessor(names.notify, { parents: [names.right], stores }, notifySubscribers(join))
-    .addSink(names.answerSink, {
-      topic: answerTopic,
-      parents: [names.answer, names.notify],
+    .addSink(names.responseSink, {
+      topic: responseTopic,
+      parents: [names.respond, names.notify],
       key: serdes.bytes(),
-      value: answers,
+      value: responses,
       partitioner: ({ value }) => value.partition,
     })
-    .addSource(names.answerSource, { topics: [answerTopic], key: left.key, value: answers })
+    .addSource(names.responseSource, { topics: [responseTopic], key: left.key, value: responses })
     .addProcessor(
       names.resolve,
-      { parents: [names.answerSource], stores: left.reader.stores() },
-      resolveAnswers(join, children),
+      { parents: [names.responseSource], stores: left.reader.stores() },
+      resolveResponses(join, children),
     )
     .copartition(names.right, names.subscriptionSource)
-    .copartition(names.left, names.answerSource);
+    .copartition(names.left, names.responseSource);
   if (!join.isLeft) topology.addSink(children.retry, { ...toRight, parents: [names.resolve], isDescribed: false });
 }
 
@@ -125,11 +125,11 @@ function namesOf(graph: Graph, name: string | undefined) {
     subscriptionSource: graph.nameOf('KTABLE-SOURCE-', name, '-subscription-registration-source'),
     store: own('SUBSCRIPTION-STATE-STORE', '-subscription-store'),
     keep: own('SUBSCRIPTION-PROCESSOR', '-subscription-receive'),
-    answer: own('SUBSCRIPTION-PROCESSOR', '-subscription-join-foreign'),
+    respond: own('SUBSCRIPTION-PROCESSOR', '-subscription-join-foreign'),
     notify: own('SUBSCRIPTION-PROCESSOR', '-foreign-join-subscription'),
-    answerTopic: `${own('SUBSCRIPTION-RESPONSE', '-subscription-response')}-topic`,
-    answerSink: graph.nameOf('KTABLE-SINK-', name, '-subscription-response-sink'),
-    answerSource: graph.nameOf('KTABLE-SOURCE-', name, '-subscription-response-source'),
+    responseTopic: `${own('SUBSCRIPTION-RESPONSE', '-subscription-response')}-topic`,
+    responseSink: graph.nameOf('KTABLE-SINK-', name, '-subscription-response-sink'),
+    responseSource: graph.nameOf('KTABLE-SOURCE-', name, '-subscription-response-source'),
     resolve: own('SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR', '-subscription-response-resolver'),
     result: own('OUTPUT', '-result'),
   };

@@ -5,7 +5,7 @@ import { Topology } from '../topology/topology.ts';
 import { mergeRepartitions } from './merge-repartitions.ts';
 import type { Operator } from './operator.ts';
 import type { BuildOptions } from './options.ts';
-import { refuseGeneratedNames } from './required-names.ts';
+import { rejectGeneratedNames } from './required-names.ts';
 
 /** The operators that the streams and tables of one builder have declared so far. */
 export class Graph {
@@ -37,7 +37,7 @@ export class Graph {
 
   /** Adds an operator. An operator that is added again moves to the end. */
   add(operator: Operator, ...parents: readonly Operator[]): void {
-    this.#refuseForeign(parents);
+    this.#checkSameBuilder(parents);
     const all = new Set([...(this.#parents.get(operator) ?? []), ...parents]);
     this.#parents.delete(operator);
     this.#parents.set(operator, all);
@@ -45,7 +45,7 @@ export class Graph {
 
   /** Declares that the inputs of these operators must be co-partitioned. */
   copartition(...operators: readonly Operator[]): void {
-    this.#refuseForeign(operators);
+    this.#checkSameBuilder(operators);
     this.#copartitioned.push(operators);
   }
 
@@ -68,11 +68,11 @@ export class Graph {
     }
     for (const group of this.#copartitioned) topology.copartition(...group.map(({ name }) => name));
     checkFixedPartitions(topology);
-    if (requireNames) refuseGeneratedNames(topology, this.#generatedNames);
+    if (requireNames) rejectGeneratedNames(topology, this.#generatedNames);
     return topology;
   }
 
-  #refuseForeign(operators: readonly Operator[]): void {
+  #checkSameBuilder(operators: readonly Operator[]): void {
     const foreign = operators.find((operator) => !this.#parents.has(operator));
     if (foreign !== undefined)
       throw new TopologyError(

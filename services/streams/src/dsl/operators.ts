@@ -38,8 +38,8 @@ export function completeSerdes<K, V>(
   if (key !== undefined && value !== undefined) return { key, value };
   const part = key === undefined ? 'key' : 'value';
   throw new TopologyError(
-    `${operator} has no serde for its ${part}s: their type has changed since one was given. ` +
-      `Pass the option '${part}' to this operator, or to the one before it`,
+    `${operator} has no serde for its ${part}s: their type has changed since a serde was last specified. ` +
+      `Pass the option '${part}' to this operator, or to the preceding operator`,
   );
 }
 

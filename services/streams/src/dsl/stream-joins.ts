@@ -1,11 +1,11 @@
 import { TopologyError } from '../errors.ts';
-import { joinStreams, keepForPartners, type StreamJoin } from '../operators/join-streams.ts';
+import { joinStreams, type StreamJoin, storeInJoinWindow } from '../operators/join-streams.ts';
 import type { Joiner } from '../operators/joins.ts';
 import { joinWithItself } from '../operators/self-join.ts';
 import { passThrough } from '../operators/stateless.ts';
 import type { JoinWindows } from '../operators/windows.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
-import { type LonelyStore, lonely, type PartnerStore, partners } from '../stores/join-stores.ts';
+import { type JoinWindowStore, joinWindowStore, type OuterJoinStore, outerJoinStore } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Graph } from './graph.ts';
@@ -54,7 +54,7 @@ export function joinedStreams<K, L, R, Result>(
     name: keep,
     addTo: (topology, parents, build) => {
       if (side === 'right' && needsOneStore(build)) return;
-      topology.addProcessor(keep, { parents, stores: [stores()[side]] }, keepForPartners(stores()[side]));
+      topology.addProcessor(keep, { parents, stores: [stores()[side]] }, storeInJoinWindow(stores()[side]));
     },
   });
   const operator: Operator = {
@@ -76,9 +76,9 @@ export function joinedStreams<K, L, R, Result>(
 type Names = ReturnType<typeof namesOf>;
 
 interface JoinStores<K, L, R> {
-  readonly left: StoreDefinition<string, PartnerStore<K, L | R>>;
-  readonly right: StoreDefinition<string, PartnerStore<K, L | R>>;
-  readonly lonely: StoreDefinition<string, LonelyStore<K, L, R>>;
+  readonly left: StoreDefinition<string, JoinWindowStore<K, L | R>>;
+  readonly right: StoreDefinition<string, JoinWindowStore<K, L | R>>;
+  readonly unmatched: StoreDefinition<string, OuterJoinStore<K, L, R>>;
 }
 
 function storesOf<K, L, R>(
@@ -91,10 +91,10 @@ function storesOf<K, L, R>(
   const ofLeft = completeSerdes(`Store ${names.leftStore}`, left);
   const ofRight = completeSerdes(`Store ${names.rightStore}`, right);
   return {
-    left: withLogging(partners(names.leftStore, ofLeft, before + after + grace), options),
-    right: withLogging(partners(names.rightStore, ofRight, before + after + grace), options),
-    lonely: withLogging(
-      lonely(names.lonelyStore, { key: ofLeft.key, left: ofLeft.value, right: ofRight.value }),
+    left: withLogging(joinWindowStore(names.leftStore, ofLeft, before + after + grace), options),
+    right: withLogging(joinWindowStore(names.rightStore, ofRight, before + after + grace), options),
+    unmatched: withLogging(
+      outerJoinStore(names.outerJoinStore, { key: ofLeft.key, left: ofLeft.value, right: ofRight.value }),
       options,
     ),
   };
@@ -108,10 +108,10 @@ function addSides<K, L, R, Result>(
   rules: Pick<StreamJoin<K, L, R, Result>, 'windows' | 'joiner'>,
   outer: OuterSides,
 ): void {
-  const shared = outer === 'none' ? [] : [stores.lonely];
-  const join = { ...rules, lonely: shared[0] };
-  const ofLeft = joinStreams({ ...join, side: 'left', partners: stores.right, isOuter: outer !== 'none' });
-  const ofRight = joinStreams({ ...join, side: 'right', partners: stores.left, isOuter: outer === 'both' });
+  const shared = outer === 'none' ? [] : [stores.unmatched];
+  const join = { ...rules, unmatched: shared[0] };
+  const ofLeft = joinStreams({ ...join, side: 'left', otherStore: stores.right, isOuter: outer !== 'none' });
+  const ofRight = joinStreams({ ...join, side: 'right', otherStore: stores.left, isOuter: outer === 'both' });
   topology
     .addProcessor(names.left, { parents: [names.keepLeft], stores: [stores.right, ...shared] }, ofLeft)
     .addProcessor(names.right, { parents: [names.keepRight], stores: [stores.left, ...shared] }, ofRight)
@@ -137,6 +137,6 @@ function namesOf<K, L, R>(graph: Graph, outer: OuterSides, { name, store }: Stre
     merger: graph.nameOf('KSTREAM-MERGE-', name, '-merge'),
     leftStore: `${store === undefined ? left : store + ofLeft}-store`,
     rightStore: `${store === undefined ? right : store + ofRight}-store`,
-    lonelyStore: `${store === undefined ? `KSTREAM-OUTERSHARED-${left.slice(-10)}` : store + shared}-store`,
+    outerJoinStore: `${store === undefined ? `KSTREAM-OUTERSHARED-${left.slice(-10)}` : store + shared}-store`,
   };
 }

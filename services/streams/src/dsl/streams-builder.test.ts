@@ -64,7 +64,7 @@ describe('build() names the operator that lacks a serde', () => {
   });
 });
 
-describe('what the functions of an application do wrong is said with the name of the operator', () => {
+describe('an error in an application function names the operator', () => {
   const failing: [string, (orders: KStream<string, Order>) => KStream<string, unknown>][] = [
     [
       'KTABLE-FILTER-0000000003: the function returned a promise',

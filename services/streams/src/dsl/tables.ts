@@ -71,7 +71,7 @@ export function joinTables<K, L, R, Result>(
   if (typeof options === 'function')
     throw new TopologyError('a foreign key is an option of the join: join(other, joiner, { foreignKey })');
   if ('foreignKey' in options) {
-    if (outer === 'both') throw new TopologyError('there is no outer join by a foreign key: use join or leftJoin');
+    if (outer === 'both') throw new TopologyError('foreign-key outer joins are not supported: use join or leftJoin');
     return joinedByForeignKey(left, right, joiner, outer === 'left', options);
   }
   const required = { left: outer !== 'both', right: outer === 'none' };

@@ -21,7 +21,9 @@ export function hopping({
 }: Grace & { readonly size: Duration; readonly advance: Duration }): TimeWindows {
   const windows = { size: milliseconds(size), advance: milliseconds(advance), grace: milliseconds(grace) };
   if (windows.size === 0 || windows.advance === 0 || windows.advance > windows.size)
-    throw new RangeError(`windows of '${size}' cannot advance by '${advance}': it must be between 1 ms and their size`);
+    throw new RangeError(
+      `windows of '${size}' cannot advance by '${advance}': the advance must be between 1 ms and the size`,
+    );
   return { kind: 'time', ...windows };
 }
 

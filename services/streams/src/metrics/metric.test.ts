@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { metricsOf, prometheusText, timings } from './metric.ts';
 import { Sensor } from './sensor.ts';
 
-test('a sensor forgets what is older than a minute, except its total', () => {
+test('a sensor discards samples older than a minute, except its total', () => {
   let nowMs = 0;
   const sensor = new Sensor(() => nowMs);
   sensor.record(9, 20);

@@ -8,9 +8,9 @@ import { toBytes } from '../serialization/bytes.ts';
 import { murmur3 } from '../serialization/murmur3.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import {
-  type Answer,
   type Instruction,
   type Subscription,
+  type SubscriptionResponse,
   subscriptionKey,
 } from '../serialization/subscription-serdes.ts';
 import type { KeyValueStore } from '../stores/key-value-store.ts';
@@ -55,12 +55,12 @@ export function subscribe<K, L, F, R, Result>(
         const [from, to] = [rows.foreignKey(key, oldValue), rows.foreignKey(key, newValue)];
         if (to === null && !join.isLeft) {
           if (newValue !== null) context.drop();
-          if (from !== null) send(from, 'unsubscribe-and-answer');
+          if (from !== null) send(from, 'unsubscribe-and-respond');
           return;
         }
         const hasMoved = from !== null && (to === null || !rows.storeKey(from).equals(rows.storeKey(to)));
         if (hasMoved) send(from, 'unsubscribe');
-        send(to, hasMoved || join.isLeft ? 'answer' : 'answer-if-present');
+        send(to, hasMoved || join.isLeft ? 'respond' : 'respond-if-present');
       },
     };
   };
@@ -76,7 +76,7 @@ export function keepSubscriptions<K, L, F, R, Result>(
     return {
       process: (record) => {
         const { key, value, timestamp } = record;
-        const ends = value.instruction === 'unsubscribe' || value.instruction === 'unsubscribe-and-answer';
+        const ends = value.instruction === 'unsubscribe' || value.instruction === 'unsubscribe-and-respond';
         if (key !== null) store.put(rows.storeKey(key, value.leftKey), ends ? null : value, timestamp);
         context.forward(record);
       },
@@ -85,20 +85,20 @@ export function keepSubscriptions<K, L, F, R, Result>(
 }
 
 /** Runs in the right task. Responds to a subscription with the current row. */
-export function answerSubscription<F, R>(
+export function respondToSubscription<F, R>(
   right: TableReader<F, R>,
-): ProcessorSupplier<F | null, Subscription, Buffer, Answer<R>> {
+): ProcessorSupplier<F | null, Subscription, Buffer, SubscriptionResponse<R>> {
   return (context) => {
     const read = right.open(context, 'forwarded');
     return {
       process: ({ key, value: { instruction, hash, leftKey, partition }, timestamp, headers }) => {
         if (instruction === 'unsubscribe') return;
         const row = key === null ? undefined : read(key);
-        if (row === undefined && instruction === 'answer-if-present') return;
+        if (row === undefined && instruction === 'respond-if-present') return;
         const value = {
           hash,
           partition,
-          right: instruction === 'unsubscribe-and-answer' ? null : (row?.value ?? null),
+          right: instruction === 'unsubscribe-and-respond' ? null : (row?.value ?? null),
         };
         context.forward({ key: leftKey, value, timestamp: Math.max(timestamp, row?.timestamp ?? 0), headers });
       },
@@ -109,7 +109,7 @@ export function answerSubscription<F, R>(
 /** Runs in the right task. Sends the update of a row to all of its subscribers. */
 export function notifySubscribers<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
-): ProcessorSupplier<F, Change<R>, Buffer, Answer<R>> {
+): ProcessorSupplier<F, Change<R>, Buffer, SubscriptionResponse<R>> {
   return (context) => {
     const rows = new RowCodec(join, context);
     const store = context.store(join.subscriptions);
@@ -137,31 +137,33 @@ export function notifySubscribers<K, L, F, R, Result>(
  * may therefore be the only sign that a result must be deleted. Java drops such a response and keeps the old result.
  * Here, the row subscribes again.
  */
-export function resolveAnswers<K, L, F, R, Result>(
+export function resolveResponses<K, L, F, R, Result>(
   join: ForeignKeyJoin<K, L, F, R, Result>,
   children: { readonly result: string; readonly retry: string },
-): ProcessorSupplier<K, Answer<R>, K | F, Result | Subscription | null> {
+): ProcessorSupplier<K, SubscriptionResponse<R>, K | F, Result | Subscription | null> {
   return (context) => {
     const rows = new RowCodec(join, context);
     const read = join.left.reader.open(context, 'forwarded');
     return {
       process: (record) => {
-        const { key, value: answer } = record;
+        const { key, value: response } = record;
         const row = read(key);
         const left = row?.value ?? null;
-        if (left === null ? answer.hash === null : answer.hash?.equals(rows.hash(left))) {
-          const isMissing = left === null || (answer.right === null && !join.isLeft);
-          const result = isMissing ? null : resultOf(join.joiner(left, answer.right, key));
+        if (left === null ? response.hash === null : response.hash?.equals(rows.hash(left))) {
+          const isMissing = left === null || (response.right === null && !join.isLeft);
+          const result = isMissing ? null : resultOf(join.joiner(left, response.right, key));
           return context.forward(withValue(record, result), children.result);
         }
         context.drop();
-        if (join.isLeft || answer.right !== null) return;
+        if (join.isLeft || response.right !== null) return;
         const foreignKey = rows.foreignKey(key, left);
         if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);
-        const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'answer' };
+        const value: Subscription = { ...rows.subscriber(key, row.value), instruction: 'respond' };
         // A value whose bytes differ each time it is serialized would resubscribe forever.
         if (!value.hash?.equals(rows.hash((read(key) ?? row).value)))
-          throw new TypeError('the left value of a foreign-key join must have the same bytes each time it is read');
+          throw new TypeError(
+            'the left value of a foreign-key join must serialize to the same bytes each time it is read',
+          );
         const timestamp = Math.max(record.timestamp, row.timestamp);
         context.forward({ key: foreignKey, value, timestamp, headers: record.headers }, children.retry);
       },

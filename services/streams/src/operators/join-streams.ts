@@ -1,22 +1,22 @@
 import { type StreamRecord, withValue } from '../record.ts';
-import type { LonelyStore, PartnerStore, Side } from '../stores/join-stores.ts';
+import type { JoinWindowStore, OuterJoinStore, Side } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
-import { WaitingRecords } from './waiting-records.ts';
+import { UnmatchedRecords } from './unmatched-records.ts';
 import type { JoinWindows } from './windows.ts';
 
 /** Forwards each record, and then stores it for later records of the other side. */
-export function keepForPartners<K, V>(
-  store: StoreDefinition<string, PartnerStore<K, V>>,
+export function storeInJoinWindow<K, V>(
+  store: StoreDefinition<string, JoinWindowStore<K, V>>,
 ): ProcessorSupplier<K | null, V | null, K | null, V | null> {
   return (context) => {
-    const partners = context.store(store);
+    const ownStore = context.store(store);
     return {
       process: (record) => {
         context.forward(record);
-        if (record.key !== null) partners.put(record.key, record.value, record.timestamp);
+        if (record.key !== null) ownStore.put(record.key, record.value, record.timestamp);
       },
     };
   };
@@ -28,9 +28,9 @@ export interface StreamJoin<K, L, R, Result> {
   readonly windows: JoinWindows;
   readonly joiner: Joiner<K, L | null, R | null, Result>;
   /** The records of the other side. */
-  readonly partners: StoreDefinition<string, PartnerStore<K, L | R>>;
+  readonly otherStore: StoreDefinition<string, JoinWindowStore<K, L | R>>;
   /** The unmatched records of both sides. Undefined in an inner join. */
-  readonly lonely: StoreDefinition<string, LonelyStore<K, L, R>> | undefined;
+  readonly unmatched: StoreDefinition<string, OuterJoinStore<K, L, R>> | undefined;
   /** True if an unmatched record of this side is joined with null. */
   readonly isOuter: boolean;
 }
@@ -46,31 +46,35 @@ export function joinStreams<K, L, R, Result>(
     return resultOf(join.joiner(left as L | null, right as R | null, key as K));
   };
   return (context) => {
-    const partners = context.store(join.partners);
-    const lonely = join.lonely === undefined ? undefined : new WaitingRecords(context, join.lonely, windows);
+    const otherStore = context.store(join.otherStore);
+    const unmatched = join.unmatched === undefined ? undefined : new UnmatchedRecords(context, join.unmatched, windows);
     const emitAlone = (record: StreamRecord<K | null, unknown>, value: L | R, from: Side): void =>
       context.forward(withValue(record, combine(value, null, record.key, from)));
     return {
       process: (record) => {
         const { key, value, timestamp, headers } = record;
-        const streamTime = lonely?.advance(timestamp) ?? timestamp;
+        const streamTime = unmatched?.advance(timestamp) ?? timestamp;
         if (value === null) return context.drop();
         if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop();
-        if (lonely !== undefined && streamTime === timestamp && lonely.earliest + after + windows.grace < timestamp)
-          for (const found of lonely.takeClosed(streamTime))
+        if (
+          unmatched !== undefined &&
+          streamTime === timestamp &&
+          unmatched.earliest + after + windows.grace < timestamp
+        )
+          for (const found of unmatched.takeClosed(streamTime))
             for (const one of found.values)
               emitAlone({ ...record, key: found.key, timestamp: found.time }, one, found.side);
         const span = { from: Math.max(0, timestamp - before), to: timestamp + after };
-        let isLonely = true;
-        for (const partner of partners.fetch(key, span)) {
-          isLonely = false;
-          lonely?.remove({ side: side === 'left' ? 'right' : 'left', key, time: partner.timestamp });
-          const joined = combine(value, partner.value, key, side);
-          context.forward({ key, value: joined, timestamp: Math.max(timestamp, partner.timestamp), headers });
+        let isUnmatched = true;
+        for (const match of otherStore.fetch(key, span)) {
+          isUnmatched = false;
+          unmatched?.remove({ side: side === 'left' ? 'right' : 'left', key, time: match.timestamp });
+          const joined = combine(value, match.value, key, side);
+          context.forward({ key, value: joined, timestamp: Math.max(timestamp, match.timestamp), headers });
         }
-        if (!isLonely || !isOuter) return;
-        if (lonely === undefined || span.to < streamTime) return emitAlone(record, value, side);
-        lonely.add({ side, key, time: timestamp }, value);
+        if (!isUnmatched || !isOuter) return;
+        if (unmatched === undefined || span.to < streamTime) return emitAlone(record, value, side);
+        unmatched.add({ side, key, time: timestamp }, value);
       },
     };
   };

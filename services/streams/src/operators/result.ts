@@ -6,7 +6,7 @@ export function resultOf<T>(result: T): T {
   if (result instanceof Promise) {
     result.catch(() => {});
     throw new TypeError(
-      'the function returned a promise; here it must be synchronous: do the call in a mapValues before',
+      'the function returned a promise but must be synchronous: move the call to a preceding mapValues',
     );
   }
   if (result === undefined) throw new TypeError('the function returned undefined; return null if there is no value');

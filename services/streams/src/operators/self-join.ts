@@ -1,4 +1,4 @@
-import type { PartnerStore } from '../stores/join-stores.ts';
+import type { JoinWindowStore } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Joiner } from './joins.ts';
@@ -9,12 +9,12 @@ import type { JoinWindows } from './windows.ts';
  * An inner join of a stream with itself. Both sides share one store, which receives each record after this processor.
  */
 export function joinWithItself<K, V, Result>(
-  store: StoreDefinition<string, PartnerStore<K, V>>,
+  store: StoreDefinition<string, JoinWindowStore<K, V>>,
   { before, after, grace }: JoinWindows,
   joiner: Joiner<K, V, V, Result>,
 ): ProcessorSupplier<K | null, V | null, K, Result> {
   return (context) => {
-    const partners = context.store(store);
+    const records = context.store(store);
     let streamTime = -1;
     return {
       process: ({ key, value, timestamp, headers }) => {
@@ -27,9 +27,9 @@ export function joinWithItself<K, V, Result>(
             timestamp: Math.max(timestamp, time),
             headers,
           });
-        for (const right of partners.fetch(key, { from: Math.max(0, timestamp - before), to: timestamp + after }))
+        for (const right of records.fetch(key, { from: Math.max(0, timestamp - before), to: timestamp + after }))
           emit(value, right.value, right.timestamp);
-        const lefts = [...partners.fetch(key, { from: Math.max(0, timestamp - after), to: timestamp + before })];
+        const lefts = [...records.fetch(key, { from: Math.max(0, timestamp - after), to: timestamp + before })];
         // The record is joined with itself, unless it is too old for the store.
         if (timestamp > streamTime - (before + after + grace) + 1) lefts.push({ value, timestamp });
         for (const left of lefts.sort((a, b) => a.timestamp - b.timestamp)) emit(left.value, value, left.timestamp);

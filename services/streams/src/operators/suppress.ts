@@ -2,7 +2,7 @@ import type { Change } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
-import { KeptTime } from './kept-time.ts';
+import { CommittedTime } from './committed-time.ts';
 import type { Table, TableReader } from './table.ts';
 
 /** Defines which updates of a table are suppressed, and for how long. */
@@ -51,9 +51,9 @@ export class SuppressedTable<K, V> implements Table<K, V> {
       open: (context, view) => {
         const [buffer, read] = [context.store(this.buffer), parent.open(context, view)];
         return (key) => {
-          const held = buffer.before(key);
-          if (held === undefined) return read(key);
-          return held.value === null ? undefined : { value: held.value, timestamp: 0 };
+          const buffered = buffer.before(key);
+          if (buffered === undefined) return read(key);
+          return buffered.value === null ? undefined : { value: buffered.value, timestamp: 0 };
         };
       },
     };
@@ -67,15 +67,15 @@ export class SuppressedTable<K, V> implements Table<K, V> {
     const { timeOf, wait, maxRecords, maxBytes, whenFull, dropsTombstones } = this.#suppression;
     return (context) => {
       const buffer = context.store(this.buffer);
-      const streamTime = new KeptTime(context, `${this.buffer.name}:time`);
+      const streamTime = new CommittedTime(context, `${this.buffer.name}:time`);
       const isFull = (): boolean => buffer.size > maxRecords || buffer.bytes > maxBytes;
       const isDue = (time: number): boolean => time <= streamTime.value - wait || (whenFull === 'emit' && isFull());
       return {
         process: ({ key, value, timestamp }) => {
           streamTime.advance(timestamp);
           buffer.put(timeOf(key, timestamp), key, value);
-          for (const held of buffer.takeWhile(isDue))
-            if (held.value.newValue !== null || !dropsTombstones) context.forward(held);
+          for (const buffered of buffer.takeWhile(isDue))
+            if (buffered.value.newValue !== null || !dropsTombstones) context.forward(buffered);
           if (isFull())
             throw new RangeError(
               `the buffer is full: ${buffer.size} of ${maxRecords} records, ${buffer.bytes} of ${maxBytes} bytes`,

@@ -3,11 +3,11 @@ import type { KeyedRow, TableStore } from '../stores/key-value-store.ts';
 import type { Row } from '../stores/rows.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Aggregation } from './aggregate.ts';
-import { KeptTime } from './kept-time.ts';
+import { CommittedTime } from './committed-time.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable, TableWriter } from './table.ts';
 
-export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
+export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly expiredUntil: number };
 
 /** Defines how the results of windows are computed and forwarded. */
 export interface WindowRules<K, V, A> {
@@ -22,13 +22,13 @@ export class WindowResults<K, V, A> {
   readonly #context: ProcessorContext<Windowed<K>, Change<A>>;
   readonly #rules: WindowRules<K, V, A>;
   /** The highest timestamp of all records, which determines when windows close. */
-  readonly #streamTime: KeptTime;
-  readonly #closedUntil: KeptTime;
+  readonly #streamTime: CommittedTime;
+  readonly #closedUntil: CommittedTime;
   /**
    * With at-least-once processing, a crash leaves the store ahead of the records that are reprocessed. Expired windows
    * must stay closed, or they would restart from an empty aggregate and overwrite their results with smaller ones.
    */
-  readonly #forgottenUntil: number;
+  readonly #expiredUntil: number;
   /** Stores an update, and forwards it unless only final results are emitted. */
   readonly write: TableWriter<Windowed<K>, A>;
 
@@ -39,10 +39,10 @@ export class WindowResults<K, V, A> {
     this.#context = context;
     this.#rules = rules;
     // Each stream of a cogroup has its own stream time, so the shared store is often ahead of one of them.
-    this.#forgottenUntil = table.hasSeveralOperators ? -1 : store.forgottenUntil;
-    this.#streamTime = new KeptTime(context, `${table.name}:time${operator || ''}`);
+    this.#expiredUntil = table.hasSeveralOperators ? -1 : store.expiredUntil;
+    this.#streamTime = new CommittedTime(context, `${table.name}:time${operator || ''}`);
     // Java uses the same name, so no window is emitted twice when an application switches between the languages.
-    this.#closedUntil = new KeptTime(context, table.name);
+    this.#closedUntil = new CommittedTime(context, table.name);
     this.write = emitsFinal
       ? ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp)
       : table.writer(context);
@@ -58,7 +58,7 @@ export class WindowResults<K, V, A> {
     grace: number,
     closedIn: (after: number, until: number) => Iterable<KeyedRow<Windowed<K>, A>>,
   ): number {
-    const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#forgottenUntil);
+    const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#expiredUntil);
     if (!this.#rules.emitsFinal) return closeTime;
     if (closeTime > this.#closedUntil.value)
       for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime))

@@ -11,7 +11,7 @@ export class UnknownStoreError extends QueryError {
 
   constructor(store: string, known: readonly string[]) {
     super(
-      `there is no store ${store} to query. ${known.length === 0 ? "Name one with the option 'store'" : `There are: ${known.join(', ')}`}`,
+      `there is no store ${store} to query. ${known.length === 0 ? "Name one with the option 'store'" : `Available stores: ${known.join(', ')}`}`,
     );
   }
 }
@@ -37,11 +37,11 @@ export class StoreElsewhereError extends QueryError {
   readonly location: StoreLocation;
 
   constructor(store: string, location: StoreLocation) {
-    const cure =
+    const fix =
       location.active === undefined
         ? 'Try again, and check that every instance has an applicationServer'
         : `Ask ${location.active}`;
-    super(`partition ${location.partition} of the store ${store} is not active on this instance. ${cure}`);
+    super(`partition ${location.partition} of the store ${store} is not active on this instance. ${fix}`);
     this.location = location;
   }
 }

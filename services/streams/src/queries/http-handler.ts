@@ -20,7 +20,7 @@ export interface QueryHandlerOptions {
 /** A request listener for `createServer` of `node:http`. It does not authenticate requests. */
 export type QueryHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly body: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -36,7 +36,10 @@ export function queryHandler(all: QuerySource, options: QueryHandlerOptions = {}
     const { status, body, headers } =
       method === 'GET' || method === 'HEAD'
         ? await route(source, base, target).catch((error) => failure(error, target, options))
-        : { ...refusal(405, 'MethodNotAllowed', 'stores are read-only: use GET'), headers: { allow: 'GET, HEAD' } };
+        : {
+            ...errorResponse(405, 'MethodNotAllowed', 'stores are read-only: use GET'),
+            headers: { allow: 'GET, HEAD' },
+          };
     response.writeHead(status, {
       'content-type': 'application/json; charset=utf-8',
       'cache-control': 'no-store',
@@ -52,9 +55,10 @@ interface Target {
   readonly parameters: URLSearchParams;
 }
 
-async function route(source: QuerySource, base: string, { path, parameters }: Target): Promise<Answer> {
+async function route(source: QuerySource, base: string, { path, parameters }: Target): Promise<HttpResponse> {
   const match = path.startsWith(base) ? /^(?:\/([\w.-]+)(\/locations)?)?\/?$/.exec(path.slice(base.length)) : null;
-  if (match === null) return refusal(404, 'NotFound', `try ${base}/, ${base}/NAME?key=KEY or ${base}/NAME/locations`);
+  if (match === null)
+    return errorResponse(404, 'NotFound', `try ${base}/, ${base}/NAME?key=KEY or ${base}/NAME/locations`);
   const [, name, wantsLocations] = match;
   if (name === undefined)
     return ok({
@@ -66,30 +70,30 @@ async function route(source: QuerySource, base: string, { path, parameters }: Ta
     return ok(query.key === undefined ? { locations: store.locations() } : store.locationOf(query.key));
   const page = await store.page(query, query);
   if (query.key === undefined || store.hasWindows) return ok(page);
-  return page.rows.length === 0 ? refusal(404, 'KeyNotFound', `${name} has no such key`) : ok(page.rows[0]);
+  return page.rows.length === 0 ? errorResponse(404, 'KeyNotFound', `${name} has no such key`) : ok(page.rows[0]);
 }
 
 function failure(
   error: unknown,
   { path, parameters }: Target,
   { protocol = 'http', onError }: QueryHandlerOptions,
-): Answer {
+): HttpResponse {
   if (!(error instanceof QueryError)) {
     onError?.(error);
-    return refusal(500, 'InternalError', 'the store could not be read');
+    return errorResponse(500, 'InternalError', 'the store could not be read');
   }
-  const answer = (status: number): Answer => refusal(status, error.name, error.message);
-  if (error instanceof InvalidQueryError) return answer(400);
-  if (error instanceof UnknownStoreError) return answer(404);
+  const respondWith = (status: number): HttpResponse => errorResponse(status, error.name, error.message);
+  if (error instanceof InvalidQueryError) return respondWith(400);
+  if (error instanceof UnknownStoreError) return respondWith(404);
   if (error instanceof StoreElsewhereError) {
     // The cursor covers several partitions and one of them has migrated, so no instance can continue the range.
-    if (!parameters.has('key') && !parameters.has('partition')) return answer(409);
+    if (!parameters.has('key') && !parameters.has('partition')) return respondWith(409);
     const { active = '' } = error.location;
     // Redirect only once, because two instances may redirect to each other during a rebalance.
     if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(active) && !parameters.has('redirected'))
-      return { ...answer(307), headers: { location: `${protocol}://${active}${path}?${parameters}&redirected` } };
+      return { ...respondWith(307), headers: { location: `${protocol}://${active}${path}?${parameters}&redirected` } };
   }
-  return { ...answer(503), headers: { 'retry-after': '1' } };
+  return { ...respondWith(503), headers: { 'retry-after': '1' } };
 }
 
 function restricted(source: QuerySource, names: readonly string[]): QuerySource {
@@ -102,11 +106,11 @@ function restricted(source: QuerySource, names: readonly string[]): QuerySource 
   };
 }
 
-function ok(body: unknown): Answer {
+function ok(body: unknown): HttpResponse {
   return { status: 200, body: JSON.stringify(body, jsonValue) };
 }
 
-function refusal(status: number, error: string, message: string): Answer {
+function errorResponse(status: number, error: string, message: string): HttpResponse {
   return { status, body: JSON.stringify({ error, message }) };
 }
 

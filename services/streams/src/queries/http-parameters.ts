@@ -13,7 +13,7 @@ const known = [...keys, 'keyFormat', ...numbers, ...flags, 'after'];
 export function readParameters(parameters: URLSearchParams, store: QueriedStore<unknown, unknown>): HttpQuery {
   const query: Record<string, unknown> = { after: parameters.get('after') ?? undefined };
   for (const [name, text] of parameters) {
-    if (parameters.getAll(name).length > 1) throw new InvalidQueryError(`${name} is given twice`);
+    if (parameters.getAll(name).length > 1) throw new InvalidQueryError(`${name} is specified more than once`);
     if (keys.includes(name)) query[name] = readKey(text, parameters.get('keyFormat') ?? 'text', store);
     else if (numbers.includes(name)) {
       if (!/^\d{1,16}$/.test(text)) throw new InvalidQueryError(`${name} must be a whole number, not ${text}`);
@@ -22,7 +22,7 @@ export function readParameters(parameters: URLSearchParams, store: QueriedStore<
       if (!['', 'true', 'false'].includes(text)) throw new InvalidQueryError(`${name} must be true or false`);
       query[name] = text !== 'false';
     } else if (!known.includes(name) && name !== 'redirected')
-      throw new InvalidQueryError(`there is no parameter ${name}. There are: ${known.join(', ')}`);
+      throw new InvalidQueryError(`unknown parameter ${name}. Valid parameters: ${known.join(', ')}`);
   }
   return query;
 }
@@ -36,7 +36,7 @@ function readKey(text: string, format: string, store: QueriedStore<unknown, unkn
     }
     if (format === 'text') return takesText(store, text) ? text : readJson(text);
   } catch (cause) {
-    throw new InvalidQueryError(`not a key of the store ${store.name}: ${(cause as Error).message}`, { cause });
+    throw new InvalidQueryError(`invalid key for the store ${store.name}: ${(cause as Error).message}`, { cause });
   }
   throw new InvalidQueryError(`keyFormat must be text, json or hex, not ${format}`);
 }

@@ -51,7 +51,7 @@ export class QueriedStore<K, V> {
     try {
       return this.#codec.keyBytes(key);
     } catch (cause) {
-      throw new InvalidQueryError(`not a key of the store ${this.name}: ${(cause as Error).message}`, { cause });
+      throw new InvalidQueryError(`invalid key for the store ${this.name}: ${(cause as Error).message}`, { cause });
     }
   }
 
@@ -82,11 +82,12 @@ export class QueriedStore<K, V> {
     for (const [name, time = 0] of Object.entries({ timeFrom, timeTo, asOf }))
       if (!Number.isSafeInteger(time) || time < 0)
         throw new InvalidQueryError(`${name} must be whole milliseconds since the epoch, not ${time}`);
-    if ((from ?? to) !== undefined && key !== undefined) throw new InvalidQueryError('give either key, or from and to');
+    if ((from ?? to) !== undefined && key !== undefined)
+      throw new InvalidQueryError('specify either key, or from and to');
     if ((from ?? to) !== undefined && this.hasWindows)
-      throw new InvalidQueryError(`${this.name} is a ${this.kind} store: ask for one key or for all, not for a range`);
+      throw new InvalidQueryError(`${this.name} is a ${this.kind} store: query one key or all keys, not a range`);
     if ((timeFrom ?? timeTo) !== undefined && !this.hasWindows)
-      throw new InvalidQueryError(`${this.name} has no windows: leave out timeFrom and timeTo`);
+      throw new InvalidQueryError(`${this.name} has no windows: remove timeFrom and timeTo`);
     if (asOf !== undefined && (this.kind !== 'versioned' || key === undefined))
       throw new InvalidQueryError('asOf needs a key and a versioned store');
     return { store: this.name, key, from, to, timeFrom, timeTo, asOf, reverse, after, limit, uncommitted, stale };
@@ -100,7 +101,7 @@ export class QueriedStore<K, V> {
     for (const one of wanted) {
       const location = locations[one];
       if (location === undefined)
-        throw new InvalidQueryError(`${this.name} has the partitions 0 to ${locations.length - 1}, not ${one}`);
+        throw new InvalidQueryError(`${this.name} has partitions 0 to ${locations.length - 1}, not ${one}`);
       if (!isHere(location)) throw new StoreElsewhereError(this.name, location);
     }
     return wanted;

@@ -90,7 +90,7 @@ describe('a view', () => {
     expect(await valuesOf(view.all({ timeFrom: 1 }))).toHaveLength(3);
   });
 
-  test('fetches the sessions of a key that overlap and are not forgotten', async () => {
+  test('fetches the sessions of a key that overlap and have not expired', async () => {
     const { store, view, commit } = instance(session('s', text, { retention: 30 }));
     for (const start of [0, 10, 20, 30])
       for (const key of ['a', 'a\0\x01']) store.put({ key, window: { start, end: start + 5 } }, key + start);
@@ -111,7 +111,7 @@ describe('a view', () => {
     ]);
   });
 
-  test('says why it cannot answer', async () => {
+  test('reports why a query fails', async () => {
     const { tasks, source, view, move, commit } = instance(keyValue('s', text), 3);
     const partition = partitionForKey(Buffer.from('a'), 3);
     for (const key of 'ab') tasks[partition]!.store.put(key, '1');
@@ -142,7 +142,7 @@ describe('the HTTP handler', () => {
     return { address, get };
   }
 
-  test('leads to the instance that has the key, but not in a circle', async () => {
+  test('redirects to the instance that has the key, but not in a loop', async () => {
     const [here, there] = [instance(keyValue('s', text)), instance(keyValue('s', text))];
     const [first, second] = [await serve(here.source), await serve(there.source)];
     const key = '../ü +&#\r\n';
@@ -158,7 +158,7 @@ describe('the HTTP handler', () => {
     expect(await first.get('/s?key=a')).toMatchObject([503, { error: 'StoreElsewhereError' }]);
   });
 
-  test('reads and writes longs and bytes, and refuses what it does not understand', async () => {
+  test('reads and writes longs and bytes, and rejects invalid parameters', async () => {
     const { store, source, commit } = instance(keyValue('s', { key: serdes.long(), value: serdes.bytes() }));
     for (const key of [1n, 2n ** 60n + 1n]) store.put(key, Buffer.from('hi'));
     commit();
@@ -175,7 +175,7 @@ describe('the HTTP handler', () => {
     expect((await (await serve(source, { stores: [] })).get('/s?key=1'))[0]).toBe(404);
   });
 
-  test('tells an unexpected error to the application, not to the client', async () => {
+  test('reports an unexpected error to the application, not to the client', async () => {
     const errors: unknown[] = [];
     const source = { ...instance(keyValue('s', text)).source, run: () => Promise.reject(new Error('private')) };
     const { get } = await serve(source, { onError: (error) => errors.push(error) });

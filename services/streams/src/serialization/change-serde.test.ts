@@ -25,7 +25,7 @@ test('reads what it has written', () => {
   );
 });
 
-test('refuses other bytes with a reason, whatever they are', () => {
+test('rejects other bytes with a reason, whatever they are', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       try {
@@ -35,5 +35,5 @@ test('refuses other bytes with a reason, whatever they are', () => {
       }
     }),
   );
-  expect(() => serde.deserialize(Buffer.from([9, 1, 2]), context)).toThrow('shorter than it says');
+  expect(() => serde.deserialize(Buffer.from([9, 1, 2]), context)).toThrow('is truncated');
 });

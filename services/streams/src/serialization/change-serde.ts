@@ -24,7 +24,7 @@ export function changeSerde<V>(inner: Serde<V>): Serde<Change<V>> {
       const read = (part: Buffer): V | null => fromBytes(inner, part, context);
       if (format === onlyOld) return { newValue: null, oldValue: read(body) };
       if (format === onlyNew) return { newValue: read(body), oldValue: null };
-      if (format !== both) throw new RangeError(`a change of a table ends with byte 0, 1 or 2, not ${format}`);
+      if (format !== both) throw new RangeError(`a change of a table must end with byte 0, 1 or 2, not ${format}`);
       const { start, end } = lengthPrefixed(body);
       return { newValue: read(body.subarray(start, end)), oldValue: read(body.subarray(end)) };
     },
@@ -53,6 +53,6 @@ function lengthPrefixed(bytes: Buffer): { readonly start: number; readonly end: 
     if (byte < 0x80) break;
   }
   const end = start + value / 2;
-  if (value % 2 !== 0 || end > bytes.length) throw new RangeError('a change of a table is shorter than it says');
+  if (value % 2 !== 0 || end > bytes.length) throw new RangeError('a change of a table is truncated');
   return { start, end };
 }

@@ -11,8 +11,8 @@ export function int64(...values: readonly number[]): Buffer {
 /** Throws for a number that is negative or too large. A negative offset counts from the end. */
 export function readInt64(bytes: Buffer, offset: number): number {
   const start = offset < 0 ? bytes.length + offset : offset;
-  if (start < 0 || start + 8 > bytes.length) throw new RangeError(`a time is missing in ${bytes.length} bytes`);
+  if (start < 0 || start + 8 > bytes.length) throw new RangeError(`a timestamp does not fit in ${bytes.length} bytes`);
   const value = bytes.readUInt32BE(start) * 2 ** 32 + bytes.readUInt32BE(start + 4);
-  if (!Number.isSafeInteger(value)) throw new RangeError('a time is negative or too large');
+  if (!Number.isSafeInteger(value)) throw new RangeError('a timestamp is negative or too large');
   return value;
 }

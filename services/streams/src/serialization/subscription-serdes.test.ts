@@ -26,6 +26,6 @@ test.each([
   ['810400000000', 'unknown instruction 4'],
   ['810200', 'no valid partition'],
   ['8102ffffffff', 'no valid partition'],
-])('the bytes %j are refused: %s', (hex, message) => {
+])('the bytes %j are rejected: %s', (hex, message) => {
   expect(() => subscriptionSerde.deserialize(Buffer.from(hex, 'hex'), context)).toThrow(message);
 });

@@ -3,7 +3,7 @@ import type { Serde } from '@naru/client';
 import { toBytes } from './bytes.ts';
 
 /** Ordered by their numeric codes. */
-export const instructions = ['unsubscribe', 'unsubscribe-and-answer', 'answer', 'answer-if-present'] as const;
+export const instructions = ['unsubscribe', 'unsubscribe-and-respond', 'respond', 'respond-if-present'] as const;
 
 export type Instruction = (typeof instructions)[number];
 
@@ -18,7 +18,7 @@ export interface Subscription {
 }
 
 /** The response to a subscription, which carries the right value to a left row. */
-export interface Answer<R> {
+export interface SubscriptionResponse<R> {
   /** The hash from the subscription. */
   readonly hash: Buffer | null;
   readonly right: R | null;
@@ -50,7 +50,7 @@ export const subscriptionSerde: Serde<Subscription> = {
 };
 
 /** Version, hash, right value. The format cannot distinguish an empty value from a missing row. */
-export function answerSerde<R>(inner: Serde<R>): Serde<Answer<R>> {
+export function responseSerde<R>(inner: Serde<R>): Serde<SubscriptionResponse<R>> {
   return {
     serialize: ({ hash, right }, context) =>
       Buffer.concat([

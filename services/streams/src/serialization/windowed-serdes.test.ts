@@ -10,6 +10,6 @@ test.each([
 ])('keys of %s have the bytes of Java', (_, serde, hex) => {
   expect(Buffer.from(serde.serialize(key as never, { ...context, headers: [] }) as Buffer).toString('hex')).toBe(hex);
   expect(serde.deserialize(Buffer.from(hex, 'hex'), context)).toEqual(key);
-  expect(() => serde.deserialize(Buffer.from('6100', 'hex'), context)).toThrow('a time is missing in 2 bytes');
-  expect(() => serde.deserialize(Buffer.alloc(17, 0xff), context)).toThrow('a time is negative or too large');
+  expect(() => serde.deserialize(Buffer.from('6100', 'hex'), context)).toThrow('a timestamp does not fit in 2 bytes');
+  expect(() => serde.deserialize(Buffer.alloc(17, 0xff), context)).toThrow('a timestamp is negative or too large');
 });

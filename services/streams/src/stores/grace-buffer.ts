@@ -1,7 +1,7 @@
 import type { StreamRecord } from '../record.ts';
 import { int64, readInt64 } from '../serialization/int64.ts';
+import { decodeBufferValue, encodeBufferValue } from './buffer-value.ts';
 import { compacted } from './changelog-configs.ts';
-import { decodeHeld, encodeHeld } from './held-change-format.ts';
 import type { Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
@@ -70,14 +70,14 @@ export class GraceBuffer<K, V> implements RestorableStore {
     key.writeInt32BE(sequence, key.length - 4);
     const record = { ...this.#host.current(), timestamp, headers };
     const newValue = this.#codec.valueBytes(recordValue);
-    const value = encodeHeld({ record, before: null, oldValue: null, newValue, time: 0 });
+    const value = encodeBufferValue({ record, before: null, oldValue: null, newValue, time: 0 });
     this.#rows.set(key, { value, timestamp });
     this.#host.logChange({ key, value });
     this.#earliest = Math.min(this.#earliest, timestamp);
   }
 
-  #recordOf(key: Buffer, held: Buffer): StreamRecord<K, V> {
-    const { record, newValue } = decodeHeld(held);
+  #recordOf(key: Buffer, buffered: Buffer): StreamRecord<K, V> {
+    const { record, newValue } = decodeBufferValue(buffered);
     const { value, timestamp } = this.#codec.row({ value: newValue as Buffer, timestamp: record.timestamp });
     return { key: this.#codec.key(key.subarray(keyStart, -4)), value, timestamp, headers: record.headers };
   }

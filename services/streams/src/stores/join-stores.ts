@@ -8,17 +8,17 @@ import type { RestorableStore, StoreDefinition, StoreHost } from './store-defini
 import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
 /** Stores the records of one side of a stream-stream join, for later records of the other side. */
-export interface PartnerStore<K, V> {
+export interface JoinWindowStore<K, V> {
   put(key: K, value: V | null, time: number): void;
   fetch(key: K, times: Span): Iterable<Row<V>>;
 }
 
-export function partners<K, V>(
+export function joinWindowStore<K, V>(
   name: string,
   serdes: StoreSerdes<K, V>,
   retention: number,
-): StoreDefinition<string, PartnerStore<K, V>> {
-  const open = (host: StoreHost): PartnerStore<K, V> & RestorableStore => {
+): StoreDefinition<string, JoinWindowStore<K, V>> {
+  const open = (host: StoreHost): JoinWindowStore<K, V> & RestorableStore => {
     const codec = new StoreCodec(serdes, host.changelogTopic);
     const segments = new Segments(host, retention, timeBytes);
     let number = host.numbers.get('sequence') ?? 0;
@@ -56,45 +56,45 @@ function* read<K, V>(codec: StoreCodec<K, V>, found: Iterable<readonly [Buffer, 
 export type Side = 'left' | 'right';
 
 /** Identifies the records with the same side, key and timestamp. */
-export interface LonelyKey<K> {
+export interface OuterJoinKey<K> {
   readonly side: Side;
   readonly key: K;
   readonly time: number;
 }
 
 /** Stores the unmatched records of a left or outer join in timestamp order. */
-export interface LonelyStore<K, L, R> {
-  add(key: LonelyKey<K>, value: L | R): void;
-  remove(key: LonelyKey<K>): void;
-  all(): Iterable<LonelyRecords<K, L | R>>;
+export interface OuterJoinStore<K, L, R> {
+  add(key: OuterJoinKey<K>, value: L | R): void;
+  remove(key: OuterJoinKey<K>): void;
+  all(): Iterable<OuterJoinEntry<K, L | R>>;
 }
 
 /** Most scanned records remain in the store, so they are deserialized only on demand. */
-export interface LonelyRecords<K, V> {
+export interface OuterJoinEntry<K, V> {
   readonly side: Side;
   readonly time: number;
   /** Removes the records from the store and returns them. */
   take(): { readonly key: K; readonly values: readonly V[] };
 }
 
-export interface LonelySerdes<K, L, R> {
+export interface OuterJoinSerdes<K, L, R> {
   readonly key: SerdeOf<K>;
   readonly left: SerdeOf<L>;
   readonly right: SerdeOf<R>;
 }
 
 /** Records are stored as lists, keyed by timestamp, side and key. All integers in a list have four bytes. */
-export function lonely<K, L, R>(
+export function outerJoinStore<K, L, R>(
   name: string,
-  { key, left, right }: LonelySerdes<K, L, R>,
-): StoreDefinition<string, LonelyStore<K, L, R>> {
-  const open = (host: StoreHost): LonelyStore<K, L, R> & RestorableStore => {
+  { key, left, right }: OuterJoinSerdes<K, L, R>,
+): StoreDefinition<string, OuterJoinStore<K, L, R>> {
+  const open = (host: StoreHost): OuterJoinStore<K, L, R> & RestorableStore => {
     const rows = host.openRows();
     const codecs = {
       left: new StoreCodec<K, L | R>({ key, value: left as SerdeOf<L | R> }, host.changelogTopic),
       right: new StoreCodec<K, L | R>({ key, value: right as SerdeOf<L | R> }, host.changelogTopic),
     };
-    const keyOf = ({ side, key, time }: LonelyKey<K>): Buffer =>
+    const keyOf = ({ side, key, time }: OuterJoinKey<K>): Buffer =>
       Buffer.concat([int64(time), Buffer.of(side === 'left' ? 1 : 0), codecs[side].keyBytes(key)]);
     const remove = (id: Buffer): void => {
       rows.delete(id);
@@ -154,7 +154,7 @@ export function listOf(list: Buffer | undefined): Buffer[] {
     const start = position + 4;
     position = start + list.readInt32BE(position);
     if (position <= start || position > list.length)
-      throw new RangeError('a list of waiting records has a wrong length');
+      throw new RangeError('a list of unmatched records has an invalid length');
     entries.push(list.subarray(start, position));
   }
   return entries;

@@ -1,7 +1,7 @@
 import type { Change, StreamRecord } from '../record.ts';
 import { int64, readInt64 } from '../serialization/int64.ts';
+import { decodeBufferValue, encodeBufferValue, formatVersion } from './buffer-value.ts';
 import { compacted } from './changelog-configs.ts';
-import { decodeHeld, encodeHeld, formatVersion } from './held-change-format.ts';
 import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
@@ -34,7 +34,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
   readonly #host: StoreHost;
   readonly #codec: StoreCodec<K, V>;
   /** Maps each key to its changelog value, which includes the time from which its delay is measured. */
-  readonly #held: Rows;
+  readonly #buffered: Rows;
   /** An index without values. Each key consists of that time and the row's key. */
   readonly #order: Rows;
   readonly #changed = new Set<string>();
@@ -44,7 +44,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
   constructor(host: StoreHost, codec: StoreCodec<K, V>) {
     this.#host = host;
     this.#codec = codec;
-    this.#held = host.openRows();
+    this.#buffered = host.openRows();
     this.#order = host.openRows(0);
   }
 
@@ -58,12 +58,12 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
 
   put(given: number, key: K, change: Change<V>): void {
     const bytes = this.#codec.keyBytes(key);
-    const known = this.#held.get(bytes);
+    const known = this.#buffered.get(bytes);
     const oldValue = this.#codec.valueBytes(change.oldValue);
     const newValue = this.#codec.valueBytes(change.newValue);
-    const before = known === undefined ? oldValue : decodeHeld(known.value).before;
+    const before = known === undefined ? oldValue : decodeBufferValue(known.value).before;
     const time = known?.timestamp ?? given;
-    const value = encodeHeld({ record: this.#host.current(), before, oldValue, newValue, time });
+    const value = encodeBufferValue({ record: this.#host.current(), before, oldValue, newValue, time });
     this.#replace(bytes, known, { value, timestamp: time });
     this.#changed.add(bytes.toString('latin1'));
   }
@@ -74,7 +74,11 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
       throw new RangeError(
         `${this.#host.changelogTopic} has a record of format ${version}; only ${formatVersion} can be read`,
       );
-    this.#replace(key, this.#held.get(key), value === null ? undefined : { value, timestamp: decodeHeld(value).time });
+    this.#replace(
+      key,
+      this.#buffered.get(key),
+      value === null ? undefined : { value, timestamp: decodeBufferValue(value).time },
+    );
   }
 
   *takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>> {
@@ -83,26 +87,26 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
       this.#earliest = readInt64(place, 0);
       if (!isDue(this.#earliest)) return;
       const key = place.subarray(8);
-      const held = this.#held.get(key)!;
-      this.#replace(key, held, undefined);
+      const buffered = this.#buffered.get(key)!;
+      this.#replace(key, buffered, undefined);
       this.#changed.add(key.toString('latin1'));
-      const { record, newValue, oldValue } = decodeHeld(held.value);
+      const { record, newValue, oldValue } = decodeBufferValue(buffered.value);
       const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(oldValue) };
       yield { key: this.#codec.key(key), value, timestamp: record.timestamp, headers: record.headers };
     }
   }
 
   before(key: K): { readonly value: V | null } | undefined {
-    const held = this.#held.get(this.#codec.keyBytes(key));
-    return held && { value: this.#codec.value(decodeHeld(held.value).before) };
+    const buffered = this.#buffered.get(this.#codec.keyBytes(key));
+    return buffered && { value: this.#codec.value(decodeBufferValue(buffered.value).before) };
   }
 
   flush(): void {
     for (const text of this.#changed) {
       const key = Buffer.from(text, 'latin1');
-      const held = this.#held.get(key);
-      if (held === undefined) this.#host.logChange({ key, value: null });
-      else this.#host.logChange({ key, value: held.value, headers: [['v', Buffer.of(formatVersion)]] });
+      const buffered = this.#buffered.get(key);
+      if (buffered === undefined) this.#host.logChange({ key, value: null });
+      else this.#host.logChange({ key, value: buffered.value, headers: [['v', Buffer.of(formatVersion)]] });
     }
     this.#changed.clear();
   }
@@ -111,8 +115,8 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
     const sizeOf = (one: Row<Buffer> | undefined): number => (one === undefined ? 0 : key.length + one.value.length);
     this.#host.numbers.set('bytes', this.bytes + sizeOf(row) - sizeOf(old));
     this.#host.numbers.set('size', this.size + Number(row !== undefined) - Number(old !== undefined));
-    if (row === undefined) this.#held.delete(key);
-    else this.#held.set(key, row);
+    if (row === undefined) this.#buffered.delete(key);
+    else this.#buffered.set(key, row);
     if (old?.timestamp === row?.timestamp) return;
     if (old !== undefined) this.#order.delete(Buffer.concat([int64(old.timestamp), key]));
     if (row === undefined) return;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ActiveState, text } from './contracts/active-state.ts';
 import { MemoryDatabase, memoryStorage } from './engine/memory-storage.ts';
 import { TaskStorage } from './engine/task-storage.ts';
-import { partners } from './join-stores.ts';
+import { joinWindowStore } from './join-stores.ts';
 import { keyValue, window } from './stores.ts';
 import { suppressionBuffer } from './suppression-buffer.ts';
 import { timedKey } from './timed-keys.ts';
@@ -29,7 +29,7 @@ test('old segments are dropped with their indexes, and the others outlive a new 
 });
 
 test('a join overwrites no record of a changelog in which Java has begun its numbers again', () => {
-  const { state, store } = new ActiveState(partners('s', text, 100));
+  const { state, store } = new ActiveState(joinWindowStore('s', text, 100));
   for (const [time, number] of [
     [5, 1],
     [5, 2],
@@ -40,7 +40,7 @@ test('a join overwrites no record of a changelog in which Java has begun its num
   expect(Array.from(store.fetch('a', { from: 5, to: 5 }), (row) => row.value)).toEqual(['old', 'old', 'new']);
 });
 
-test('a suppression buffer refuses a format that it does not know', () => {
+test('a suppression buffer rejects a format that it does not know', () => {
   const { state } = new ActiveState(suppressionBuffer('s', text));
   const change = { key: Buffer.of(1), value: Buffer.alloc(60), timestamp: 0, headers: [['v', Buffer.of(4)] as const] };
   expect(() => state.restore('s', change)).toThrow('format 4');

@@ -26,7 +26,7 @@ export function keyWithTime(key: Buffer, time: number, suffixBytes: number): Buf
 
 export function writeTime(time: number, target: Buffer, offset: number): void {
   if (!(time >= 0 && time <= Number.MAX_SAFE_INTEGER))
-    throw new RangeError(`${time} is not a time in milliseconds since the epoch`);
+    throw new RangeError(`${time} is not a timestamp in milliseconds since the epoch`);
   target.writeUInt32BE(Math.floor(time / 2 ** 32), offset);
   target.writeUInt32BE(time >>> 0, offset + 4);
 }

@@ -6,7 +6,7 @@ import { versioned } from './versioned-store.ts';
 /** Timestamps are far enough apart for segments to be created and dropped. */
 const step = 20_000;
 
-test('answers like a list of all versions, also after a restore', () => {
+test('behaves like a list of all versions, also after a restore', () => {
   const puts = fc.array(fc.tuple(fc.constantFrom('a', 'a\0'), fc.boolean(), fc.nat(15)), { minLength: 10 });
   fc.assert(
     fc.property(puts, fc.nat(15), (all, history) => {

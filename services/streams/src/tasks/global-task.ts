@@ -16,7 +16,7 @@ export class GlobalTask extends StreamTask {
   apply(record: SourceRecord): void {
     this.add(record);
     this.processNext();
-    const operator = this.running.agenda.awaitedOperator;
+    const operator = this.running.stepQueue.awaitedOperator;
     if (operator === undefined) return;
     throw new ProcessingError(operator, new TypeError('the processor of a global store must be synchronous'));
   }

@@ -14,7 +14,7 @@ export class Punctuations {
   /** `first` returns the time of the first call. */
   add(given: Duration, first: (interval: number) => number, call: (time: number) => void): Schedule {
     const interval = milliseconds(given);
-    if (interval === 0) throw new RangeError('a function cannot be called every 0 ms: give it an interval');
+    if (interval === 0) throw new RangeError('a function cannot be scheduled every 0 ms: specify a positive interval');
     const punctuation = {
       interval,
       call,

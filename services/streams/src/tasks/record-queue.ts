@@ -70,7 +70,7 @@ export class RecordQueue {
   #timed(record: StreamRecord<unknown, unknown>): StreamRecord<unknown, unknown> {
     const extract = this.source.timestamp;
     if (extract === undefined) {
-      if (record.timestamp < 0) throw new RangeError(`its time is ${record.timestamp}: it must not be negative`);
+      if (record.timestamp < 0) throw new RangeError(`its timestamp ${record.timestamp} is negative`);
       return record;
     }
     const timestamp = extract(record, this.partitionTime);

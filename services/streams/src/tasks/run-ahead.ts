@@ -27,8 +27,8 @@ export function runAheadRules(nodes: readonly TopologyNode[]): ReadonlyMap<strin
   const ahead = new Set(nodes.filter((node) => concurrencyOf(node) > 1).flatMap(({ name }) => withAncestors(name)));
   const ruleOf = (node: TopologyNode): RunAhead => {
     // A record at one of these nodes may still reach this node, or one of its stores.
-    const partners = nodes.filter((other) => sharesStore(node, other)).map(({ name }) => name);
-    const before = [...new Set([...node.parents, ...partners].flatMap(withAncestors))];
+    const sharers = nodes.filter((other) => sharesStore(node, other)).map(({ name }) => name);
+    const before = [...new Set([...node.parents, ...sharers].flatMap(withAncestors))];
     return {
       mayRun: (openCalls, { waiting, called }) =>
         openCalls < concurrencyOf(node) &&

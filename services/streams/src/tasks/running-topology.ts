@@ -10,7 +10,7 @@ import { FailureHandling } from './failure-handling.ts';
 import { Punctuations } from './punctuations.ts';
 import { type RunAhead, runAheadRules, stepsMaxOf } from './run-ahead.ts';
 import { sinkRecord } from './sink.ts';
-import { Agenda, type Cause, type RunningNode } from './step-queue.ts';
+import { type Cause, type RunningNode, StepQueue } from './step-queue.ts';
 import type { TaskHost } from './task-host.ts';
 
 /** The nodes that a task runs, and their dependencies. */
@@ -24,7 +24,7 @@ export interface TaskParts {
 
 /** The processors of a task, connected with each other and with their stores. */
 export class RunningTopology {
-  readonly agenda: Agenda;
+  readonly stepQueue: StepQueue;
   readonly failures: FailureHandling;
   readonly nodes = new Map<string, RunningNode>();
   readonly punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() };
@@ -44,7 +44,7 @@ export class RunningTopology {
     this.#parts = parts;
     this.streamTime = streamTime;
     this.metadata = metadata;
-    this.agenda = new Agenda(stepsMaxOf(nodes), () => host.wake());
+    this.stepQueue = new StepQueue(stepsMaxOf(nodes), () => host.wake());
     this.failures = new FailureHandling(host);
     this.#attachStores();
     const rules = runAheadRules(nodes);
@@ -102,10 +102,10 @@ export class RunningTopology {
         this.droppedRecords++;
       },
       origin: () => {
-        const origin = this.agenda.cause?.origin;
+        const origin = this.stepQueue.cause?.origin;
         return origin && { topic: origin.topic, partition: origin.partition, offset: origin.offset };
       },
-      streamTime: () => this.agenda.cause?.streamTime ?? this.streamTime,
+      streamTime: () => this.stepQueue.cause?.streamTime ?? this.streamTime,
       wallClockTime: () => host.now(),
       commit: () => {
         this.isCommitRequested = true;
@@ -129,7 +129,7 @@ export class RunningTopology {
       const node: RunningNode = { ...running, runAhead: undefined, process: ({ timestamp }) => call(timestamp) };
       return this.punctuations[clock].add(interval, first, (timestamp) => {
         const cause = { origin: undefined, streamTime: this.streamTime };
-        this.agenda.beginAlone(node, { key: null, value: null, timestamp, headers: [] }, cause);
+        this.stepQueue.beginAlone(node, { key: null, value: null, timestamp, headers: [] }, cause);
       });
     };
   }
@@ -138,19 +138,21 @@ export class RunningTopology {
     const { host } = this.#parts;
     const topic = typeof node.topic === 'string' ? this.fullName(node.topic) : node.topic;
     return (record) =>
-      host.send(sinkRecord(node, typeof topic === 'string' ? topic : topic(record), record, this.agenda.cause?.origin));
+      host.send(
+        sinkRecord(node, typeof topic === 'string' ? topic : topic(record), record, this.stepQueue.cause?.origin),
+      );
   }
 
   #forwardFrom({ name }: RunningNode): ProcessorContext['forward'] {
-    const { agenda } = this;
+    const { stepQueue } = this;
     const children: RunningNode[] = [];
     this.#children.set(name, children);
     return (record, child) => {
-      if (child === undefined) for (const node of children) agenda.forward(name, node, record);
+      if (child === undefined) for (const node of children) stepQueue.forward(name, node, record);
       else {
         const node = children.find((one) => one.name === child);
         if (node === undefined) throw new TypeError(`${name} has no child ${child}`);
-        agenda.forward(name, node, record);
+        stepQueue.forward(name, node, record);
       }
     };
   }
@@ -184,15 +186,15 @@ export class RunningTopology {
   }
 
   #current(): CurrentRecord {
-    const { timestamp, headers } = this.agenda.record ?? noRecord;
-    const { topic, partition, offset } = this.agenda.cause?.origin ?? noOrigin;
+    const { timestamp, headers } = this.stepQueue.record ?? noRecord;
+    const { topic, partition, offset } = this.stepQueue.cause?.origin ?? noOrigin;
     return { topic, partition, offset, timestamp, headers };
   }
 
   #as({ topic, partition, offset, timestamp, headers }: CurrentRecord, call: () => void): void {
     const record = { topic, partition, offset, timestamp, headers, key: null, value: null };
     const cause: Cause = { origin: topic === noOrigin.topic ? undefined : record, streamTime: this.streamTime };
-    this.agenda.within(record, cause, call);
+    this.stepQueue.within(record, cause, call);
   }
 }
 

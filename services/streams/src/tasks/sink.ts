@@ -40,6 +40,6 @@ function partitionerOf(
     const chosen = partitioner?.(record, { topic, partitions });
     if (chosen === undefined) return key === null ? undefined : partitionForKey(partitionKey?.(key) ?? key, partitions);
     if (Number.isInteger(chosen) && chosen >= 0 && chosen < partitions) return chosen;
-    throw new RangeError(`the partitioner returned ${chosen}, and ${topic} has the partitions 0 to ${partitions - 1}`);
+    throw new RangeError(`the partitioner returned ${chosen}, but ${topic} has partitions 0 to ${partitions - 1}`);
   };
 }

@@ -109,7 +109,7 @@ test('results are those of synchronous functions, in whatever order promises set
   );
 });
 
-test.each([1, 32])('%i calls run at once, also after a join', async (concurrency) => {
+test.each([1, 32])('%i calls run concurrently, also after a join', async (concurrency) => {
   const build = (later: Later): Topology => {
     const builder = new StreamsBuilder();
     builder
@@ -125,7 +125,7 @@ test.each([1, 32])('%i calls run at once, also after a join', async (concurrency
   expect(written.out).toEqual(inputs.map((_, index) => `a=${index}@${index}`));
 });
 
-test('the test driver waits for promises, also behind a cache, and throws their errors', async () => {
+test('the test driver waits for promises, also downstream of a cache, and throws their errors', async () => {
   const builder = new StreamsBuilder();
   builder
     .stream('in', text)

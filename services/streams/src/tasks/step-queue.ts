@@ -44,7 +44,7 @@ const stepOfCall = new AsyncLocalStorage<Step>();
  * promise, the remaining steps are queued in the order that the direct calls would have had. A later step runs early
  * only if it leads to a concurrent function and no earlier step can affect it, so results do not depend on timing.
  */
-export class Agenda {
+export class StepQueue {
   /** Becomes true when a function first returns a promise, and is never reset. */
   isAsynchronous = false;
   /** `advance` examines only this many leading steps, and `accepts` admits no record once this many are queued. */
@@ -136,7 +136,9 @@ export class Agenda {
     if (cause === undefined) {
       const call = this.#openCall(from);
       if (call === undefined)
-        throw new TypeError(`${from} forwards a record after its function has ended: await the work in it`);
+        throw new TypeError(
+          `${from} forwarded a record after its function had completed: await all work in the function`,
+        );
       call.next.push(stepOf(to, record, call.cause));
     } else if (this.#listed === undefined) this.#call(to, record, cause);
     else this.#listed.push(stepOf(to, record, cause));

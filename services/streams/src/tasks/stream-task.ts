@@ -39,7 +39,7 @@ export class StreamTask {
 
   /** Whether a record is waiting for a promise. */
   get isBusy(): boolean {
-    return !this.running.agenda.isIdle;
+    return !this.running.stepQueue.isIdle;
   }
 
   /** Whether a source of the task reads this topic. */
@@ -66,14 +66,14 @@ export class StreamTask {
 
   /** Starts processing the next record. Returns false if none is buffered, or if earlier records block it. */
   processNext(): boolean {
-    const { agenda, nodes, punctuations, streamTime } = this.running;
+    const { stepQueue, nodes, punctuations, streamTime } = this.running;
     const queue = this.#order.first;
     const next = queue?.first;
     if (queue === undefined || next === undefined) return false;
     const source = nodes.get(queue.source.name) as RunningNode;
     if (this.isBusy) {
       const needsItsTurn = next.failure !== undefined || punctuations['stream-time'].isDue(streamTime);
-      if (needsItsTurn || !agenda.accepts(source)) return false;
+      if (needsItsTurn || !stepQueue.accepts(source)) return false;
     }
     this.#order.remove();
     queue.shift();
@@ -85,7 +85,7 @@ export class StreamTask {
   /** Continues processing after promises have settled. */
   advance(): void {
     if (!this.isBusy) return;
-    this.running.agenda.advance();
+    this.running.stepQueue.advance();
     if (this.#hasProcessed) this.#punctuate('stream-time', this.running.streamTime);
   }
 
@@ -122,7 +122,7 @@ export class StreamTask {
       this.latenessMax = Math.max(this.latenessMax, streamTime - timestamp);
       this.timestampMin = Math.min(this.timestampMin, timestamp);
       this.#hasProcessed = true;
-      running.agenda.begin(source, record, { origin, streamTime });
+      running.stepQueue.begin(source, record, { origin, streamTime });
       this.#punctuate('stream-time', streamTime);
     }
   }

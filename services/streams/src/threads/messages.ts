@@ -1,9 +1,9 @@
 // The messages between an instance and its worker threads.
 import * as client from '@naru/client';
 import type { Settings } from '../application/settings.ts';
-import * as ofAssignment from '../assignment/errors.ts';
-import * as ofTopology from '../errors.ts';
-import * as ofStorage from '../stores/engine/errors.ts';
+import * as assignmentErrors from '../assignment/errors.ts';
+import * as topologyErrors from '../errors.ts';
+import * as storageErrors from '../stores/engine/errors.ts';
 import type { SharedStateDirectory } from '../stores/engine/state-directory.ts';
 import type { RestoreProgress, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
@@ -56,7 +56,12 @@ export function packError(thrown: unknown, depth = 0): PackedError {
 /** Restores the classes of SDK and Streams errors. */
 export function unpackError({ fields: { message, stack, ...fields }, cause }: PackedError): Error {
   const error = Object.assign(new Error(message, cause && { cause: unpackError(cause) }), fields, { stack });
-  const classes: Readonly<Record<string, unknown>> = { ...client, ...ofAssignment, ...ofTopology, ...ofStorage };
+  const classes: Readonly<Record<string, unknown>> = {
+    ...client,
+    ...assignmentErrors,
+    ...topologyErrors,
+    ...storageErrors,
+  };
   const known = classes[fields.name];
   return typeof known === 'function' && known.prototype instanceof Error
     ? Object.setPrototypeOf(error, known.prototype)

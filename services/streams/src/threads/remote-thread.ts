@@ -3,28 +3,28 @@ import { ConfigError } from '@naru/client';
 import type { Settings } from '../application/settings.ts';
 import type { Metric } from '../metrics/metric.ts';
 import type { Query, QueryResult } from '../queries/query.ts';
-import type { Surroundings } from '../worker/thread-context.ts';
+import type { ThreadContext } from '../worker/thread-context.ts';
 import { type Call, type ThreadMessage, type ThreadStart, unpackError } from './messages.ts';
 import type { StreamThread } from './stream-thread.ts';
 import { threadProgram } from './thread-main.ts';
 
 /** Starts a worker thread and forwards calls to it. */
 export class RemoteThread implements StreamThread {
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #worker: NodeWorker;
   readonly #calls = new Map<number, { resolve(result: unknown): void; reject(error: unknown): void }>();
   #lastId = 0;
   #end: { readonly error: unknown } | undefined;
 
-  constructor(module: URL, surroundings: Surroundings) {
-    const { settings, thread, directory } = surroundings;
+  constructor(module: URL, context: ThreadContext) {
+    const { settings, thread, directory } = context;
     const start: ThreadStart = {
       module: module.href,
       settings: forThreads(settings),
       thread,
       directory: directory.shared,
     };
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#worker = new NodeWorker(threadProgram, { eval: true, workerData: { naruStreams: start } })
       .on('message', (message) => this.#onMessage(message))
       .on('error', (error) => this.#onEnd(error))
@@ -68,7 +68,7 @@ export class RemoteThread implements StreamThread {
   }
 
   #onMessage(message: ThreadMessage): void {
-    const { logger, onStatus, onRestore } = this.#surroundings;
+    const { logger, onStatus, onRestore } = this.#context;
     if (message.kind === 'status') onStatus(message.status);
     else if (message.kind === 'restore') onRestore(message.progress);
     else if (message.kind === 'log')
@@ -95,7 +95,7 @@ export function forThreads({ onError: _, client: { logger: __, ...client }, ...o
       structuredClone(value);
     } catch {
       throw new ConfigError(
-        `'${name}' has a function, which cannot be sent to threads: export it from the topology's module`,
+        `'${name}' contains a function, which cannot be sent to threads: export it from the topology's module`,
       );
     }
   }

@@ -2,15 +2,15 @@ import { sleep } from '@naru/runtime';
 import type { ErrorAction } from '../application/options.ts';
 import { ApplicationStoppedError } from '../assignment/errors.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
-import type { Surroundings, ThreadStatus } from '../worker/thread-context.ts';
+import type { ThreadContext, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 /** The minimum interval between replacements of a thread that fails immediately. */
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
-export interface SupervisorParts extends Omit<Surroundings, 'thread' | 'onStatus'> {
-  readonly createThread: (surroundings: Surroundings) => StreamThread;
+export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus'> {
+  readonly createThread: (context: ThreadContext) => StreamThread;
   /** The status of a thread has changed. */
   readonly onChange: () => void;
 }
@@ -62,7 +62,7 @@ export class Supervisor {
         this.live.delete(live);
         if (!this.#isStopping) onChange();
         const closed = live.thread.close(action === 'stop-application');
-        await closed.catch((err) => logger.warn({ err }, 'the thread has not left its group in an orderly way'));
+        await closed.catch((err) => logger.warn({ err }, 'the thread failed to leave its group cleanly'));
       }
       if (!this.#isStopping) await sleep(runtime.timers, replaceMs);
     }
@@ -85,7 +85,7 @@ export class Supervisor {
   #decide(error: unknown): ErrorAction {
     this.failedThreads++;
     const action = fixedAction(error) ?? this.#parts.settings.onError?.(error) ?? 'stop-client';
-    if (action === 'replace-thread') this.#parts.logger.warn({ err: error }, 'replacing a thread that has failed');
+    if (action === 'replace-thread') this.#parts.logger.warn({ err: error }, 'replacing a failed thread');
     else this.#fail(error);
     return action;
   }

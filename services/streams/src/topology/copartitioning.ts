@@ -35,7 +35,7 @@ export function commonPartitions(inputs: Counts, fixed: Counts, clientId: string
       throw new TopologyError(
         `${prefix}Number of partitions [${partitions}] of repartition topic [${topic}] ` +
           `doesn't match number of partitions [${common}] of the source topic.\n` +
-          "Leave out the option 'partitions': the topic then gets the number that the join needs.",
+          "Remove the option 'partitions', so that the topic uses the partition count that the join requires.",
       );
   return common;
 }

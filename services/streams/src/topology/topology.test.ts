@@ -64,7 +64,7 @@ test('a pattern reads the topics whose whole names match it', () => {
   expect(() => driver.createInputTopic('old-orders-eu')).toThrow('does not read the topic old-orders-eu');
 });
 
-describe('a topology that cannot work is refused', () => {
+describe('a topology that cannot work is rejected', () => {
   const topology = (): Topology => new Topology().addSource('s', source);
   const pass = () => ({ process: () => {} });
 

@@ -39,7 +39,7 @@ export class Topology {
     const { topics, key, value, timestamp, offsetReset } = options as SourceOptions<unknown, unknown>;
     const node: SourceNode = { kind: 'source', name, parents: [], topics, key, value, timestamp, offsetReset };
     checkSource(node);
-    this.#refuseReadTopics(node);
+    this.#rejectDuplicateTopics(node);
     return this.#add(node) as this & TypedSource<Name, K, V>;
   }
 
@@ -208,7 +208,9 @@ export class Topology {
       if (known === undefined) throw new TopologyError(`${name} follows ${parent}, which is not added yet.`);
       if (known.kind === 'sink') throw new TopologyError(`${name} cannot follow ${parent}: a sink has no children.`);
       if (this.#globalOf(known) !== undefined)
-        throw new TopologyError(`${name} cannot follow ${parent}, which fills a global store: read the store instead.`);
+        throw new TopologyError(
+          `${name} cannot follow ${parent}, which populates a global store: read the store instead.`,
+        );
     }
     this.#nodes.set(name, node);
     return this;
@@ -233,7 +235,7 @@ export class Topology {
     return this.#globals.some((global) => global.store === store);
   }
 
-  #refuseReadTopics(added: SourceNode): void {
+  #rejectDuplicateTopics(added: SourceNode): void {
     // Patterns never match internal topics.
     const shared = (one: SourceNode, other: SourceNode): string | undefined =>
       namedTopics(one).find(

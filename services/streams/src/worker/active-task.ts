@@ -7,7 +7,7 @@ import type { TaskHost, TaskRecord } from '../tasks/task-host.ts';
 import type { TopologyNode } from '../topology/node.ts';
 import { positionOf, type ReadChangelog, type Restoration } from './restoration.ts';
 import { TaskInput } from './task-input.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** Reading the clock costs as much as a simple record. */
 const recordsBetweenClockReads = 16;
@@ -37,12 +37,12 @@ export class ActiveTask {
   hasSent = false;
   /** True while a commit waits for the task's promises. The task starts no new records in that time. */
   isDraining = false;
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   #progressAtMs: number;
   #isWarned = false;
 
-  constructor(surroundings: Surroundings, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
-    const { topology, settings, runtime } = surroundings;
+  constructor(context: ThreadContext, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
+    const { topology, settings, runtime } = context;
     const { committed, changelogs = [], parts } = restoration;
     const sensor = (): Sensor => new Sensor(() => runtime.clock.monotonicMs());
     this.id = parts.taskId;
@@ -50,7 +50,7 @@ export class ActiveTask {
     this.state = parts.state;
     this.changelogs = new Map(changelogs.map((changelog) => [changelog.topic, changelog]));
     this.sensors = { process: sensor(), lateness: sensor(), endToEnd: sensor() };
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#progressAtMs = runtime.clock.monotonicMs();
     const wake = (): void => {
       this.#progressAtMs = runtime.clock.monotonicMs();
@@ -64,7 +64,7 @@ export class ActiveTask {
 
   /** No promise of the task has settled for `max.poll.interval.ms`. */
   get isStuck(): boolean {
-    const { settings, runtime } = this.#surroundings;
+    const { settings, runtime } = this.#context;
     const limitMs = Number(settings.consumer.maxPollIntervalMs ?? 300_000);
     return this.task.isBusy && runtime.clock.monotonicMs() - this.#progressAtMs >= limitMs;
   }
@@ -72,7 +72,7 @@ export class ActiveTask {
   /** Processes records for approximately this long at most. Returns the number of records that it started. */
   takeTurn(turnMs: number): number {
     const { task } = this;
-    const { clock } = this.#surroundings.runtime;
+    const { clock } = this.#context.runtime;
     const startMs = clock.monotonicMs();
     if (!task.isBusy) this.#progressAtMs = startMs;
     task.advance();
@@ -116,7 +116,7 @@ export class ActiveTask {
   }
 
   #process(startMs: number, turnMs: number): number {
-    const { clock } = this.#surroundings.runtime;
+    const { clock } = this.#context.runtime;
     if (this.inputs.every(isEmpty)) {
       for (const input of this.inputs) input.rest();
       return 0;
@@ -132,7 +132,7 @@ export class ActiveTask {
     const { task, sensors } = this;
     sensors.process.record(tookMs / count, count);
     sensors.lateness.record(task.latenessMax);
-    sensors.endToEnd.record(Math.max(0, this.#surroundings.runtime.clock.wallMs() - task.timestampMin));
+    sensors.endToEnd.record(Math.max(0, this.#context.runtime.clock.wallMs() - task.timestampMin));
     task.latenessMax = 0;
     task.timestampMin = Number.POSITIVE_INFINITY;
   }
@@ -140,8 +140,8 @@ export class ActiveTask {
   #warnIfStuck(): void {
     const { isStuck } = this;
     if (isStuck && !this.#isWarned) {
-      const fields = { taskId: this.id, operator: this.task.running.agenda.awaitedOperator };
-      this.#surroundings.logger.warn(fields, 'the task is stuck: a promise has not settled for max.poll.interval.ms');
+      const fields = { taskId: this.id, operator: this.task.running.stepQueue.awaitedOperator };
+      this.#context.logger.warn(fields, 'the task is stuck: a promise has not settled for max.poll.interval.ms');
     }
     this.#isWarned = isStuck;
   }

@@ -8,9 +8,9 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import { sleep } from '@naru/runtime';
-import { isPassing } from './recoverable-errors.ts';
+import { isRecoverable } from './recoverable-errors.ts';
 import type { ChangelogBounds, ReadChangelog, Restoration } from './restoration.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** A poll that finds only transaction markers does not return early, and a changelog often ends with a marker. */
 const pollMs = { restoring: 20, following: 200 };
@@ -36,7 +36,7 @@ export interface ReaderListener {
 
 /** Reads changelogs into the stores of restoring, standby and global tasks, while the other tasks run. */
 export class ChangelogReader {
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #listener: ReaderListener;
   readonly #consumer: Consumer;
   /** Looks up end offsets that include open transactions. These may still commit, so a restoration waits for them. */
@@ -49,8 +49,8 @@ export class ChangelogReader {
   #isReading = false;
   #savedAtMs = 0;
 
-  constructor(surroundings: Surroundings, client: Client, listener: ReaderListener) {
-    this.#surroundings = surroundings;
+  constructor(context: ThreadContext, client: Client, listener: ReaderListener) {
+    this.#context = context;
     this.#listener = listener;
     this.#consumer = client.consumer({
       autoOffsetReset: 'none',
@@ -78,7 +78,7 @@ export class ChangelogReader {
   }
 
   async #begin(restoration: Restoration): Promise<void> {
-    const { logger, runtime } = this.#surroundings;
+    const { logger, runtime } = this.#context;
     const { taskId } = restoration.parts;
     while (this.#restorations.has(restoration)) {
       try {
@@ -89,7 +89,7 @@ export class ChangelogReader {
         return;
       } catch (err) {
         if (!this.#restorations.has(restoration)) return;
-        if (!isPassing(err)) throw err;
+        if (!isRecoverable(err)) throw err;
         logger.warn({ taskId, err }, 'the task cannot be restored yet');
         await sleep(runtime.timers, retryMs);
       }
@@ -113,10 +113,7 @@ export class ChangelogReader {
     const misfit = restoration.begin(bounds);
     if (misfit !== undefined) {
       const fields = { taskId: restoration.parts.taskId, topic: misfit.topic };
-      this.#surroundings.logger.info(
-        fields,
-        'the stores do not fit their changelog: restoring them from its beginning',
-      );
+      this.#context.logger.info(fields, 'the stores do not match their changelog: restoring them from the beginning');
     }
     const { changelogs = [] } = restoration;
     for (const changelog of changelogs) this.#readings.set(keyOf(changelog), { restoration, changelog });
@@ -138,7 +135,7 @@ export class ChangelogReader {
   }
 
   async #readAll(): Promise<void> {
-    const { timers } = this.#surroundings.runtime;
+    const { timers } = this.#context.runtime;
     this.#isReading = true;
     try {
       while (this.#readings.size > 0) {
@@ -187,7 +184,7 @@ export class ChangelogReader {
 
   async #recover(error: unknown): Promise<void> {
     if (this.#readings.size === 0) return;
-    if (isPassing(error)) return sleep(this.#surroundings.runtime.timers, retryMs);
+    if (isRecoverable(error)) return sleep(this.#context.runtime.timers, retryMs);
     // A changelog that was deleted and created again leaves its reader without a position.
     const isMisplaced = error instanceof OffsetOutOfRangeError || error instanceof NoOffsetForPartitionError;
     const reading = isMisplaced ? this.#readings.get(keyOf(error as TopicPartition)) : undefined;
@@ -207,11 +204,11 @@ export class ChangelogReader {
     const position = Math.min(changelog.position, end);
     if (parts.kind === 'standby' || this.#reported.get(changelog) === position) return;
     this.#reported.set(changelog, position);
-    this.#surroundings.onRestore({ taskId: parts.taskId, store, topic, partition, start, position, end });
+    this.#context.onRestore({ taskId: parts.taskId, store, topic, partition, start, position, end });
   }
 
   #nowMs(): number {
-    return this.#surroundings.runtime.clock.monotonicMs();
+    return this.#context.runtime.clock.monotonicMs();
   }
 }
 

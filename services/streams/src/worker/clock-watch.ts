@@ -11,6 +11,6 @@ export function watchClock(clock: Clock, logger: ClientLogger): () => void {
     const jumpMs = Math.round(clock.wallMs() - clock.monotonicMs() - offsetMs);
     offsetMs += jumpMs;
     if (Math.abs(jumpMs) >= jumpMinMs)
-      logger.warn({ jumpMs }, 'the wall clock has jumped: scheduled functions go on from the new time');
+      logger.warn({ jumpMs }, 'the wall clock has jumped: scheduled functions continue from the new time');
   };
 }

@@ -5,11 +5,11 @@ import { Sensor } from '../metrics/sensor.ts';
 import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** Exceeding one of these limits triggers an early commit. */
 const uncommittedBytesMax = 64 * 1_024 * 1_024;
-const heldRecordsMax = 100_000;
+const outboxRecordsMax = 100_000;
 /** The minimum interval at which an idle thread flushes its caches. */
 const idleFlushMs = 100;
 const drainPollMs = 5;
@@ -20,7 +20,7 @@ const drainPollMs = 5;
  */
 export class Commits {
   readonly sensor: Sensor;
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #client: Client;
   readonly #consumer: Consumer;
   readonly #purge: Purge;
@@ -31,16 +31,16 @@ export class Commits {
   #committedAtMs: number;
   #flushedAtMs = 0;
 
-  constructor(surroundings: Surroundings, client: Client, consumer: Consumer) {
-    const { topology, settings } = surroundings;
+  constructor(context: ThreadContext, client: Client, consumer: Consumer) {
+    const { topology, settings } = context;
     const repartitionTopics = Array.from(topology.internalTopics, (one) =>
       nameOf(topology, one, settings.applicationId),
     );
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
     this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
-    this.#output = new Output(surroundings, client);
+    this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
     this.sensor = new Sensor(() => this.#nowMs());
   }
@@ -52,7 +52,7 @@ export class Commits {
   async start(): Promise<void> {
     if (this.#status === 'abandoned') {
       await this.#output.close();
-      this.#output = new Output(this.#surroundings, this.#client);
+      this.#output = new Output(this.#context, this.#client);
     }
     await this.#output.start();
     this.#status = 'ready';
@@ -65,25 +65,25 @@ export class Commits {
 
   /** Sends the records that the tasks wrote during their turns. */
   async send(tasks: readonly ActiveTask[], isIdle: boolean): Promise<void> {
-    const { isExactlyOnce, cacheMaxBytes, threads } = this.#surroundings.settings;
+    const { isExactlyOnce, cacheMaxBytes, threads } = this.#context.settings;
     const isFull = sum(tasks, ({ state }) => state.cacheBytes) > cacheMaxBytes / threads;
     const isFlushDue = isFull || (isIdle && !isExactlyOnce && this.#nowMs() - this.#flushedAtMs >= idleFlushMs);
     if (isFlushDue) this.#flushedAtMs = this.#nowMs();
     await this.#output.check();
     for (const active of tasks) {
       if (isFlushDue && active.state.cacheBytes > 0 && !active.task.flush() && isFull) active.isDraining = true;
-      if (isExactlyOnce && active.task.running.agenda.isAsynchronous) this.#asynchronous.add(active.id);
+      if (isExactlyOnce && active.task.running.stepQueue.isAsynchronous) this.#asynchronous.add(active.id);
       if (active.outbox.length > 0 && !this.#asynchronous.has(active.id)) await this.#output.write(active);
     }
   }
 
   async commitIfDue(tasks: readonly ActiveTask[]): Promise<void> {
-    const { commitInterval } = this.#surroundings.settings;
+    const { commitInterval } = this.#context.settings;
     const isLarge =
       sum(tasks, ({ state, isDraining }) => (isDraining ? 0 : state.uncommittedBytes)) > uncommittedBytesMax;
     const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= commitInterval;
     for (const active of tasks)
-      active.isDraining ||= isDue || active.task.running.isCommitRequested || active.outbox.length > heldRecordsMax;
+      active.isDraining ||= isDue || active.task.running.isCommitRequested || active.outbox.length > outboxRecordsMax;
     try {
       if (tasks.some(({ isDraining, task }) => isDraining && !task.isBusy)) await this.#commit(tasks);
     } finally {
@@ -100,7 +100,7 @@ export class Commits {
     const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
     const deadlineMs = this.#nowMs() + waitMs;
     while (awaited.filter(({ task }) => !task.flush()).length > 0 && this.#nowMs() < deadlineMs)
-      await sleep(this.#surroundings.runtime.timers, drainPollMs);
+      await sleep(this.#context.runtime.timers, drainPollMs);
     return this.#commit(tasks);
   }
 
@@ -130,11 +130,11 @@ export class Commits {
   }
 
   #isInTransaction({ hasSent }: ActiveTask): boolean {
-    return hasSent && this.#surroundings.settings.isExactlyOnce;
+    return hasSent && this.#context.settings.isExactlyOnce;
   }
 
   #nowMs(): number {
-    return this.#surroundings.runtime.clock.monotonicMs();
+    return this.#context.runtime.clock.monotonicMs();
   }
 }
 

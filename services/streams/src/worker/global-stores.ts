@@ -5,38 +5,38 @@ import type { ActiveTaskParts } from './active-task.ts';
 import type { ChangelogReader } from './changelog-reader.ts';
 import { openState } from './open-state.ts';
 import { type ChangelogPartition, Restoration } from './restoration.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** The global tables and stores of a thread. Each thread has its own copy, so that reads never block. */
 export class GlobalStores {
   state: TaskState | undefined;
   restoration: Restoration | undefined;
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #reader: ChangelogReader;
   readonly #host: ActiveTaskParts['host'];
   #task: GlobalTask | undefined;
 
-  constructor(surroundings: Surroundings, reader: ChangelogReader, host: ActiveTaskParts['host']) {
-    this.#surroundings = surroundings;
+  constructor(context: ThreadContext, reader: ChangelogReader, host: ActiveTaskParts['host']) {
+    this.#context = context;
     this.#reader = reader;
     this.#host = host;
   }
 
   /** Whether the stores contain all records that their topics had at startup. */
   get isReady(): boolean {
-    return this.restoration?.isCaughtUp ?? this.#surroundings.topology.globals.length === 0;
+    return this.restoration?.isCaughtUp ?? this.#context.topology.globals.length === 0;
   }
 
   /** Starts reading all partitions of the global topics. */
   async start(consumer: Consumer): Promise<void> {
-    const { topology, thread } = this.#surroundings;
+    const { topology, thread } = this.#context;
     if (topology.globals.length === 0) return;
     const partitions: ChangelogPartition[] = [];
     for (const { store, topic } of topology.globals)
       for (const { partition } of await consumer.partitionsFor(topic))
         partitions.push({ store, topic, partition, isInput: false });
     const nodes = topology.globals.flatMap((global) => global.nodes);
-    const state = openState(this.#surroundings, `global-${thread}`, nodes, false);
+    const state = openState(this.#context, `global-${thread}`, nodes, false);
     this.state = state;
     this.restoration = new Restoration({
       taskId: 'global',
@@ -66,7 +66,7 @@ export class GlobalStores {
 
   /** Call this only after the restoration has started, because starting it may replace the stores. */
   #taskOf(state: TaskState): GlobalTask {
-    this.#task ??= new GlobalTask(this.#surroundings.topology, state, this.#host);
+    this.#task ??= new GlobalTask(this.#context.topology, state, this.#host);
     return this.#task;
   }
 }

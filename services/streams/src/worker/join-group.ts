@@ -1,10 +1,10 @@
 import type { Client } from '@naru/client';
 import { joinApplication, type Membership, type MembershipOptions } from '../assignment/membership.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** Joins a thread to its application's group, using the application's settings. */
 export function join(
-  { topology, settings, thread, directory, runtime }: Surroundings,
+  { topology, settings, thread, directory, runtime }: ThreadContext,
   client: Client,
   tasks: Pick<MembershipOptions, 'offsetSums' | 'listener'>,
 ): Membership {

@@ -2,11 +2,11 @@ import { memoryStorage } from '../stores/engine/memory-storage.ts';
 import type { TaskState } from '../stores/task-state.ts';
 import { stateOf } from '../tasks/state-of.ts';
 import type { TopologyNode } from '../topology/node.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** Opens the stores of these nodes in the state directory. A task without stores gets no files. */
 export function openState(
-  { topology, settings: { applicationId }, directory, logger }: Surroundings,
+  { topology, settings: { applicationId }, directory, logger }: ThreadContext,
   taskId: string,
   nodes: readonly TopologyNode[],
   isCaching: boolean,

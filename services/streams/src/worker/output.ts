@@ -10,8 +10,8 @@ import {
 import { ProcessingError } from '../errors.ts';
 import type { TaskRecord } from '../tasks/task-host.ts';
 import type { ActiveTask } from './active-task.ts';
-import { isPassing } from './recoverable-errors.ts';
-import type { Surroundings } from './thread-context.ts';
+import { isRecoverable } from './recoverable-errors.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** The transaction of a killed instance is aborted after this time. Until then, it blocks reads of later records. */
 const transactionTimeoutMs = 10_000;
@@ -19,7 +19,7 @@ const transactionTimeoutMs = 10_000;
 const overheadBytes = 128;
 const abortMs = 1_000;
 
-interface Refusal {
+interface Rejection {
   readonly task: ActiveTask;
   readonly record: TaskRecord;
   readonly error: KafkaError;
@@ -35,10 +35,10 @@ export class Output {
   readonly #recordBytesMax: number;
   /** The partition count of each topic. Cleared at each commit, because partitions can be added. */
   readonly #partitions = new Map<string, number>();
-  readonly #refusals: Refusal[] = [];
+  readonly #rejections: Rejection[] = [];
   #isInTransaction = false;
 
-  constructor({ settings, directory, thread }: Surroundings, client: Client) {
+  constructor({ settings, directory, thread }: ThreadContext, client: Client) {
     const { applicationId, instanceId = directory.processId, isExactlyOnce, commitInterval, producer } = settings;
     const transactional = {
       transactionalId: `${applicationId}-${instanceId}-${thread}`,
@@ -68,8 +68,8 @@ export class Output {
       try {
         this.#partitions.set(record.topic, (await this.#producer.partitionsFor(record.topic)).length);
       } catch (error) {
-        if (isPassing(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
-        refuse(task, record, error);
+        if (isRecoverable(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
+        handleRejection(task, record, error);
         index++;
       }
     }
@@ -80,11 +80,11 @@ export class Output {
 
   /** Handles the records that the brokers have rejected. */
   async check(): Promise<void> {
-    for (const { task, record, error } of this.#refusals.splice(0)) {
-      if (isPassing(error)) throw error;
+    for (const { task, record, error } of this.#rejections.splice(0)) {
+      if (isRecoverable(error)) throw error;
       // The record has failed the transaction, so it cannot be skipped.
       if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error);
-      refuse(task, record, error);
+      handleRejection(task, record, error);
       await this.write(task);
     }
   }
@@ -93,7 +93,7 @@ export class Output {
   async commit(offsets: readonly OffsetToCommit[], consumer: Consumer): Promise<void> {
     this.#partitions.clear();
     if (this.#isExactlyOnce) return this.#commitTransaction(offsets, consumer);
-    for (await this.#producer.flush(); this.#refusals.length > 0; await this.#producer.flush()) await this.check();
+    for (await this.#producer.flush(); this.#rejections.length > 0; await this.#producer.flush()) await this.check();
     if (offsets.length > 0) await consumer.commitSync(offsets);
   }
 
@@ -132,7 +132,7 @@ export class Output {
       try {
         this.#sendOne(task, record, partitions);
       } catch (error) {
-        refuse(task, record, error);
+        handleRejection(task, record, error);
       }
     }
     return records.length;
@@ -149,14 +149,14 @@ export class Output {
     const partition = changelog === undefined ? record.partitionOf?.(partitions) : task.partition;
     const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
     this.#producer.send(sent, (error, metadata) => {
-      if (error !== null) this.#refusals.push({ task, record, error });
+      if (error !== null) this.#rejections.push({ task, record, error });
       else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
     });
   }
 }
 
 /** Only a result can be skipped. Skipping a changelog record would make the store and its changelog diverge. */
-function refuse({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
+function handleRejection({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
   if (kind !== 'result') throw new ProcessingError(writer, error);
   task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });
 }

@@ -18,7 +18,7 @@ import {
 import { errorCodes } from '@naru/kafka-protocol';
 import { RetriedError } from '../tasks/failure-handling.ts';
 
-const ofGroup = [
+const groupErrors = [
   CommitFailedError,
   RebalanceInProgressError,
   IllegalGenerationError,
@@ -28,7 +28,7 @@ const ofGroup = [
 ];
 
 /** Errors that a new producer resolves. */
-const ofProducer = [
+const producerErrors = [
   TransactionAbortableError,
   ProducerFencedError,
   InvalidProducerEpochError,
@@ -39,17 +39,18 @@ const ofProducer = [
 ];
 
 /** Whether the group changed while offsets were being committed. */
-export function isOfGroup(error: unknown): boolean {
-  return ofGroup.some((kind) => error instanceof kind);
+export function isGroupError(error: unknown): boolean {
+  return groupErrors.some((kind) => error instanceof kind);
 }
 
 /** Whether reprocessing from the last commit can recover from an error. */
-export function isPassing(error: unknown): boolean {
+export function isRecoverable(error: unknown): boolean {
   if (!(error instanceof KafkaError)) return error instanceof RetriedError;
-  if (error instanceof TransactionAbortableError && error.cause instanceof KafkaError) return isPassing(error.cause);
+  if (error instanceof TransactionAbortableError && error.cause instanceof KafkaError)
+    return isRecoverable(error.cause);
   if (error.code === errorCodes.INVALID_TRANSACTION_TIMEOUT) return false;
   // After an attempt with an unknown outcome, the producer fails the valid records of the batch as well.
   if (error instanceof InvalidRecordError) return error.outcome === 'indefinite';
   const isExpiredId = error.code === errorCodes.INVALID_PRODUCER_ID_MAPPING;
-  return isOfGroup(error) || isExpiredId || error.retriable || ofProducer.some((kind) => error instanceof kind);
+  return isGroupError(error) || isExpiredId || error.retriable || producerErrors.some((kind) => error instanceof kind);
 }

@@ -7,7 +7,7 @@ import { ActiveTask, type ActiveTaskParts } from './active-task.ts';
 import type { ChangelogReader } from './changelog-reader.ts';
 import { openState } from './open-state.ts';
 import { Restoration } from './restoration.ts';
-import type { Surroundings } from './thread-context.ts';
+import type { ThreadContext } from './thread-context.ts';
 
 /** A task whose stores are open. It is between two roles, restoring, on standby, or running. */
 export interface OpenTask {
@@ -26,15 +26,15 @@ export class TaskManager {
   active = new Map<string, readonly TopicPartition[]>();
   standby: ReadonlySet<string> = new Set();
   running: readonly ActiveTask[] = [];
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #groups: readonly TaskGroup[];
   readonly #reader: ChangelogReader;
   readonly #consumer: Consumer;
   readonly #host: ActiveTaskParts['host'];
 
-  constructor(surroundings: Surroundings, reader: ChangelogReader, consumer: Consumer, host: ActiveTaskParts['host']) {
-    this.#surroundings = surroundings;
-    this.#groups = taskGroups(surroundings.topology, surroundings.settings.applicationId);
+  constructor(context: ThreadContext, reader: ChangelogReader, consumer: Consumer, host: ActiveTaskParts['host']) {
+    this.#context = context;
+    this.#groups = taskGroups(context.topology, context.settings.applicationId);
     this.#reader = reader;
     this.#consumer = consumer;
     this.#host = host;
@@ -92,7 +92,7 @@ export class TaskManager {
 
   /** Returns how much of each task's changelogs this instance has. */
   offsetSums(): Map<string, number> {
-    const sums = this.#surroundings.directory.offsetSums();
+    const sums = this.#context.directory.offsetSums();
     for (const { id, active, restoration } of this.open.values()) {
       const restored = restoration?.changelogs?.reduce((sum, { position }) => sum + position, 0);
       if (active !== undefined) sums.set(id, runningOffsetSum);
@@ -116,7 +116,7 @@ export class TaskManager {
     const [groupId, partition = 0] = id.split('_').map(Number);
     const group = this.#groups.find((one) => one.id === groupId) as TaskGroup;
     try {
-      const state = openState(this.#surroundings, id, group.nodes, this.#surroundings.settings.cacheMaxBytes > 0);
+      const state = openState(this.#context, id, group.nodes, this.#context.settings.cacheMaxBytes > 0);
       this.open.set(id, { id, group, partition, state, restoration: undefined, active: undefined });
     } catch (error) {
       if (!(error instanceof StateDirectoryError && error.problem === 'task-in-use')) throw error;
@@ -149,7 +149,7 @@ export class TaskManager {
     const { group, partition } = task;
     this.#rest(task);
     const parts = { nodes: group.nodes, partition, restoration, consumer: this.#consumer, host: this.#host };
-    task.active = new ActiveTask(this.#surroundings, parts);
+    task.active = new ActiveTask(this.#context, parts);
     this.running = [...this.running, task.active];
   }
 
@@ -167,7 +167,7 @@ export class TaskManager {
       this.#rest(task);
       task.active?.task.close();
     } catch (err) {
-      this.#surroundings.logger.warn({ taskId: task.id, err }, 'closing the task has failed');
+      this.#context.logger.warn({ taskId: task.id, err }, 'failed to close the task');
     }
     task.state.close();
   }

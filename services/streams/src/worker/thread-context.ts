@@ -28,7 +28,7 @@ export interface ThreadStatus {
 }
 
 /** The dependencies that all components of a stream thread share. */
-export interface Surroundings {
+export interface ThreadContext {
   readonly topology: Topology;
   readonly settings: Settings;
   /** The number of the thread, starting at 1. */

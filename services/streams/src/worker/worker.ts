@@ -9,10 +9,10 @@ import { watchClock } from './clock-watch.ts';
 import { Commits } from './commits.ts';
 import { GlobalStores } from './global-stores.ts';
 import { join } from './join-group.ts';
-import { isOfGroup, isPassing } from './recoverable-errors.ts';
+import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import type { Surroundings, ThreadStatus } from './thread-context.ts';
+import type { ThreadContext, ThreadStatus } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -26,7 +26,7 @@ const woken = Symbol('woken');
 
 /** The main loop of a stream thread. It polls for records, lets the tasks process them, and commits, in sequence. */
 export class Worker implements MembershipListener {
-  readonly #surroundings: Surroundings;
+  readonly #context: ThreadContext;
   readonly #client: Client;
   readonly #membership: Membership;
   readonly #globals: GlobalStores;
@@ -46,8 +46,8 @@ export class Worker implements MembershipListener {
   #hasEnded = false;
   #failure: { readonly error: unknown } | undefined;
 
-  constructor(surroundings: Surroundings) {
-    const { settings, runtime, logger } = surroundings;
+  constructor(context: ThreadContext) {
+    const { settings, runtime, logger } = context;
     const wake = (): void => this.#wake();
     const host = {
       applicationId: settings.applicationId,
@@ -57,13 +57,13 @@ export class Worker implements MembershipListener {
       wake,
       warn: (fields: object, message: string) => logger.warn(fields, message),
     };
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#client = new Client({ ...settings.client, logger });
-    this.#membership = join(surroundings, this.#client, { offsetSums: () => this.#tasks.offsetSums(), listener: this });
-    const reader = new ChangelogReader(surroundings, this.#client, { wake, onError: (error) => this.onError(error) });
-    this.#globals = new GlobalStores(surroundings, reader, host);
-    this.#tasks = new TaskManager(surroundings, reader, this.#membership.consumer, host);
-    this.#commits = new Commits(surroundings, this.#client, this.#membership.consumer);
+    this.#membership = join(context, this.#client, { offsetSums: () => this.#tasks.offsetSums(), listener: this });
+    const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
+    this.#globals = new GlobalStores(context, reader, host);
+    this.#tasks = new TaskManager(context, reader, this.#membership.consumer, host);
+    this.#commits = new Commits(context, this.#client, this.#membership.consumer);
     this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
@@ -84,8 +84,11 @@ export class Worker implements MembershipListener {
   /** Commits and stops. After the timeout, it stops without committing. */
   async stop(timeoutMs: number): Promise<void> {
     if (this.#hasEnded) return;
-    this.#deadline ??= this.#surroundings.runtime.timers.after(timeoutMs, () => {
-      this.#surroundings.logger.warn({ timeoutMs }, 'closing without the last commit: its records will be repeated');
+    this.#deadline ??= this.#context.runtime.timers.after(timeoutMs, () => {
+      this.#context.logger.warn(
+        { timeoutMs },
+        'closing without a final commit: uncommitted records will be reprocessed',
+      );
       this.#isOverdue = true;
       this.#commits.abandon();
       void this.#client.close({ timeoutMs: 0 });
@@ -116,7 +119,7 @@ export class Worker implements MembershipListener {
   }
 
   async metrics(): Promise<Metric[]> {
-    const { settings, thread } = this.#surroundings;
+    const { settings, thread } = this.#context;
     const tags = { 'thread-id': `${settings.applicationId}-StreamThread-${thread}` };
     const restorations = [this.#globals, ...this.#tasks.open.values()].flatMap(({ restoration }) => restoration ?? []);
     const values = { ...timings('process', this.#processed), ...timings('commit', this.#commits.sensor) };
@@ -156,7 +159,7 @@ export class Worker implements MembershipListener {
   }
 
   async #step(): Promise<void> {
-    const { settings, runtime } = this.#surroundings;
+    const { settings, runtime } = this.#context;
     if (!this.#globals.isReady) return sleep(runtime.timers, turnMs);
     if (!this.#commits.isReady) await this.#startCommits();
     this.#tasks.add(await this.#poll());
@@ -175,12 +178,12 @@ export class Worker implements MembershipListener {
   async #startCommits(): Promise<void> {
     this.#report();
     // Without a pause, an error that recurs immediately would monopolize the thread.
-    if (this.#tasks.active.size > 0) await sleep(this.#surroundings.runtime.timers, retryMs);
+    if (this.#tasks.active.size > 0) await sleep(this.#context.runtime.timers, retryMs);
     await this.#commits.start();
   }
 
   async #poll(): Promise<readonly ConsumerRecord[]> {
-    await new Promise<void>((resolve) => this.#surroundings.runtime.timers.nextTurn(resolve));
+    await new Promise<void>((resolve) => this.#context.runtime.timers.nextTurn(resolve));
     this.#wait = this.#hasWork ? undefined : new AbortController();
     try {
       return await this.#membership.consumer.poll(this.#hasWork ? 0 : pollMs, { signal: this.#wait?.signal });
@@ -199,7 +202,7 @@ export class Worker implements MembershipListener {
   }
 
   #takeTurns(): number {
-    const { clock } = this.#surroundings.runtime;
+    const { clock } = this.#context.runtime;
     const { running } = this.#tasks;
     const startMs = clock.monotonicMs();
     let count = 0;
@@ -223,11 +226,11 @@ export class Worker implements MembershipListener {
 
   /** Rolls back to the last commit. An unrecoverable error then terminates the thread. */
   #recover(error: unknown): void {
-    const { settings, logger } = this.#surroundings;
+    const { settings, logger } = this.#context;
     // With at-least-once, the next commit includes these offsets, or the next owner reprocesses their records.
-    if (!settings.isExactlyOnce && isOfGroup(error)) return;
+    if (!settings.isExactlyOnce && isGroupError(error)) return;
     this.#rollBack();
-    if (isPassing(error)) logger.warn({ err: error }, 'repeating the work since the last commit');
+    if (isRecoverable(error)) logger.warn({ err: error }, 'reprocessing from the last commit');
     else this.onError(error);
   }
 
@@ -243,6 +246,6 @@ export class Worker implements MembershipListener {
     const state = isReady ? 'running' : 'rebalancing';
     if (state === this.#reportedState) return;
     this.#reportedState = state;
-    this.#surroundings.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts });
+    this.#context.onStatus({ state, active: [...active.keys()], standby: [...standby], hosts: this.#hosts });
   }
 }

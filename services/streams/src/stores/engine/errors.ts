@@ -16,7 +16,7 @@ export type StateDirectoryProblem =
   | 'not-writable'
   | 'damaged';
 
-const cures: Readonly<Record<StateDirectoryProblem, string>> = {
+const fixes: Readonly<Record<StateDirectoryProblem, string>> = {
   'in-use': 'Stop that instance, or give each instance its own stateDir',
   'task-in-use': 'Try again when that thread has closed it',
   'other-application': 'Give each application its own stateDir',
@@ -34,7 +34,7 @@ export class StateDirectoryError extends Error {
   readonly path: string;
 
   constructor(problem: StateDirectoryProblem, path: string, finding: string, cause?: unknown) {
-    super(`${path} ${finding}. ${cures[problem]}.`, { cause });
+    super(`${path} ${finding}. ${fixes[problem]}.`, { cause });
     this.problem = problem;
     this.path = path;
   }

@@ -100,7 +100,7 @@ test('a task is open in one thread at a time, and free when that thread has died
   expect(() => directory.removeTask('..')).toThrow('not the id of a task');
 });
 
-test('refuses a newer format and leaves it alone', () => {
+test('rejects a newer format and leaves it alone', () => {
   const directory = lock();
   const file = fill(directory);
   directory.close();

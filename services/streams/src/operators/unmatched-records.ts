@@ -1,4 +1,4 @@
-import type { LonelyKey, LonelyStore, Side } from '../stores/join-stores.ts';
+import type { OuterJoinKey, OuterJoinStore, Side } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { JoinWindows } from './windows.ts';
@@ -10,9 +10,9 @@ const never = Number.MAX_SAFE_INTEGER;
  * The records of a left or outer join that have no match yet. Both sides share their timestamps through the task's
  * metadata, which is committed with the offsets.
  */
-export class WaitingRecords<K, L, R> {
+export class UnmatchedRecords<K, L, R> {
   readonly #context: ProcessorContext<never, never>;
-  readonly #store: LonelyStore<K, L, R>;
+  readonly #store: OuterJoinStore<K, L, R>;
   readonly #windows: JoinWindows;
   readonly #timeName: string;
   readonly #earliestName: string;
@@ -20,7 +20,7 @@ export class WaitingRecords<K, L, R> {
 
   constructor(
     context: ProcessorContext<never, never>,
-    store: StoreDefinition<string, LonelyStore<K, L, R>>,
+    store: StoreDefinition<string, OuterJoinStore<K, L, R>>,
     windows: JoinWindows,
   ) {
     this.#context = context;
@@ -43,17 +43,17 @@ export class WaitingRecords<K, L, R> {
     return Math.max(known, timestamp);
   }
 
-  add(key: LonelyKey<K>, value: L | R): void {
+  add(key: OuterJoinKey<K>, value: L | R): void {
     if (key.time < this.earliest) this.#setEarliest(key.time);
     this.#store.add(key, value);
   }
 
-  remove(key: LonelyKey<K>): void {
+  remove(key: OuterJoinKey<K>): void {
     this.#store.remove(key);
   }
 
   /** Removes and returns the records whose windows have closed without a match. */
-  *takeClosed(streamTime: number): Iterable<LonelyKey<K> & { readonly values: readonly (L | R)[] }> {
+  *takeClosed(streamTime: number): Iterable<OuterJoinKey<K> & { readonly values: readonly (L | R)[] }> {
     const { before, after, grace } = this.#windows;
     const open = new Set<Side>();
     this.#setEarliest(never);

@@ -4,7 +4,7 @@ import type { ProcessorContext } from '../topology/processor.ts';
  * A timestamp of an operator that never decreases. It is committed with the offsets, so a restart or migration of the
  * task does not reopen closed windows.
  */
-export class KeptTime {
+export class CommittedTime {
   readonly #context: ProcessorContext<never, never>;
   readonly #name: string;
   #value: number | undefined;

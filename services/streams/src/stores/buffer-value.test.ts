@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeHeld, encodeHeld } from './held-change-format.ts';
+import { decodeBufferValue, encodeBufferValue } from './buffer-value.ts';
 
 const value = fc.option(fc.uint8Array({ maxLength: 5 }).map((bytes) => Buffer.from(bytes)));
-const held = fc.record({
+const buffered = fc.record({
   record: fc.record({
     topic: fc.string(),
     partition: fc.nat(),
@@ -19,20 +19,22 @@ const held = fc.record({
 
 test('reads what it has written', () => {
   fc.assert(
-    fc.property(held, (change) => {
-      expect(decodeHeld(encodeHeld(change))).toEqual(change);
+    fc.property(buffered, (change) => {
+      expect(decodeBufferValue(encodeBufferValue(change))).toEqual(change);
     }),
   );
 });
 
-test('refuses other bytes with a reason', () => {
-  const cut = fc.tuple(held, fc.nat({ max: 60 })).map(([change, length]) => encodeHeld(change).subarray(0, length));
+test('rejects other bytes with a reason', () => {
+  const cut = fc
+    .tuple(buffered, fc.nat({ max: 60 }))
+    .map(([change, length]) => encodeBufferValue(change).subarray(0, length));
   fc.assert(
     fc.property(fc.oneof(cut, fc.uint8Array({ maxLength: 80 })), (bytes) => {
       try {
-        decodeHeld(Buffer.from(bytes));
+        decodeBufferValue(Buffer.from(bytes));
       } catch (error) {
-        expect((error as Error).message).toMatch(/^(a held change is shorter than it says|a time is )/);
+        expect((error as Error).message).toMatch(/^(a buffered update is truncated|a timestamp )/);
       }
     }),
   );

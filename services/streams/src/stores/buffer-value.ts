@@ -7,7 +7,7 @@ import { writeTime } from './timed-keys.ts';
 export const formatVersion = 3;
 
 /** A suppressed update, with serialized values. */
-export interface HeldBytes {
+export interface BufferValue {
   /** The record that caused the update. */
   readonly record: CurrentRecord;
   /** The value of the row before all suppressed updates. */
@@ -21,7 +21,7 @@ export interface HeldBytes {
 /** Written instead of the old value's length if the old value equals the prior value. */
 const sameAsBefore = -2;
 
-export function encodeHeld({ record, before, oldValue, newValue, time }: HeldBytes): Buffer {
+export function encodeBufferValue({ record, before, oldValue, newValue, time }: BufferValue): Buffer {
   const { timestamp, offset, topic, partition, headers } = record;
   const isSame = oldValue !== null && before?.equals(oldValue) === true;
   let size = 48 + Buffer.byteLength(topic) + sizeOf(before) + (isSame ? 0 : sizeOf(oldValue)) + sizeOf(newValue);
@@ -38,10 +38,10 @@ export function encodeHeld({ record, before, oldValue, newValue, time }: HeldByt
 }
 
 /** Throws a `RangeError` for malformed bytes. */
-export function decodeHeld(bytes: Buffer): HeldBytes {
+export function decodeBufferValue(bytes: Buffer): BufferValue {
   let position = 0;
   const take = (length: number): Buffer => {
-    if (length < 0 || position + length > bytes.length) throw new RangeError('a held change is shorter than it says');
+    if (length < 0 || position + length > bytes.length) throw new RangeError('a buffered update is truncated');
     position += length;
     return bytes.subarray(position - length, position);
   };
