@@ -179,7 +179,7 @@ test('every broker reports the restart of another broker as one story', async ()
   await expect
     .poll(() => get<Overview>('overview'))
     .toMatchObject({
-      problems: expect.arrayContaining([expect.objectContaining({ text: 'Broker 2 is away' })]),
+      problems: expect.arrayContaining([expect.objectContaining({ text: 'Broker 2 is offline' })]),
     });
   await cluster.startBroker(2);
   const titles = async (): Promise<string[]> => {

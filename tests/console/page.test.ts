@@ -95,7 +95,7 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
     await page.locator('.messages summary').click();
     const value = page.locator('.whole pre').last();
     expect((await value.textContent())?.length).toBe(2_048);
-    await page.getByText('Load all of it').click();
+    await page.getByText('Load the full message').click();
     await expect.poll(async () => (await value.textContent())?.length, patience).toBe(100_000);
   });
 
@@ -135,7 +135,7 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
     await open('/topics');
     await page.locator('tbody tr').first().waitFor();
     await page.route('**/api/**', (route) => route.abort());
-    await page.locator('.stale', { hasText: /^no answer; the state is as of \d\d:\d\d:\d\d/ }).waitFor();
+    await page.locator('.stale', { hasText: /^no response; the state is as of \d\d:\d\d:\d\d/ }).waitFor();
     expect(await page.locator('tbody tr').count()).toBe(100);
     // Chromium reports each request that failed.
     surprises = surprises.filter((text) => !text.includes('ERR_FAILED'));

@@ -1,5 +1,5 @@
 import assert from 'node:assert';
-import { decodeHeld, encodeHeld } from '../../../services/streams/src/stores/held-change-format.ts';
+import { decodeBufferValue, encodeBufferValue } from '../../../services/streams/src/stores/buffer-value.ts';
 import { listOf } from '../../../services/streams/src/stores/join-stores.ts';
 import type { FuzzTarget } from '../target.ts';
 
@@ -19,14 +19,14 @@ function decoded<T>(decode: (bytes: Buffer) => T, input: Uint8Array): T | undefi
 /** Values in the changelogs of suppression buffers and outer joins. */
 export const target: FuzzTarget = {
   seeds: [
-    encodeHeld({ record, before: value, oldValue: value, newValue: null, time: 4 }),
+    encodeBufferValue({ record, before: value, oldValue: value, newValue: null, time: 4 }),
     Buffer.from('0100000002000000020161000000020162', 'hex'),
   ],
   check: (input) => {
-    const held = decoded(decodeHeld, input);
-    if (held !== undefined) assert.deepStrictEqual(decodeHeld(encodeHeld(held)), held);
+    const buffered = decoded(decodeBufferValue, input);
+    if (buffered !== undefined) assert.deepStrictEqual(decodeBufferValue(encodeBufferValue(buffered)), buffered);
     const list = decoded(listOf, input) ?? [];
     if (list.length > 0) assert.equal(5 + 4 * list.length + Buffer.concat(list).length, input.length);
-    return held !== undefined || list.length > 0;
+    return buffered !== undefined || list.length > 0;
   },
 };
