@@ -1,10 +1,7 @@
-/**
- * One or more settings that cannot be used. The message names the cause and the cure: one line, or one line per
- * problem.
- */
+/** One or more invalid settings. The message states the cause and the fix, with one line per problem. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
-  /** The key with the problem, or the first of several; '' if the problem belongs to no key. */
+  /** The key of the invalid setting, or the first of several keys; '' if the problem does not concern a key. */
   readonly key: string;
   /** One error per problem. A single problem is represented by this error itself. */
   readonly problems: readonly ConfigError[];
@@ -26,7 +23,7 @@ export function joinProblems(errors: readonly ConfigError[]): ConfigError {
   return new ConfigError(first.key, [`${problems.length} settings cannot be used:`, ...lines].join('\n'), problems);
 }
 
-/** Runs several checks and collects their problems, so that all are reported at once instead of one per start. */
+/** Runs several checks and collects their problems, so that a single startup attempt reports all of them. */
 export class ProblemCollector {
   readonly #problems: ConfigError[] = [];
 
@@ -52,7 +49,10 @@ export class ProblemCollector {
     this.#problems.push(...problems);
   }
 
-  /** Whether one of these keys already has a problem. Problems that only follow from it need not be reported. */
+  /**
+   * Whether one of these keys already has a problem. Callers can then omit errors that are consequences of that
+   * problem.
+   */
   concerns(keys: readonly string[]): boolean {
     return this.#problems.some(({ key }) => keys.includes(key));
   }

@@ -78,7 +78,7 @@ describe('an error says what to do', () => {
     ['another class', { 'config.providers.env.class': 'my.Vault' }, "is 'my.Vault', which cannot be loaded"],
     ['a provider that is not listed', { 'config.providers': 'env,dir' }, "add 'file' to 'config.providers'"],
     ['a misspelt limit', { 'config.providers.file.param.allowed.path': '/run' }, "did you mean 'config.providers.file"],
-    ['a relative limit', { 'config.providers.file.param.allowed.paths': 'run' }, 'write paths from the root'],
+    ['a relative limit', { 'config.providers.file.param.allowed.paths': 'run' }, 'use absolute paths'],
     ['a wrong pattern', { 'config.providers.env.param.allowlist.pattern': '(' }, 'is not a regular expression'],
   ])('%s', (_, more, message) => {
     expect(() => resolved('1', more as Record<string, string>)).toThrow(message);

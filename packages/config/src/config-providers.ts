@@ -2,7 +2,7 @@ import { isAbsolute, join, normalize, sep } from 'node:path';
 import { ConfigError, ProblemCollector } from './config-error.ts';
 import { parseProperties } from './properties.ts';
 
-/** Where providers find the values. */
+/** The sources from which providers read values. */
 export interface ProviderSources {
   readonly readFile: (path: string) => Uint8Array;
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -25,10 +25,10 @@ const kinds: Readonly<Record<string, { readonly parameter: string; readonly crea
 };
 
 /**
- * Replaces references such as `${file:/run/secrets/broker:password}` by the values of Kafka's `config.providers`, and
- * removes the settings of the providers. Only for settings that an operator wrote on this host: for a value from the
- * network, this would show the host's files to clients. Values are not searched for further references. Throws one
- * `ConfigError` for all references without a value.
+ * Replaces references such as `${file:/run/secrets/broker:password}` with the values from Kafka's `config.providers`,
+ * and removes the provider settings. Use this only for settings that an operator wrote on this host: resolving a value
+ * received over the network would expose the host's files to clients. Resolution is not recursive. Throws one
+ * `ConfigError` for all unresolved references.
  */
 export function resolveProviders(values: Values, sources: ProviderSources): Record<string, string> {
   const problems = new ProblemCollector();
@@ -43,7 +43,7 @@ export function resolveProviders(values: Values, sources: ProviderSources): Reco
   return resolved;
 }
 
-/** Warns of references that stay text, because there is no `config.providers`. The value itself is not shown. */
+/** Warns about references that remain unresolved because `config.providers` is not set. The warning omits the value. */
 export function remarksOnReferences(values: Values): readonly string[] {
   if (values[list]?.trim()) return [];
   const referring = Object.keys(values).filter((key) => /\$\{(?:file|dir|env):[^}]+\}/.test(values[key] as string));
@@ -78,7 +78,7 @@ function providerOf(name: string, values: Values, sources: ProviderSources): Pro
   }
   const parameters = `${list}.${name}.param.`;
   const parameter = parameters + kind.parameter;
-  // A parameter with a typing error would leave everything allowed.
+  // A misspelled parameter would silently disable its restriction.
   const unknown = Object.keys(values).find((key) => key.startsWith(parameters) && key !== parameter);
   if (unknown !== undefined) throw new ConfigError(unknown, `unknown '${unknown}'; did you mean '${parameter}'?`);
   return kind.create(sources, parameter, values[parameter]?.trim() ?? '');
@@ -112,7 +112,7 @@ function fileProvider(sources: ProviderSources, parameter: string, allowed: stri
   };
 }
 
-/** The problems of the file are not passed on: they could show parts of a secret. */
+/** Parse errors are not propagated, because they could reveal parts of a secret. */
 function propertiesIn(path: string, bytes: Uint8Array): Values {
   try {
     return parseProperties(bytes);
@@ -121,7 +121,7 @@ function propertiesIn(path: string, bytes: Uint8Array): Values {
   }
 }
 
-/** `${dir:DIRECTORY:NAME}`: the contents of a file, without the line break at its end. */
+/** `${dir:DIRECTORY:NAME}`: the contents of a file, without its trailing newline. */
 function directoryProvider(sources: ProviderSources, parameter: string, allowed: string): Provider {
   const check = pathCheck(parameter, allowed);
   return (path, name) => {
@@ -159,10 +159,7 @@ function pathCheck(parameter: string, allowed: string): (path: string) => void {
   const roots = itemsOf(allowed).map((root) => normalize(root).replace(/(?<=.)[/\\]$/, ''));
   const relative = roots.find((root) => !isAbsolute(root));
   if (relative !== undefined) {
-    throw new ConfigError(
-      parameter,
-      `'${parameter}' has '${relative}': write paths from the root, such as /run/secrets`,
-    );
+    throw new ConfigError(parameter, `'${parameter}' has '${relative}': use absolute paths, such as /run/secrets`);
   }
   return (path) => {
     const normal = normalize(path);

@@ -13,8 +13,8 @@ export interface ConfigDefinition<T extends Settings> {
    */
   parse(input: ConfigInput): ConfigValues<T>;
   /**
-   * Like `parse`, for callers with further checks: returns `problems` instead of throwing. A setting with a problem has
-   * its default value.
+   * Like `parse`, but returns `problems` instead of throwing, for callers that run further checks. An invalid setting
+   * receives its default value.
    */
   check(input: ConfigInput): { readonly values: ConfigValues<T>; readonly problems: readonly ConfigError[] };
   /** Parses one value; for topic configs, which arrive one at a time. */
@@ -22,7 +22,7 @@ export interface ConfigDefinition<T extends Settings> {
   has(key: string): key is keyof T & string;
   /** Whether the input sets this key, in either spelling. */
   isGiven(key: keyof T & string, input: ConfigInput): boolean;
-  /** The definition of a key, including keys that only `others` knows. */
+  /** Returns the definition of a key, including keys that only `others` defines. */
   settingOf(key: string): Setting | undefined;
   /** Creates the error for an unknown key. */
   unknownKey(key: string): ConfigError;

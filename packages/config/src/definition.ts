@@ -5,9 +5,9 @@ export interface Described<Value> {
   readonly withoutEffect?: string;
   /** Read only at startup: it cannot be changed while the node runs. */
   readonly isStatic?: boolean;
-  /** A password or a key: its value appears neither in errors nor in logs, and brokers do not tell it to clients. */
+  /** A password or key. The value never appears in errors or logs, and brokers do not return it to clients. */
   readonly isSecret?: boolean;
-  /** Removed from current Kafka versions but still found in files and tools: listed only where it is set. */
+  /** The setting was removed from Kafka but still occurs in files and tools. It is listed only if it is set. */
   readonly isOutdated?: boolean;
   /** Returns why a valid Kafka value is not supported here, or undefined if it is supported. */
   readonly refuse?: (value: Value) => string | undefined;

@@ -4,7 +4,7 @@ import type { Settings } from './definition.ts';
 const placeholder = '{id}';
 const idPattern = /^(?:0|[1-9]\d{0,9})/;
 
-/** The settings that say whose certificates belong to nodes. */
+/** The settings that map certificate principals to nodes. */
 export type PrincipalsKey = 'broker.principals' | 'coordinator.principals' | 'operator.principals';
 
 /** The setting is the same for brokers and coordinators. */
@@ -12,17 +12,17 @@ export const brokerPrincipalsSetting = {
   'broker.principals': {
     type: 'string',
     default: '',
-    doc: 'Whose certificates belong to brokers, separated by semicolons: `User:CN=broker-{id},O=Example` with the broker id, `3=User:CN=host-c` for one broker, or `User:CN=brokers` for a certificate that all brokers share.',
+    doc: 'The certificate principals of brokers, separated by semicolons: `User:CN=broker-{id},O=Example` with the broker id, `3=User:CN=host-c` for one broker, or `User:CN=brokers` for a certificate that all brokers share.',
   },
 } as const satisfies Settings;
 
-/** One entry. Without an id and a placeholder, each node may have this principal. */
+/** One entry of the setting. An entry with neither an id nor a placeholder matches any node. */
 interface Rule {
   readonly principal: string;
   readonly nodeId: number | undefined;
 }
 
-/** Whose certificates belong to which node. What no entry names belongs to none. */
+/** Maps certificate principals to nodes. A principal that matches no entry does not identify a node. */
 export class NodePrincipals {
   readonly #rules: readonly Rule[];
 
@@ -30,7 +30,7 @@ export class NodePrincipals {
     this.#rules = rules;
   }
 
-  /** Whether this node may have the principal; without an id, whether any may. */
+  /** Whether the principal is valid for the given node or, if no id is given, for any node. */
   includes(principal: string, nodeId?: number): boolean {
     return this.#rules.some((rule) => {
       const id = nodeId ?? rule.nodeId ?? idIn(rule.principal, principal);
@@ -41,7 +41,9 @@ export class NodePrincipals {
   }
 }
 
-/** The number that stands for the first placeholder, if the texts are alike up to there. */
+/**
+ * Returns the number at the position of the first placeholder, provided that the text before it matches the template.
+ */
 function idIn(template: string, principal: string): number | undefined {
   const at = template.indexOf(placeholder);
   if (at < 0 || !principal.startsWith(template.slice(0, at))) return undefined;
@@ -49,7 +51,7 @@ function idIn(template: string, principal: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** Undefined for an empty text. Throws `ConfigError`. */
+/** Returns undefined for an empty string. Throws `ConfigError`. */
 export function parsePrincipals(key: PrincipalsKey, text: string): NodePrincipals | undefined {
   const entries = text
     .split(';')
@@ -66,7 +68,7 @@ function ruleOf(key: PrincipalsKey, entry: string): Rule {
   throw new ConfigError(key, `'${key}' has '${entry}', ${form}`);
 }
 
-/** The line for the file that would accept this principal as that of the node. */
+/** Returns the configuration line that would accept this principal for the node. */
 export function suggestPrincipals(key: PrincipalsKey, principal: string, nodeId: number): string {
   const template = principal.replace(new RegExp(`(?<!\\d)${nodeId}(?!\\d)`), placeholder);
   return template === principal ? `${key}=${nodeId}=${principal};…` : `${key}=${template}`;

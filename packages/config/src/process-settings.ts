@@ -5,6 +5,6 @@ export const processSettings = {
   'max.open.files': {
     type: 'int',
     min: 128,
-    doc: 'File descriptors that this node divides between files and connections; default and maximum: the limit of the process (ulimit -n).',
+    doc: 'The number of file descriptors that this node may use for files and connections. The default and the maximum are the process limit (ulimit -n).',
   },
 } as const satisfies Settings;

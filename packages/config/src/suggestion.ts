@@ -1,6 +1,6 @@
 /**
- * Returns the candidate most similar to a mistyped word, or undefined if none is similar: at most a third of the
- * letters (but always two) may differ.
+ * Returns the candidate most similar to a misspelled word, or undefined if none is similar. A third of the letters, or
+ * two letters if that is more, may differ.
  */
 export function closest(word: string, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;
@@ -16,7 +16,9 @@ export function closest(word: string, candidates: Iterable<string>): string | un
   return best;
 }
 
-/** Levenshtein distance, computed row by row. Stops at `limit`, because clients choose the words. */
+/**
+ * Levenshtein distance, computed row by row. Stops at `limit` to bound the cost, because the input comes from clients.
+ */
 function editDistance(a: string, b: string, limit: number): number {
   let previous = [0];
   for (let j = 1; j <= b.length; j++) previous.push(j);

@@ -70,7 +70,7 @@ function itemsOf(key: string, value: unknown): readonly string[] {
 
 type NumberSetting = Extract<Setting, { type: 'int' | 'long' | 'double' }>;
 
-/** A limit of a numeric type: as Kafka prints it, and as the JavaScript number that stands for it. */
+/** A bound of a numeric type, both as Kafka prints it and as the JavaScript number that represents it. */
 interface Bound {
   readonly text: string;
   readonly value: number;

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { AdmitConnection } from '@naru/runtime';
 
-/** Limits the connections of a server. One without a request in progress may be closed for a new one. */
+/** Limits the number of connections of a server. An idle connection may be closed to admit a new one. */
 export function admitConnections(server: Server, admit: AdmitConnection): void {
   const requestCounts = new WeakMap<Socket, number>();
   const count = (socket: Socket, change: number): void => {

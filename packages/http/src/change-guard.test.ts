@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { HttpError } from './http-error.ts';
 import { HttpServer } from './http-server.ts';
 
-/** A server with a route that knows nothing of tokens and audit logs. */
+/** Starts a server with a route that does not handle tokens or audit logging itself. */
 async function setUp(isSecured: boolean, prepare = (_directory: string): void => {}) {
   const folder = mkdtempSync(join(tmpdir(), 'naru-guard-'));
   const directory = join(folder, 'node');

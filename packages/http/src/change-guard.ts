@@ -2,14 +2,14 @@ import type { AuditLog, Logger } from '@naru/observability';
 import { HttpError } from './http-error.ts';
 import { TokenFile } from './token-file.ts';
 
-/** Who may change a node over HTTP, and where that is recorded. */
+/** Configures authentication and auditing for HTTP requests that modify a node. */
 export interface ChangePolicy {
-  /** A secured node writes its token into this directory. Undefined: changes need no authentication. */
+  /** The directory in which a secured node stores its token. If undefined, changes do not require authentication. */
   readonly tokenDirectory: string | undefined;
   readonly audit: Pick<AuditLog, 'changed' | 'denied'> | undefined;
 }
 
-/** A request with any method but GET. */
+/** A request with a method other than GET. */
 export interface ChangeRequest {
   /** Method and path. */
   readonly action: string;
@@ -21,13 +21,13 @@ export interface ChangeRequest {
 const tokenFileName = 'admin.token';
 const anonymous = 'User:ANONYMOUS';
 const tokenHolder = `Token:${tokenFileName}`;
-/** With Basic, a browser asks its user for the token. */
+/** A Basic challenge causes a browser to prompt the user for the token. */
 const challenge = { 'www-authenticate': `Basic realm="${tokenFileName}", Bearer` };
 
 /**
- * Authenticates and audits the requests that change something. The permission belongs to whoever can read the token in
- * the node's directory, and so could also edit the node's data. This works alike on brokers and on coordinators, which
- * have no users, needs no other node, and sends no user's password over a port without TLS.
+ * Authenticates and audits modifying requests. A caller is authorized if it can read the token in the node's directory,
+ * in which case it could also edit the node's data. This scheme works on both brokers and coordinators (which have no
+ * user accounts), does not depend on other nodes, and never sends a user's password over a port without TLS.
  */
 export class ChangeGuard {
   readonly #token: TokenFile | undefined;
@@ -41,18 +41,18 @@ export class ChangeGuard {
     this.#logger = logger;
   }
 
-  /** A full disk must not stop the node. Changes are refused until a later request finds room for the file. */
+  /** A full disk must not stop the node. Changes are rejected until a later request succeeds in writing the file. */
   writeToken(): void {
     try {
       this.#token?.write();
       this.#isUnwritten = false;
     } catch (err) {
-      if (!this.#isUnwritten) this.#logger.error({ err }, `cannot write ${tokenFileName}; HTTP changes are refused`);
+      if (!this.#isUnwritten) this.#logger.error({ err }, `cannot write ${tokenFileName}; HTTP changes are rejected`);
       this.#isUnwritten = true;
     }
   }
 
-  /** Fails with status 401 unless the request has the token or needs none. */
+  /** Fails with status 401 if the request requires the token and does not include it. */
   authenticate(request: ChangeRequest): void {
     const given = tokenIn(request.authorization);
     if (this.#token === undefined || this.#token.matches(given)) return;
@@ -60,7 +60,7 @@ export class ChangeGuard {
     // The file may have been deleted or damaged.
     this.writeToken();
     const fix = `send 'Authorization: Bearer TOKEN' with the content of ${tokenFileName} in the directory of this node`;
-    const problem = given === '' ? 'needs authentication' : 'has a wrong token; each start makes a new one';
+    const problem = given === '' ? 'needs authentication' : 'has a wrong token; the token changes at every restart';
     throw new HttpError(401, `${request.action} ${problem}: ${fix}`, challenge);
   }
 
@@ -75,7 +75,7 @@ export class ChangeGuard {
   }
 }
 
-/** A bearer token, or the password of Basic authentication with any user name. Empty if there is none. */
+/** Returns the bearer token, or the Basic authentication password for any user name. Returns '' if there is neither. */
 function tokenIn(authorization = ''): string {
   const [, scheme = '', value = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
   if (scheme.toLowerCase() !== 'basic') return value;

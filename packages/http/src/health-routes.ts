@@ -3,7 +3,7 @@ import { jsonResponse, prefersJson } from './json.ts';
 import type { HttpRequest, HttpResponse, Route } from './route-table.ts';
 
 export interface Readiness {
-  /** The node has completed its start. */
+  /** The node has completed startup. */
   readonly hasStarted: boolean;
   /** The node is part of the cluster. */
   readonly isReady: boolean;
@@ -11,7 +11,8 @@ export interface Readiness {
 }
 
 export function healthRoutes(readiness: () => Readiness): Route[] {
-  // An answer proves that the event loop runs. It never depends on other nodes: restarting this one would not help.
+  // A response proves that the event loop is running. Liveness never depends on other nodes, because restarting this
+  // node would not repair them.
   const live = (): HttpResponse => ({ body: 'ok\n' });
   return [
     { method: 'GET', path: '/livez', handle: live },
@@ -26,7 +27,8 @@ function startupPage(request: HttpRequest, { hasStarted, conditions }: Readiness
 }
 
 /**
- * A node with a condition of severity `error` is not ready, so that a rolling restart does not go on to the next node.
+ * A node with a condition of severity `error` is not ready, so that a rolling restart does not proceed to the next
+ * node.
  */
 function readyPage(request: HttpRequest, { isReady, conditions }: Readiness): HttpResponse {
   const serves = isReady && conditions.every(({ severity }) => severity !== 'error');

@@ -1,4 +1,4 @@
-/** Refuses a request with this status; the message is the answer. */
+/** Rejects a request with the given status. The message becomes the response body. */
 export class HttpError extends Error {
   override readonly name = 'HttpError';
   readonly status: number;

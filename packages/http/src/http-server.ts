@@ -9,7 +9,7 @@ import { HttpError } from './http-error.ts';
 import { isLoopback, isOwnName } from './own-name.ts';
 import { type HttpRequest, type HttpResponse, type Method, type Route, RouteTable } from './route-table.ts';
 
-/** First line and headers of a request. */
+/** Size limit for the request line and headers. */
 const headBytesMax = 16_384;
 const headTimeoutMs = 5_000;
 const requestTimeoutMs = 10_000;
@@ -24,7 +24,7 @@ export interface HttpServerOptions {
   readonly ownNames: readonly string[];
   /** Limits the connections by the file descriptors of the process. */
   readonly admit?: AdmitConnection | undefined;
-  /** Default: changes are neither authenticated nor audited. */
+  /** By default, changes are neither authenticated nor audited. */
   readonly changes?: ChangePolicy | undefined;
 }
 
@@ -58,9 +58,10 @@ export class HttpServer {
       http.#server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', options.address)));
       http.#server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
     });
-    // A later error means that one connection could not be accepted. Its client notices.
+    // Any later error means that a single connection could not be accepted, which the affected client detects.
     http.#server.removeAllListeners('error').on('error', () => {});
-    // Only now: a process that was started twice must not replace the token of the one that has the port.
+    // The token is written after the port is bound, so that a duplicate process cannot replace the running node's
+    // token.
     http.#guard.writeToken();
     return http;
   }
@@ -97,7 +98,7 @@ export class HttpServer {
   async #respond(incoming: IncomingMessage, outgoing: ServerResponse): Promise<HttpResponse> {
     try {
       const [path = '', query = ''] = (incoming.url ?? '').split('?', 2);
-      // HEAD is GET without the body, which Node leaves out.
+      // HEAD is handled as GET; Node omits the body.
       const method = incoming.method === 'HEAD' ? 'GET' : (incoming.method ?? '');
       const { route, params } = this.#routes.find(method, path);
       const { authorization } = incoming.headers;
@@ -131,7 +132,7 @@ export class HttpServer {
     }
   }
 
-  /** Throws the `HttpError` that refuses the request. */
+  /** Throws `HttpError` if the request must be rejected. */
   #admit(route: Route, asked: ChangeRequest, hostHeader: string | undefined): void {
     const isChange = route.method !== 'GET';
     if (route.isPrivate && !isOwnName(hostHeader, this.#options.ownNames)) {
@@ -147,7 +148,7 @@ export class HttpServer {
   }
 }
 
-/** Answers what Node does not accept as a request. */
+/** Responds to input that Node does not accept as an HTTP request. */
 function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (!socket.writable) {
     socket.destroy();
@@ -170,7 +171,7 @@ function refusalOf({ code }: NodeJS.ErrnoException): readonly [string, string] {
 }
 
 async function readJson(incoming: IncomingMessage): Promise<unknown> {
-  // A page of another site can send a form without asking, but not JSON.
+  // A cross-origin page can submit a form without a preflight request, but it cannot send JSON that way.
   if (!/^application\/json\b/.test(incoming.headers['content-type'] ?? ''))
     throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
   const chunks: Uint8Array[] = [];
@@ -182,7 +183,7 @@ async function readJson(incoming: IncomingMessage): Promise<unknown> {
       chunks.push(chunk);
     }
   } catch (error) {
-    throw error instanceof HttpError ? error : new HttpError(400, 'the connection ended within the body');
+    throw error instanceof HttpError ? error : new HttpError(400, 'the connection closed before the body was complete');
   }
   try {
     return JSON.parse(Buffer.concat(chunks).toString());

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { HttpServer } from './http-server.ts';
 import { logLevelRoutes } from './log-level-routes.ts';
 
-// Tests reach the server only over loopback: here it sees the address of another machine.
+// Tests connect only over loopback. This function makes the connection appear to come from another machine.
 function comeFromOutside(message: unknown): void {
   const { socket } = message as { readonly socket: Socket };
   Object.defineProperty(socket, 'remoteAddress', { value: '192.0.2.1' });

@@ -3,7 +3,7 @@ import { HttpError } from './http-error.ts';
 import { jsonResponse } from './json.ts';
 import type { Route } from './route-table.ts';
 
-/** Shows and changes the lowest level that the node logs, until it stops. */
+/** Routes that read and change the node's log level. A change remains in effect until the node stops. */
 export function logLevelRoutes(threshold: LogThreshold): Route[] {
   const path = '/v1/log-level';
   return [

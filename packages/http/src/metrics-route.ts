@@ -7,7 +7,7 @@ import type { Route } from './route-table.ts';
 const compress = promisify(gzip);
 const contentType = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** `/metrics`, with `?names=` in one of the other spellings. */
+/** The `/metrics` route. `?names=` selects an alternative naming scheme. */
 export function metricsRoute(metrics: Metrics): Route {
   return {
     method: 'GET',

@@ -19,8 +19,8 @@ export interface NodeEndpoints {
 }
 
 /**
- * Opens the HTTP port of a node with metrics, health and log level. A negative port opens none, and neither does the
- * simulation, which has no HTTP.
+ * Opens the HTTP port of a node, with routes for metrics, health and the log level. No port is opened if the port
+ * number is negative, or in the simulation, which has no HTTP.
  */
 export async function serveNodeEndpoints(
   { network, descriptors }: Pick<Runtime, 'network' | 'descriptors'>,

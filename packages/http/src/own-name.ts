@@ -4,8 +4,9 @@ import { isIP } from 'node:net';
 const localDomains = /\.(?:localhost|local|internal|lan|home\.arpa|svc)$/;
 
 /**
- * Whether the `Host` header of a request names this node. An address or a name without a dot cannot lead a browser here
- * from a page on the internet; any other name must be one that the node knows as its own.
+ * Whether the `Host` header of a request identifies this node. IP addresses and names without a dot are always
+ * accepted, because a page on the internet cannot use them for DNS rebinding. Any other name must be one of the node's
+ * own names.
  */
 export function isOwnName(hostHeader: string | undefined, ownNames: readonly string[]): boolean {
   if (hostHeader === undefined) return false;
@@ -18,7 +19,7 @@ export function isOwnName(hostHeader: string | undefined, ownNames: readonly str
   return ownNames.some((own) => own.toLowerCase() === name);
 }
 
-/** Whether this address or name is reached only from the same machine. IPv4 may be written as IPv6. */
+/** Whether the address or name is reachable only from the same machine. Accepts IPv4-mapped IPv6 addresses. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^(?:::ffff:)?127\./.test(host);
 }

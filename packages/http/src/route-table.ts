@@ -15,8 +15,8 @@ export interface HttpRequest {
   /** Reads the body as JSON. Fails with status 400, or 413 if it is too large. */
   json(): Promise<unknown>;
   /**
-   * Writes the request's line in the audit log now, with these details. Otherwise a request with any method but GET
-   * gets its line when the route has returned.
+   * Writes the audit entry for this request immediately, with the given details. If this is not called, the entry for a
+   * request other than GET is written after the route returns.
    */
   audit(details?: Readonly<Record<string, unknown>>): void;
 }
@@ -30,18 +30,18 @@ export interface HttpResponse {
 }
 
 export interface Route {
-  /** On a secured node, every method but GET needs authentication. */
+  /** On a secured node, every method except GET requires authentication. */
   readonly method: Method;
   /** For example `/v1/brokers/:id/maintenance`. Matches whole segments. */
   readonly path: string;
   /**
-   * Answer only if the client addresses this node by a name of its own. For routes that show records or change
-   * anything: a web page could otherwise reach them through the visitor's browser (DNS rebinding).
+   * Serve the route only if the client addresses the node by one of the node's own names. Set this for routes that
+   * expose records or make changes; otherwise a web page could reach them through a visitor's browser (DNS rebinding).
    */
   readonly isPrivate?: boolean;
   /**
-   * Answer only clients on the same machine. For routes that change the node: its port may be open to others, who only
-   * read the metrics.
+   * Serve the route only to clients on the same machine. Set this for routes that modify the node, because the port may
+   * be open to other machines for metrics collection.
    */
   readonly isLocal?: boolean;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
@@ -60,7 +60,7 @@ export class RouteTable {
     for (const route of routes) this.#routes.push({ ...route, segments: route.path.split('/') });
   }
 
-  /** Fails with status 404, or 405 if the path has other methods. */
+  /** Fails with status 404, or with 405 if the path exists only for other methods. */
   find(method: string, path: string): FoundRoute {
     const segments = path.split('/').map(decodeSegment);
     const matches = this.#routes.flatMap((route) => {

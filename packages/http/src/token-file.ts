@@ -4,7 +4,9 @@ import { dirname } from 'node:path';
 
 const ownerOnly = 0o600;
 
-/** A random token that lasts as long as this process, in a file that only the user of the process can read. */
+/**
+ * A random token that is valid for the lifetime of the process, stored in a file that only the process's user can read.
+ */
 export class TokenFile {
   readonly path: string;
   readonly #token = randomBytes(32).toString('base64url');
@@ -13,12 +15,12 @@ export class TokenFile {
     this.path = path;
   }
 
-  /** Writes the file unless it has the token. Throws if that fails. */
+  /** Writes the file unless it already contains the token. Throws if the write fails. */
   write(): void {
     const content = `${this.#token}\n`;
     const size = statSync(this.path, { throwIfNoEntry: false })?.size;
     if (size === content.length && readFileSync(this.path, 'utf8') === content) return;
-    // A file that exists already would keep its permissions, or be a link to somewhere else.
+    // An existing file would keep its permissions, and could be a symbolic link.
     const next = `${this.path}.new`;
     mkdirSync(dirname(next), { recursive: true });
     rmSync(next, { force: true });
@@ -26,7 +28,7 @@ export class TokenFile {
     renameSync(next, this.path);
   }
 
-  /** The time that this takes does not depend on how much of the token is right. */
+  /** Compares in constant time, regardless of how much of the token is correct. */
   matches(candidate: string): boolean {
     return timingSafeEqual(digestOf(candidate), digestOf(this.#token));
   }

@@ -58,7 +58,7 @@ function nullableStruct({ options }: Field, decode: Decode): Decode {
 function notNull(decode: Decode): Decode {
   return (reader) => {
     const value = decode(reader);
-    if (value === null) throw new ProtocolError('malformed', 'a field is null that must not be');
+    if (value === null) throw new ProtocolError('malformed', 'a non-nullable field is null');
     return value;
   };
 }
@@ -120,7 +120,7 @@ function tagsDecoder(fields: Fields, layout: Layout): (reader: Reader, value: Re
     let last = -1;
     for (let i = 0; i < count; i++) {
       const tag = reader.unsignedVarint();
-      if (tag <= last) throw new ProtocolError('malformed', 'tagged fields do not ascend');
+      if (tag <= last) throw new ProtocolError('malformed', 'tagged fields are not in ascending order');
       last = tag;
       readTag(reader, byTag.get(tag), value);
     }

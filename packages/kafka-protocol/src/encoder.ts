@@ -47,7 +47,7 @@ export function fieldEncoder(field: Field, layout: Layout): Encode {
 
 function notNull(encode: Encode): Encode {
   return (writer, value) => {
-    if (value === null) throw new ProtocolError('malformed', 'a field is null that must not be in this version');
+    if (value === null) throw new ProtocolError('malformed', 'a null field is not nullable in this version');
     encode(writer, value);
   };
 }
@@ -81,7 +81,7 @@ function valueEncoder({ type }: Field, layout: Layout): Encode {
   }
 }
 
-/** The elements of an array, encoded already. It can be given in place of the array. */
+/** Array elements that are already encoded. An instance can be passed in place of the array. */
 export class EncodedElements {
   readonly length: number;
   readonly chunks: readonly Uint8Array[];
@@ -113,7 +113,7 @@ function tagsEncoder(fields: Fields, layout: Layout): Encode {
     encode: isTaggedPlain(field, layout) ? valueEncoder(field, layout) : fieldEncoder(field, layout),
   }));
   if (tagged.length === 0) return (writer) => writer.unsignedVarint(0);
-  // A size precedes each value. One writer serves all of them, because a new one allocates a slab.
+  // Each value is preceded by its size. All values share one writer, because each new writer allocates a slab.
   let content: Writer | undefined;
   return (writer, struct) => {
     const values = struct as Readonly<Record<string, unknown>>;
@@ -121,7 +121,7 @@ function tagsEncoder(fields: Fields, layout: Layout): Encode {
     writer.unsignedVarint(present.length);
     for (const { name, tag, encode } of present) {
       content ??= new Writer();
-      // Left over if the encoder before has thrown.
+      // Discards output that remains if the previous encoder threw.
       content.discard();
       encode(content, values[name]);
       writer.unsignedVarint(tag);

@@ -58,7 +58,7 @@ export class FrameSplitter {
     return frame.subarray(lengthBytes);
   }
 
-  /** Returns the bytes that no frame was made of, which then belong to the caller. */
+  /** Returns the bytes that were not consumed by any frame. The caller takes ownership of them. */
   rest(): readonly Uint8Array[] {
     const pieces = this.#pieces;
     this.#pieces = [];

@@ -41,7 +41,7 @@ export class Message<F extends Fields> {
     encode(writer, value);
   }
 
-  /** The encoders for the elements of the message's own arrays, by the name of the array. */
+  /** The element encoders of the message's top-level arrays, by array name. */
   elementEncoders(version: number): ReadonlyMap<string, Encode> {
     let encoders = this.#elementEncoders[version];
     if (encoders === undefined) {

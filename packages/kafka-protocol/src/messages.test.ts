@@ -55,7 +55,7 @@ describe.each(cases)('$name', (one) => {
   test('round trip', () => {
     fc.assert(
       fc.property(values, (value) => {
-        // Ten times quicker than `expect` with buffers.
+        // Ten times faster than `expect` on buffers.
         deepStrictEqual(decoded(one, encoded(one, value)), value);
       }),
       { numRuns: 30 },

@@ -86,7 +86,7 @@ export class Reader {
     if (length > limits.stringBytesMax) throw new ProtocolError('too-large', `a string of ${length} bytes`);
     const at = this.#take(length);
     const text = this.#bytes.toString('utf8', at, at + length);
-    // A byte that is not UTF-8 becomes a character of three bytes. What is accepted must also fit into an answer.
+    // An invalid UTF-8 byte decodes to a three-byte character. Any accepted string must also fit into a response.
     if (length > limits.stringBytesMax / 3 && Buffer.byteLength(text) > limits.stringBytesMax)
       throw new ProtocolError('malformed', `a string of ${length} bytes is not UTF-8`);
     return text;
@@ -109,7 +109,7 @@ export class Reader {
     if (count * elementBytesMin > this.remaining) {
       throw new ProtocolError('truncated', `${count} elements do not fit into ${this.remaining} bytes`);
     }
-    // A null does not give room for another element.
+    // A null array (count -1) must not increase the remaining element budget.
     this.#elementsLeft -= Math.max(0, count);
     if (this.#elementsLeft < 0) throw new ProtocolError('too-large', `more than ${this.#elementsMax} elements`);
     return count;

@@ -18,33 +18,33 @@ interface AuditFile {
 type Timer = { cancel(): void };
 
 export interface AuditLogOptions {
-  /** Lines are appended. It may be moved away at any time. */
+  /** The file to which lines are appended. It may be rotated at any time. */
   readonly path: string;
   readonly disk: { openNow(path: string, options: { readonly create: true }): AuditFile };
   readonly clock: { wallMs(): number };
   readonly timers: ConditionsOptions['timers'];
-  /** Told when the file cannot be written. */
+  /** Receives an error when the file cannot be written. */
   readonly logger: Logger;
 }
 
 interface Counted {
   readonly fields: Fields;
-  /** Since the last line. */
+  /** The number of occurrences since the last line was written. */
   times: number;
 }
 
-/** Lines wait for this time, so that requests do not wait for the disk. */
+/** Lines are buffered for this long, so that requests do not wait for the disk. */
 const writeDelayMs = 200;
 const minuteMs = 60_000;
-/** Of lines that wait for a full disk; later ones are only counted. */
+/** Limit for the lines buffered while the disk is full. Further lines are dropped and counted. */
 const waitingCharactersMax = 1_048_576;
-/** Refusals that are counted separately; the rest is counted together. */
+/** The maximum number of distinct denials that are counted separately. Further denials share one counter. */
 const refusalsMax = 1_000;
 const textLengthMax = 1_000;
 
 /**
- * Writes who was refused and who changed what, as JSON lines. Refusals are counted: the same one has a line at once,
- * and then one a minute. A failed write delays the lines, and nothing else.
+ * Records denied requests and changes, with their callers, as JSON lines. Identical denials are aggregated: the first
+ * is logged immediately, and repetitions are logged once a minute. A failed write only delays the lines.
  */
 export class AuditLog {
   readonly #options: AuditLogOptions;
@@ -61,12 +61,12 @@ export class AuditLog {
     this.#options = options;
   }
 
-  /** The client of a connection did not prove who it is. */
+  /** Records that the client of a connection failed to authenticate. */
   connectionRefused(client: { readonly host: string; readonly listener: string; readonly reason: string }): void {
     this.#refused({ event: 'connection-refused', ...client });
   }
 
-  /** `needs`: the missing right, such as "Read on Topic 'orders'". */
+  /** `needs` describes the missing permission, such as "Read on Topic 'orders'". */
   denied(caller: Caller, needs: string): void {
     this.#refused({ event: 'denied', ...whoOf(caller), needs });
   }
@@ -102,7 +102,7 @@ export class AuditLog {
       this.#refusals.size === 0 ? undefined : this.#options.timers.after(minuteMs, () => this.#endMinute());
   }
 
-  /** Forgets the refusals that did not occur again. */
+  /** Logs the counts of repeated denials and discards the denials that did not recur. */
   #addCounts(): void {
     for (const [key, { fields, times }] of this.#refusals) {
       if (times === 0) this.#refusals.delete(key);

@@ -8,7 +8,7 @@ const table = {
   'peer-away': { severity: 'warning', over: 'the peer is back' },
 } as const;
 
-/** A clock and timers that only `run` moves forward. */
+/** A clock and timers that advance only when `run` is called. */
 class World {
   nowMs = 0;
   readonly #timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();

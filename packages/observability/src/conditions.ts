@@ -2,32 +2,32 @@ import type { Logger } from './logger.ts';
 import type { Metrics } from './metrics/index.ts';
 
 /**
- * A kind of problem that does not stop a node: it waits for something that may never happen, or runs while something is
- * broken.
+ * A type of non-fatal problem: the node is waiting for an event that may never occur, or is running in a degraded
+ * state.
  */
 export interface ConditionKind {
   /**
-   * `error`: the node does not serve as it should, and `/readyz` answers 503. `warning`: the node serves, but needs an
-   * operator's attention.
+   * `error`: the node is not serving correctly, and `/readyz` returns 503. `warning`: the node is serving but requires
+   * operator attention.
    */
   readonly severity: 'error' | 'warning';
-  /** Reported when the condition has ended. */
+  /** The text that is reported when the condition clears. */
   readonly over: string;
 }
 
 export type ConditionTable<Name extends string> = Readonly<Record<Name, ConditionKind>>;
 
-/** A condition that holds now. */
+/** A condition that is currently active. */
 export interface Condition {
   readonly name: string;
   readonly severity: ConditionKind['severity'];
-  /** Cause and cure, in one line. */
+  /** The cause and the fix, in one line. */
   readonly text: string;
   /** Milliseconds since the epoch. */
   readonly sinceMs: number;
 }
 
-/** Reports that a condition started, persists or has ended. */
+/** Reports that a condition has started, persists or has cleared. */
 export interface Notice {
   readonly line: string;
   /** All current conditions after this change. */
@@ -44,7 +44,8 @@ export interface ConditionsOptions {
 
 export interface Probe {
   /**
-   * Returns cause and cure of the problem, or undefined if there is none. Called at every check, so it must be cheap.
+   * Returns the cause of the problem and its fix, or undefined if there is no problem. Called at every check, so it
+   * must be cheap.
    */
   trouble(): string | undefined;
   /** Replaces the table's `over` text with a more specific one. */
@@ -52,8 +53,8 @@ export interface Probe {
 }
 
 /**
- * Interval between checks. A condition is reported if it holds at two consecutive checks, so that a short election is
- * not.
+ * Interval between checks. A condition is reported only if it is active at two consecutive checks, so that a brief
+ * election is not reported.
  */
 const checkIntervalMs = 500;
 /** Delay until a persisting condition is reported again. It doubles with every report, up to the maximum. */
@@ -95,7 +96,7 @@ export class Conditions<Name extends string = string> {
     this.#probes.set(name, probe);
   }
 
-  /** Errors first, then the oldest. */
+  /** The active conditions, errors first and then oldest first. */
   get current(): readonly Condition[] {
     const reported = [...this.#states].filter(([, { isReported }]) => isReported);
     const conditions = reported.map(([name, { text, sinceWallMs }]) => {
@@ -154,7 +155,7 @@ export class Conditions<Name extends string = string> {
   }
 }
 
-/** `8 s`, `4 min`, `3 h`. */
+/** Formats a duration, for example `8 s`, `4 min` or `3 h`. */
 export function durationText(ms: number): string {
   const seconds = Math.max(1, Math.round(ms / 1_000));
   if (seconds < 120) return `${seconds} s`;

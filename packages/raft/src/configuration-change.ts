@@ -7,14 +7,14 @@ export interface ConfigurationChange {
   readonly addresses?: Readonly<Record<NodeId, MemberAddress>>;
 }
 
-/** Voters and learners together. Large quorums are slow, and one this large is probably a mistake. */
+/** The limit for voters and learners combined. Large quorums are slow, and a larger one is probably a mistake. */
 export const membersMax = 32;
 
 export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.length > 0;
 }
 
-/** Why the change is invalid, or undefined. */
+/** Returns the reason why the change is invalid, or undefined if it is valid. */
 export function changeProblem(change: ConfigurationChange): string | undefined {
   const all = [...change.voters, ...change.learners];
   if (change.voters.length === 0) return 'a configuration needs a voter';
@@ -58,7 +58,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return Buffer.from(JSON.stringify(configuration));
 }
 
-/** Throws on anything that `encodeConfiguration` does not write. */
+/** Throws if the data is not in the format that `encodeConfiguration` writes. */
 export function decodeConfiguration(data: Uint8Array): Configuration {
   const parsed = JSON.parse(Buffer.from(data).toString()) as Partial<Configuration> | null;
   const { voters, outgoing, learners, addresses } = parsed ?? {};

@@ -26,9 +26,9 @@ export interface CoreOptions {
 }
 
 /**
- * The state of one node, shared by the files of this package and used nowhere else. Which file may change what: term,
- * vote, role and leader: this file, election.ts, leader.ts and recovery.ts; the log: leader.ts, replication.ts,
- * follower.ts and raft.ts.
+ * The state of one node, private to this package. Term, vote, role and leader may be changed only by this file,
+ * election.ts, leader.ts and recovery.ts. The log may be changed only by leader.ts, replication.ts, follower.ts and
+ * raft.ts.
  */
 export class RaftCore {
   readonly id: NodeId;
@@ -44,11 +44,11 @@ export class RaftCore {
   /** 0: this node does not take part in recovery. */
   readonly incarnation: number;
   standing: Standing;
-  /** Ticks without a leader since the start. */
+  /** Ticks without a leader since startup. */
   ticksWaited = 0;
-  /** A candidate has shown entries, so the cluster is not a new one. */
+  /** A candidate has reported a non-empty log, so the cluster is not new. */
   hasSeenEntries = false;
-  /** Remaining ticks in which a simple majority of any standing may elect this node. */
+  /** The remaining ticks during which a simple majority, confirmed or not, may elect this node. */
   forcedTicks = 0;
 
   /**
@@ -62,7 +62,7 @@ export class RaftCore {
    */
   electionDue = 0;
 
-  /** Answers to the current campaign, by voter. */
+  /** Responses to the current campaign, by voter. */
   votes = new Map<NodeId, boolean>();
   /** The voters that have granted their vote in the current campaign. */
   supporters = new Map<NodeId, Sender>();
@@ -80,7 +80,7 @@ export class RaftCore {
   /** Reads that arrived before the term's first commit (row 28). */
   earlyReads: number[] = [];
 
-  // Effects that the next `Ready` hands out.
+  // Effects to be returned by the next `Ready`.
   messages: Message[] = [];
   messagesAfterSync: Message[] = [];
   readStates: ReadState[] = [];
@@ -107,13 +107,15 @@ export class RaftCore {
     this.electionDue = 1 + Math.floor(this.options.random() * this.options.electionTicks);
   }
 
-  /** Sends at once. Only for messages that promise nothing about this node's disk. */
+  /** Sends immediately. Use only for messages that do not depend on this node's durable state. */
   send(message: Message): void {
     assert(message.to !== this.id, 'a node sends nothing to itself');
     this.messages.push(this.#withSender(message));
   }
 
-  /** Sends after the next sync. For promises (rows 36 and 37): votes, and acknowledgements of entries. */
+  /**
+   * Sends after the next sync. Use for votes and acknowledgements of entries, which must be durable (rows 36 and 37).
+   */
   sendAfterSync(message: Message): void {
     assert(message.to !== this.id, 'a node sends nothing to itself');
     const last = this.messagesAfterSync.at(-1);
@@ -168,7 +170,7 @@ export class RaftCore {
   }
 }
 
-/** One acknowledgement answers all appends of a round: the one with the highest index covers the others. */
+/** One acknowledgement suffices for all appends of a round, because the highest index covers the lower ones. */
 function supersedes(
   later: Extract<Message, { kind: 'append-response' }>,
   earlier: Extract<Message, { kind: 'append-response' }>,

@@ -5,11 +5,14 @@ import { isVoter, membersOf, voteResult } from './quorum.ts';
 import { senderOf } from './recovery.ts';
 import type { NodeId, Sender, VoteRequest, VoteResponse } from './types.ts';
 
-/** Election timeouts for which nodes with empty logs wait for the other voters before they start a new cluster. */
+/**
+ * The number of election timeouts that nodes with empty logs wait for the other voters before bootstrapping a new
+ * cluster.
+ */
 const bootstrapTimeouts = 5;
 /**
- * Terms that a forced election skips. A missing voter may have led terms that the others have forgotten. If such a term
- * were used again, different entries would have the same index and term, and no node could tell them apart.
+ * The number of terms that a forced election skips. A missing voter may have led terms that the other voters have lost.
+ * If such a term were reused, different entries would have the same index and term and would be indistinguishable.
  */
 const forcedTermStep = 1_000;
 
@@ -27,8 +30,8 @@ export function tickElection(core: RaftCore): void {
 }
 
 /**
- * Only voters campaign, and not while they install a snapshot. A voter whose removal is not committed campaigns, too
- * (thesis §4.2.2): the others may need its vote, which it refuses if its log is longer.
+ * Only voters campaign, and not while installing a snapshot. A voter whose removal is uncommitted also campaigns
+ * (thesis §4.2.2), because the other nodes may need its vote, which it denies if its own log is longer.
  */
 export function mayCampaign(core: RaftCore): boolean {
   const { configuration, committedConfiguration } = core.log;
@@ -124,7 +127,7 @@ function recordVote(core: RaftCore, from: NodeId, granted: boolean, voter: Sende
   const result = voteResult(core.log.configuration, core.votes, (node) => countsFully(core, node));
   if (result === 'lost') {
     core.becomeFollower(core.term, 0);
-    // Two simultaneous candidates both lose if every vote is needed. That should not cost a whole timeout.
+    // If every vote is needed, two simultaneous candidates both lose. The retry should not wait for a full timeout.
     if (core.standing !== 'confirmed') core.shortenElectionTimeout();
   }
   if (result !== 'won') return;
@@ -133,19 +136,19 @@ function recordVote(core: RaftCore, from: NodeId, granted: boolean, voter: Sende
   else becomeLeader(core);
 }
 
-/** A recovery quorum makes up for one voter that has lost data, not for two. */
+/** A recovery quorum tolerates one voter that has lost data, but not two. */
 function isSecondDamaged(core: RaftCore, voter: Sender): boolean {
   return voter.standing === 'damaged' && [...core.supporters.values()].some(({ standing }) => standing === 'damaged');
 }
 
-/** Whether the vote of `node` may complete a simple majority. A voter that has not responded yet may. */
+/** Whether the vote of `node` may complete a simple majority. True for a voter that has not responded yet. */
 function countsFully(core: RaftCore, node: NodeId): boolean {
   if (core.forcedTicks > 0) return true;
   const standing = core.supporters.get(node)?.standing ?? 'confirmed';
   return standing === 'confirmed' || (standing === 'unconfirmed' && mayBootstrap(core));
 }
 
-/** A majority with empty logs starts a new cluster, unless another voter shows its entries in time. */
+/** A majority with empty logs bootstraps a new cluster, unless another voter reports entries in time. */
 function mayBootstrap(core: RaftCore): boolean {
   const hasWaited = core.ticksWaited >= bootstrapTimeouts * core.options.electionTicks;
   return core.log.lastIndex === 0 && !core.hasSeenEntries && hasWaited;

@@ -3,7 +3,7 @@ import type { RaftCore } from './core.ts';
 import { acceptConfirmation, checkCommitted } from './recovery.ts';
 import type { AppendRequest, Heartbeat, InstallSnapshot, LogIndex, NodeId } from './types.ts';
 
-/** How a node handles messages from its leader. */
+/** Handling of the messages that a node receives from its leader. */
 
 /** The sender of an append, heartbeat or snapshot of the current term is its leader. */
 function follow(core: RaftCore, leader: NodeId): void {
@@ -37,7 +37,7 @@ export function handleAppend(core: RaftCore, request: AppendRequest): void {
   acknowledge(core, request.from, last);
 }
 
-/** Sent after the sync, because it promises that everything up to `index` is durable here (row 37). */
+/** Sent after the sync, because the acknowledgement states that all entries up to `index` are durable here (row 37). */
 function acknowledge(core: RaftCore, to: NodeId, index: LogIndex): void {
   const { id: from, term } = core;
   const noHint = { reject: false, rejectHintIndex: 0, rejectHintTerm: 0 };
@@ -59,7 +59,7 @@ function rejectAppend(core: RaftCore, request: AppendRequest): void {
 export function handleHeartbeat(core: RaftCore, heartbeat: Heartbeat): void {
   follow(core, heartbeat.from);
   if (heartbeat.sender === undefined && heartbeat.commit > core.log.lastIndex) {
-    // A leader of an earlier release never sends acknowledged entries again. A new term makes it start over.
+    // A leader of an earlier release never resends acknowledged entries. A new term resets its replication progress.
     core.becomeFollower(core.term + 1, 0);
     return;
   }

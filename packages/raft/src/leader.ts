@@ -5,7 +5,7 @@ import { membersOf } from './quorum.ts';
 import { noteVoters } from './recovery.ts';
 import type { EntryKind, LogIndex } from './types.ts';
 
-/** How a leader starts its term and appends entries of its own. */
+/** The start of a leader's term, and the appending of its own entries. */
 
 export function becomeLeader(core: RaftCore): void {
   assert(core.role === 'candidate', 'only a candidate becomes leader');

@@ -84,7 +84,7 @@ export class RaftLog {
   get commit(): LogIndex {
     return this.#commit;
   }
-  /** Last index that was handed out for applying. */
+  /** The last index that was returned to the driver to be applied. */
   get applied(): LogIndex {
     return this.#applied;
   }
@@ -180,8 +180,8 @@ export class RaftLog {
   }
 
   /**
-   * The entries up to this one are durable. If this one was truncated while it was being written, nothing is known, and
-   * they are written again.
+   * Marks the entries up to `index` as durable. If that entry was truncated during the write, nothing is marked and the
+   * entries are written again.
    */
   stableTo(index: LogIndex, term: Term): void {
     if (index > this.#stable && this.matches(index, term)) this.#stable = index;
@@ -191,7 +191,7 @@ export class RaftLog {
     return this.#applied < this.#commit;
   }
 
-  /** Returns committed entries, each of them once. */
+  /** Returns committed entries. Each entry is returned exactly once. */
   takeCommitted(max: number): readonly Entry[] {
     const to = Math.min(this.#commit, this.#applied + max);
     const entries = this.#entries.slice(this.#applied - this.#baseIndex, to - this.#baseIndex);

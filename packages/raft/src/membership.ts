@@ -21,7 +21,7 @@ export function changePending(core: RaftCore): boolean {
   return log.commit < core.termStart || log.configurationIndex > log.commit || isJoint(log.configuration);
 }
 
-/** Returns the index of the appended entry, or the reason why the change is refused. */
+/** Returns the index of the appended entry, or the reason why the change is rejected. */
 export function appendChange(core: RaftCore, change: ConfigurationChange): LogIndex | 'change-pending' | 'invalid' {
   if (changePending(core)) return 'change-pending';
   if (changeProblem(change) !== undefined) return 'invalid';

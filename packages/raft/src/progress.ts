@@ -4,10 +4,10 @@ import type { LogIndex } from './types.ts';
 /**
  * The leader's view of one follower's log.
  *
- * - `probe`: it is unknown where the logs match; one append at a time.
- * - `replicate`: they match up to `match`; appends are pipelined, and `next` runs ahead of the answers.
- * - `snapshot`: the entries that the follower needs are compacted; nothing is sent until the snapshot has arrived or
- *   failed.
+ * - `probe`: the point at which the logs match is unknown. One append is sent at a time.
+ * - `replicate`: the logs match up to `match`. Appends are pipelined, and `next` runs ahead of the responses.
+ * - `snapshot`: the entries that the follower needs are compacted. Nothing is sent until the snapshot transfer has
+ *   succeeded or failed.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
@@ -20,18 +20,18 @@ export class Progress {
   match: LogIndex = 0;
   /** The next entry to send. `next > match`. */
   next: LogIndex;
-  /** A probe is in flight. No other append is sent until the follower answers it or a heartbeat. */
+  /** A probe is in flight. No other append is sent until the follower responds to the probe or to a heartbeat. */
   probeSent = false;
   /**
-   * The next heartbeat response may resend an append that may be lost. Set once per heartbeat interval, however many
-   * heartbeats reads cause.
+   * The next heartbeat response may trigger the retry of a possibly lost append. Set once per heartbeat interval,
+   * regardless of how many additional heartbeats are sent for reads.
    */
   retryDue = false;
   /** Index of the snapshot that is being sent, in state `snapshot`. */
   pendingSnapshot: LogIndex = 0;
-  /** The follower has answered since the last quorum check. */
+  /** The follower has responded since the last quorum check. */
   recentlyActive = false;
-  /** The start of the follower that this progress describes. */
+  /** The incarnation of the follower that this progress describes. */
   incarnation = 0;
   /**
    * Set while the follower is unconfirmed: the round of heartbeats that a quorum must acknowledge, and the index that
@@ -39,7 +39,7 @@ export class Progress {
    */
   recovery: { readonly round: number; readonly index: LogIndex } | undefined;
   #snapshotChecks = 0;
-  /** Last index of each unanswered append, ascending; bounded by `inflightAppendsMax`. */
+  /** The last index of each in-flight append, in ascending order. Bounded by `inflightAppendsMax`. */
   #inflight: LogIndex[] = [];
   readonly #inflightMax: number;
 
@@ -59,7 +59,7 @@ export class Progress {
 
   /**
    * Called when an append that ends with `last` was sent. In `replicate`, `next` advances without waiting for the
-   * answer.
+   * response.
    */
   sent(last: LogIndex): void {
     if (this.state === 'replicate') {
@@ -71,7 +71,7 @@ export class Progress {
     }
   }
 
-  /** The follower's log matches up to `index`. Returns false for a duplicate or outdated answer. */
+  /** The follower's log matches up to `index`. Returns false for a duplicate or stale response. */
   acknowledged(index: LogIndex): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -80,7 +80,7 @@ export class Progress {
     return true;
   }
 
-  /** The follower has started again, and its disk may have lost entries that it had acknowledged. */
+  /** The follower has restarted, and its disk may have lost entries that it had acknowledged. */
   restarted(incarnation: number, next: LogIndex): void {
     this.incarnation = incarnation;
     this.recovery = undefined;
@@ -96,7 +96,7 @@ export class Progress {
     if (count > 0) this.#inflight.splice(0, count);
   }
 
-  /** The oldest answer is overdue. Makes room for one append, which reveals whether an earlier one was lost. */
+  /** The oldest response is overdue. Allows one more append, which reveals whether an earlier append was lost. */
   releaseOldest(): void {
     this.#inflight.shift();
   }
@@ -115,9 +115,9 @@ export class Progress {
   }
 
   /**
-   * Called once per election timeout. If the follower crashes and loses a delivered snapshot, it never answers, so the
-   * leader probes again after some time. A follower that is still receiving the snapshot rejects the probe, which does
-   * no harm.
+   * Called once per election timeout. A follower that crashes and loses a delivered snapshot never responds, so the
+   * leader eventually probes again. A follower that is still receiving the snapshot rejects the probe, which is
+   * harmless.
    */
   checkSnapshotTimeout(): void {
     if (this.state !== 'snapshot') return;

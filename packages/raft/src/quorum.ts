@@ -20,8 +20,8 @@ export function quorumValue(configuration: Configuration, valueAt: (node: NodeId
 }
 
 /**
- * Number of voters that share at least two voters with every majority, so that one voter that has lost data cannot
- * decide: 3 of 3, 3 of 4, 4 of 5. A single voter has only itself.
+ * The number of voters that overlaps every majority in at least two voters, so that a single voter that has lost data
+ * cannot be decisive: 3 of 3, 3 of 4, 4 of 5. For a single voter, the result is 1.
  */
 export function recoveryQuorum(size: number): number {
   return Math.min(size, Math.max(majority(size), size - majority(size) + 2));

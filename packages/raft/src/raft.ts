@@ -94,7 +94,7 @@ export class Raft {
   get commitIndex(): LogIndex {
     return this.#core.log.commit;
   }
-  /** Last index that was handed out for applying. */
+  /** The last index that was returned to the driver to be applied. */
   get appliedIndex(): LogIndex {
     return this.#core.log.applied;
   }
@@ -131,8 +131,8 @@ export class Raft {
   }
 
   /**
-   * Starts an election now if no leader is known. Called when another voter has become reachable. A candidate that has
-   * already asked for real votes waits for the answers.
+   * Starts an election immediately if no leader is known. Called when another voter has become reachable. A candidate
+   * that is already past the pre-vote waits for the responses instead.
    */
   campaign(): void {
     const core = this.#core;
@@ -140,9 +140,9 @@ export class Raft {
   }
 
   /**
-   * Called when the leader has probably failed, for example after a broken connection. Drops its lease and campaigns.
-   * If the other voters still hear from the leader, they do not answer, and this node follows it again at its next
-   * heartbeat.
+   * Called when the leader has probably failed, for example after a broken connection. Drops the leader's lease and
+   * campaigns. If the other voters still hear from the leader, they do not respond, and this node resumes following at
+   * the next heartbeat.
    */
   suspectLeader(): void {
     if (this.#core.role !== 'follower') return;
@@ -151,8 +151,8 @@ export class Raft {
   }
 
   /**
-   * Campaigns with a simple majority, whether its members are confirmed or not. For a caller that has other evidence
-   * that this log is complete, or that accepts the loss of committed entries which no member of the majority holds.
+   * Campaigns with a simple majority, whether or not its members are confirmed. The caller must either have other
+   * evidence that this log is complete, or accept the loss of committed entries that no member of the majority holds.
    */
   forceElection(): void {
     const core = this.#core;
@@ -174,8 +174,8 @@ export class Raft {
   }
 
   /**
-   * Appends a command to the leader's log. `ok` is no promise yet: the command is committed when it appears in
-   * `committedEntries`.
+   * Appends a command to the leader's log. `ok` does not guarantee a commit: the command is committed only when it
+   * appears in `committedEntries`.
    */
   propose(data: Uint8Array): Proposal {
     const core = this.#core;
@@ -183,13 +183,13 @@ export class Raft {
     if (core.role !== 'leader') return { ok: false, reason: 'not-leader', leader };
     if (core.transferee !== 0) return { ok: false, reason: 'transferring', leader };
     const size = core.uncommittedBytes + data.length;
-    // A single proposal is accepted whatever its size. Otherwise a large one could never be made.
+    // A single proposal is accepted regardless of its size. Otherwise a large proposal could never succeed.
     if (size > core.limits.uncommittedBytesMax && core.uncommittedBytes > 0)
       return { ok: false, reason: 'overloaded', leader };
     return { ok: true, index: appendOwn(core, 'command', data), term: core.term };
   }
 
-  /** Changes the members. A change of voters passes through joint consensus, which the leader ends by itself. */
+  /** Changes the membership. A change of voters uses joint consensus, which the leader completes automatically. */
   proposeConfiguration(change: ConfigurationChange): Proposal {
     const core = this.#core;
     const { leader } = core;
@@ -211,7 +211,8 @@ export class Raft {
   }
 
   /**
-   * Starts a leadership transfer to a voter. Proposals are refused until it ends, after at most one election timeout.
+   * Starts a leadership transfer to a voter. Proposals are rejected during the transfer, which lasts at most one
+   * election timeout.
    */
   transferLeadership(to: NodeId): boolean {
     const core = this.#core;
@@ -234,7 +235,7 @@ export class Raft {
     if (progress?.state !== 'snapshot') return;
     if (!delivered) progress.pendingSnapshot = 0;
     progress.becomeProbe();
-    // Its answer is on the way, or it needs time. The next heartbeat response lifts the pause.
+    // The follower's response is in flight or not ready yet. The next heartbeat response resumes replication.
     progress.probeSent = true;
   }
 
@@ -250,7 +251,7 @@ export class Raft {
     );
   }
 
-  /** Takes the effects that are due. `Ready` documents what to do with them. */
+  /** Returns the pending effects. See `Ready` for how to perform them. */
   ready(): Ready {
     const core = this.#core;
     replicate(core);
@@ -280,7 +281,7 @@ export class Raft {
     return ready;
   }
 
-  /** Everything that `ready` asked to write is durable. Without `mustSync` the call has no effect. */
+  /** Reports that the writes requested by `ready` are durable. Has no effect unless `mustSync` is set. */
   advance(ready: Ready): void {
     if (!ready.mustSync) return;
     assert(this.#writing === ready, 'rounds are acknowledged once, in order');
@@ -335,8 +336,8 @@ export class Raft {
   }
 
   /**
-   * Answers a message from an earlier term. A leader must learn of the later term, or a node with a higher term could
-   * never rejoin it.
+   * Responds to a message from an earlier term. A leader must learn of the later term, or a node with a higher term
+   * could never rejoin it.
    */
   #answerStale(message: Message): void {
     const { id: from, term } = this.#core;

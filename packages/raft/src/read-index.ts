@@ -8,13 +8,13 @@ interface PendingRead {
 /**
  * Linearizable reads without a log entry (ReadIndex, thesis §6.4).
  *
- * The commit index is taken when the read arrives, and only a heartbeat sent after that confirms it (row 28). The other
- * order would lose a write:
- * 1. The leader gets answers from a quorum and considers itself confirmed.
- * 2. It is paused; another leader commits a write.
- * 3. It resumes. A read arrives and is answered on the old confirmation, without that write.
+ * The commit index is recorded when the read arrives, and only a heartbeat sent after that confirms it (row 28). The
+ * reverse order would miss a write:
+ * 1. The leader receives responses from a quorum and considers itself confirmed.
+ * 2. The leader is paused, and another leader commits a write.
+ * 3. The old leader resumes and serves a new read on the basis of the old confirmation, without that write.
  *
- * Reads that arrive before the next heartbeat share its round. An answer to a round also confirms the earlier ones.
+ * Reads that arrive before the next heartbeat share its round. A response to a round also confirms all earlier rounds.
  */
 export class ReadIndex {
   /** The last heartbeat round that was broadcast. */
@@ -28,7 +28,7 @@ export class ReadIndex {
     return this.#pending.length;
   }
 
-  /** Sent with every heartbeat, so that the next one makes up for a lost one. */
+  /** Sent with every heartbeat, so that the next heartbeat compensates for a lost one. */
   get round(): number {
     return this.#round;
   }

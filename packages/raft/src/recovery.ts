@@ -6,14 +6,14 @@ import type { Heartbeat, LogIndex, Message, NodeId, Sender, Term } from './types
 /**
  * Recovery from a disk that has lost votes or entries (row 70).
  *
- * A node cannot tell an older copy of its files from the current ones, so every node starts `unconfirmed`. Elections,
- * commits and reads that depend on an unconfirmed node need one more voter (`reliableQuorumValue`). The leader confirms
- * a node in three steps, similar to the recovery protocol of Viewstamped Replication:
+ * A node cannot distinguish an older copy of its files from the current files, so every node starts as `unconfirmed`.
+ * Elections, commits and reads that depend on an unconfirmed node need one more voter (`reliableQuorumValue`). The
+ * leader confirms a node in three steps, similar to the recovery protocol of Viewstamped Replication:
  *
- * 1. It sees a new incarnation of the node and discards what earlier incarnations acknowledged.
+ * 1. The leader sees a new incarnation of the node and discards the acknowledgements of earlier incarnations.
  * 2. A quorum acknowledges a heartbeat that was sent after step 1. The node has therefore not helped to elect a later
  *    leader.
- * 3. The node acknowledges the log as it was in step 1, which contains every entry that it may have lost.
+ * 3. The node acknowledges the log as it was in step 1, which contains every entry that the node may have lost.
  */
 
 /** A sender that does not take part in recovery: a node of an earlier release. */
@@ -44,7 +44,7 @@ export function noteSender(core: RaftCore, progress: Progress, { incarnation, st
   if (standing !== 'confirmed') progress.recovery = { round: core.reads.requestRound(), index: core.log.lastIndex };
 }
 
-/** Steps 1 and 2 for the voters of a new leader: the election itself was a quorum after their start. */
+/** Steps 1 and 2 for the voters of a new leader. The election itself formed a quorum after these voters started. */
 export function noteVoters(core: RaftCore, voters: ReadonlyMap<NodeId, Sender>): void {
   for (const [id, { incarnation, standing }] of voters) {
     const progress = core.progress.get(id);
@@ -54,7 +54,7 @@ export function noteVoters(core: RaftCore, voters: ReadonlyMap<NodeId, Sender>):
   }
 }
 
-/** Steps 2 and 3. Returns true if a member was confirmed; the next heartbeat tells it so. */
+/** Steps 2 and 3. Returns true if a member was confirmed. The next heartbeat notifies the member. */
 export function confirmRecovered(core: RaftCore): boolean {
   let hasConfirmed = false;
   for (const progress of core.progress.values()) {
@@ -67,10 +67,11 @@ export function confirmRecovered(core: RaftCore): boolean {
   return hasConfirmed;
 }
 
-/** On a follower, for every heartbeat. */
+/** Called on a follower for every heartbeat. */
 export function acceptConfirmation(core: RaftCore, heartbeat: Heartbeat): void {
   if (core.standing === 'confirmed') return;
-  // A leader of an earlier release confirms nobody. The best available evidence is a committed entry of its term.
+  // A leader of an earlier release does not send confirmations. The best available evidence is a committed entry of its
+  // term.
   const isConfirmed =
     heartbeat.sender === undefined
       ? core.log.matches(heartbeat.commit, core.term)
@@ -81,12 +82,15 @@ export function acceptConfirmation(core: RaftCore, heartbeat: Heartbeat): void {
   if (core.vote === 0) core.vote = heartbeat.from;
 }
 
-/** This node has committed entries that the leader lacks: the leader was elected by force while this node was away. */
+/**
+ * This node has committed entries that the leader lacks, because a forced election took place while this node was
+ * offline.
+ */
 export class DivergedLogError extends Error {
   override readonly name = 'DivergedLogError';
 }
 
-/** On a follower: the leader's entry at `index`, which is committed here, has `term`. */
+/** Called on a follower with the `term` of the leader's entry at `index`, which is already committed locally. */
 export function checkCommitted({ log, leader }: RaftCore, index: LogIndex, term: Term): void {
   const own = log.termAt(index);
   // Terms never decrease along the log, which also bounds the term of a compacted entry.

@@ -175,7 +175,7 @@ export function tickLeader(core: RaftCore): void {
   }
 }
 
-/** Row 35: a leader steps down when no quorum has answered for a whole election timeout. */
+/** Row 35: a leader steps down when no quorum has responded for a whole election timeout. */
 function checkQuorum(core: RaftCore): void {
   const active = (node: NodeId): boolean => node === core.id || core.progress.get(node)?.recentlyActive === true;
   if (leaderQuorumValue(core, (node) => Number(active(node))) === 0) {
@@ -188,7 +188,9 @@ function checkQuorum(core: RaftCore): void {
   }
 }
 
-/** Leadership transfer (thesis §3.10): once the target's log is complete, it is asked to campaign at once. */
+/**
+ * Leadership transfer (thesis §3.10): once the target's log is complete, the leader asks it to campaign immediately.
+ */
 export function continueTransfer(core: RaftCore): void {
   const progress = core.progress.get(core.transferee);
   if (progress === undefined || progress.match !== core.log.lastIndex) return;

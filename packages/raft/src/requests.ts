@@ -12,7 +12,10 @@ import type {
   Term,
 } from './types.ts';
 
-/** Options, proposals, reads and status: what the driver exchanges with a `Raft` besides messages and `Ready`. */
+/**
+ * Options, proposals, reads and status: the types that the driver exchanges with `Raft`, apart from messages and
+ * `Ready`.
+ */
 
 export interface RaftOptions {
   readonly id: NodeId;
@@ -27,7 +30,7 @@ export interface RaftOptions {
     readonly snapshot?: SnapshotMeta;
     readonly entries?: readonly Entry[];
   };
-  /** This start of the node. Without it the node relies on its disk, as in the Raft paper. */
+  /** Identifies this incarnation of the node. If absent, the node trusts its disk, as in the Raft paper. */
   readonly start?: Sender;
   /** A follower campaigns after one to two times this many ticks without a message from the leader. */
   readonly electionTicks: number;

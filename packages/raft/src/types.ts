@@ -145,14 +145,14 @@ export interface ReadState {
 
 /**
  * One round of effects, like etcd's Ready. The driver
- * 1. sends `messages` at once (they promise nothing about the disk of this node);
+ * 1. sends `messages` immediately (they do not depend on this node's durable state);
  * 2. applies `committedEntries` in order, and serves `readStates` when their index is applied;
- * 3. with `mustSync`: installs `snapshot` (its bytes are transferred separately), then writes `entries` and `hardState`
- *    durably in one step, removing every stored entry after the last one written;
+ * 3. if `mustSync` is set, installs `snapshot` (its bytes are transferred separately), then writes `entries` and
+ *    `hardState` durably in one step, removing every stored entry after the last one written;
  * 4. only then sends `messagesAfterSync` and calls `advance(ready)`.
  *
- * During step 3 the driver may take further rounds. They hold only messages and committed entries, because only one
- * write is in flight at a time. Committed entries are durable on a majority, which need not include this node.
+ * During step 3 the driver may process further rounds. They contain only messages and committed entries, because only
+ * one write is in flight at a time. Committed entries are durable on a majority, which need not include this node.
  */
 export interface Ready {
   readonly hardState: HardState | undefined;
@@ -171,11 +171,11 @@ export interface Ready {
 export interface RaftLimits {
   /** Bytes of entry data in one append; a single larger entry is sent alone. */
   readonly appendBytesMax: number;
-  /** Unanswered appends to one follower. */
+  /** In-flight appends to one follower. */
   readonly inflightAppendsMax: number;
   /** Committed entries in one `Ready`. */
   readonly applyEntriesMax: number;
-  /** Bytes of uncommitted proposals; above this the leader refuses new ones. */
+  /** Bytes of uncommitted proposals. Above this limit the leader rejects new proposals. */
   readonly uncommittedBytesMax: number;
   /** Reads that wait for confirmation. */
   readonly pendingReadsMax: number;

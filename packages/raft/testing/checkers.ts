@@ -124,7 +124,7 @@ export class Checkers {
     this.#votes.set(key, message.to);
   }
 
-  /** The node has forgotten its term and votes. The invariants of the cluster must hold nevertheless. */
+  /** The node has lost its term and votes. The cluster invariants must still hold. */
   rolledBack(node: NodeId): void {
     this.#durable.delete(node);
     for (const key of this.#votes.keys()) if (key.startsWith(`${node} in `)) this.#votes.delete(key);

@@ -140,7 +140,7 @@ export class SimulatedNode {
     raft.compact(meta, keepFrom);
   }
 
-  /** Takes rounds until nothing is due. */
+  /** Processes rounds until no effects are pending. */
   work(): void {
     const { raft } = this;
     if (raft === undefined) return;

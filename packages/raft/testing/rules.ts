@@ -3,8 +3,8 @@ import { quorumValue } from '../src/quorum.ts';
 import type { HardState } from '../src/types.ts';
 
 /**
- * How the harness drives Raft. The default keeps every rule. A mutant breaks one, and the checkers must detect it: a
- * simulation that cannot fail proves nothing.
+ * The rules by which the harness drives Raft. The default follows every rule. Each mutant breaks one rule, and the
+ * checkers must detect the violation, which proves that the simulation can fail.
  */
 export interface Rules {
   readonly name: string;
@@ -47,7 +47,7 @@ export const forgetsItsVote: Rules = {
   storedHardState: (hardState) => ({ ...hardState, vote: 0 }),
 };
 
-/** Figure 8 shows what breaking §5.4.2 loses. */
+/** Figure 8 shows how violating §5.4.2 loses a committed entry. */
 export const commitsOldTermsByCounting: Rules = {
   ...soundRules,
   name: 'entries of earlier terms are committed by counting replicas',

@@ -10,7 +10,7 @@ export interface SimulationOptions {
   readonly steps: number;
   readonly rules: Rules;
   readonly changesMembers: boolean;
-  /** One node at a time returns with an older copy of its disk. `trusted`: nodes rely on their disks nevertheless. */
+  /** One node at a time restarts with an older copy of its disk. With `trusted`, nodes still rely on their disks. */
   readonly olderDisks?: 'recovered' | 'trusted';
 }
 

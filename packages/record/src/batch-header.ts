@@ -43,7 +43,7 @@ export const attributeBits = {
 } as const;
 
 export const currentMagic = 2;
-/** Stands for no producer id, epoch or sequence, no known leader epoch, and no timestamp. */
+/** The value for an absent producer id, epoch, sequence or timestamp, and for an unknown leader epoch. */
 export const none = -1;
 
 export interface BatchHeader {
@@ -68,7 +68,7 @@ export interface BatchHeader {
   readonly recordsCount: number;
 }
 
-/** A batch inside a larger run of bytes. */
+/** A batch inside a larger buffer. */
 export interface BatchView {
   readonly header: BatchHeader;
   /** Position of the batch in the iterated bytes. */

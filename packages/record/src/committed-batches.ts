@@ -1,7 +1,9 @@
 import type { BatchHeader } from './batch-header.ts';
 import { readMarker } from './transaction-marker.ts';
 
-/** An aborted transaction, as a fetch names it: the producer's batches from `firstOffset` to its next marker. */
+/**
+ * An aborted transaction as listed in a fetch response: the producer's batches from `firstOffset` to its next marker.
+ */
 export interface AbortedRange {
   readonly producerId: number;
   readonly firstOffset: number;
@@ -12,9 +14,9 @@ export interface AbortedRange {
  * given in the order of the log.
  */
 export class CommittedBatches {
-  /** By first offset; the next one is the last. */
+  /** Sorted by descending first offset, so the next range is the last element. */
   readonly #ahead: AbortedRange[];
-  /** Producers whose aborted transaction has begun and not ended. */
+  /** Producers that are inside an aborted transaction at the current position. */
   readonly #aborting = new Set<number>();
 
   constructor(aborted: readonly AbortedRange[]) {

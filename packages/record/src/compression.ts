@@ -25,8 +25,8 @@ export function compressionOf(number: number): Compression {
 }
 
 /**
- * Returns why this process cannot compress with a codec, and the cure; undefined if it can. Every codec can be
- * decompressed.
+ * Returns the reason why this process cannot compress with a codec, and the fix, or undefined if it can. Decompression
+ * is available for every codec.
  */
 export function codecProblem(compression: Compression): string | undefined {
   if (compression !== 'zstd' || typeof zlib.zstdCompressSync === 'function') return undefined;

@@ -2,8 +2,8 @@ import { type Compression, decompress } from './compression.ts';
 import { RecordError } from './errors.ts';
 
 /**
- * What a record or a header counts in addition to its bytes. Millions of empty ones compress to almost nothing, and
- * reading one takes about as long as decompressing this many bytes.
+ * The cost charged for a record or header in addition to its bytes. Millions of empty elements compress to almost
+ * nothing, and reading one takes about as long as decompressing this many bytes.
  */
 export const elementBytes = 64;
 
@@ -14,12 +14,12 @@ const expansionAllowed = 12;
 export const decodedBatchBytesMax = 16 * 1024 * 1024;
 
 /**
- * Limits the work of decoding batches that someone else has written. The decoded size of a batch is the size of its
- * decompressed content, plus `elementBytes` for each record and each header. `RecordReader` enforces the limit for a
- * batch. Its caller checks `isSpent` before each batch, so the total can be exceeded by one batch.
+ * Limits the work of decoding untrusted batches. The decoded size of a batch is the size of its decompressed content,
+ * plus `elementBytes` for each record and each header. `RecordReader` enforces the per-batch limit. Its caller checks
+ * `isSpent` before each batch, so the total can be exceeded by one batch.
  */
 export class DecodeBudget {
-  /** The decoded size of all batches so far, including those that were refused. */
+  /** The decoded size of all batches so far, including rejected batches. */
   spentBytes = 0;
   /** The part of `spentBytes` that decompression has allocated. */
   decompressedBytes = 0;
@@ -53,7 +53,7 @@ export class DecodeBudget {
     }
   }
 
-  /** Counts records or headers against the `roomBytes` of their batch, and returns the room that is left. */
+  /** Charges records or headers against the `roomBytes` of their batch, and returns the remaining budget. */
   takeElements(count: number, roomBytes: number): number {
     const bytes = count * elementBytes;
     if (bytes > roomBytes) throw new RecordError('too-large', 'the batch has too many records and headers');

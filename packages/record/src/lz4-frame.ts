@@ -8,7 +8,7 @@ const flagBits = { independent: 0x20, blockChecksum: 0x10, contentSize: 0x08, co
 /** Version 1 with independent blocks and no options: the format of Kafka's Java client, which reads no other blocks. */
 const writtenFlags = 0x40 | flagBits.independent;
 const writtenBlockBytes = 64 * 1024;
-/** Stands for blocks of 64 KiB. */
+/** The code for a block size of 64 KiB. */
 const writtenBlockCode = 0x40;
 /** Set in the size of a block that is stored uncompressed. */
 const storedBit = 0x8000_0000;

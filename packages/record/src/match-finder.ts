@@ -31,7 +31,7 @@ export function eachMatch(bytes: Uint8Array, start: number, end: number, onMatch
     const candidate = places[hash] as number;
     places[hash] = position;
     if (candidate < 0 || position - candidate > offsetMax || wordAt(bytes, candidate) !== word) {
-      // The more misses in a row, the larger the steps: content without repetitions is skipped quickly.
+      // The step grows with consecutive misses, so incompressible content is skipped quickly.
       position += 1 + (misses++ >> 5);
       continue;
     }

@@ -40,7 +40,7 @@ export class RecordReader {
   readonly #reader: VarintReader;
   readonly #isLogAppendTime: boolean;
   readonly #budget: DecodeBudget | undefined;
-  /** What is left of the budget's limit for this batch. */
+  /** The remaining budget for this batch. */
   #roomBytes: number;
   #left: number;
   #lastDelta = -1;

@@ -1,6 +1,6 @@
 /** Sequence numbers of idempotent producers wrap within 31 bits: 2147483647 is followed by 0. */
 export const sequenceMax = 0x7fff_ffff;
-/** A number is earlier than another if it is less than half of the number range behind it. */
+/** A sequence number is earlier than another if it precedes it by less than half of the number range. */
 const earlierDistanceMax = 2 ** 30;
 
 /** The sequence number `count` records later; `count` may be negative. */

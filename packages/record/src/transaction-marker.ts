@@ -12,7 +12,7 @@ export interface TransactionMarker {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly outcome: 'commit' | 'abort';
-  /** Leader epoch of the coordinator's partition: an older coordinator must not decide any more. */
+  /** The leader epoch of the coordinator's partition. It fences markers from earlier coordinators. */
   readonly coordinatorEpoch: number;
 }
 
@@ -33,8 +33,8 @@ export function encodeMarker(marker: TransactionMarker, timestampMs: number): Ui
 }
 
 /**
- * Reads the marker of a control batch. Undefined: the batch has none, because it is of another type, of a type that
- * only later versions know, or unreadable.
+ * Reads the marker of a control batch. Returns undefined if the batch has a different or unknown control type, or is
+ * unreadable.
  */
 export function readMarker(batch: Uint8Array): TransactionMarker | undefined {
   try {

@@ -6,7 +6,7 @@ import { type ZstdFrame, zstdFramesOf } from './zstd-frames.ts';
 /** The default limit of zstd's own decoder. */
 const windowBytesMax = 128 * 1024 * 1024;
 
-/** Each frame needs a decoder of its own, however little it contains. Kafka's clients write one frame for a batch. */
+/** Each frame needs its own decoder, regardless of its size. Kafka's clients write one frame per batch. */
 const framesMax = 256;
 
 /**

@@ -13,7 +13,7 @@ function stage() {
   return { folder, simulation, timers: simulation.addNode('node').runtime.timers };
 }
 
-/** Longer than a pipe writes at once, so that some lines are written in parts. */
+/** Longer than an atomic pipe write, so that some lines are written in parts. */
 const lineOf = (index: number): string => `${String(index).padEnd(9_999, '.')}\n`;
 
 test('each line is in the file when write returns', () => {

@@ -2,21 +2,21 @@ import { closeSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Timer, Timers } from '@naru/runtime';
 
-/** Limit of the lines that wait for room. Later lines are only counted. */
+/** The limit for lines that are buffered while writes fail. Further lines are dropped and counted. */
 const waitingBytesMax = 1_048_576;
 const retryMs = 200;
-/** Errors with which a log file cannot be opened now, but may be later. */
+/** Transient errors when opening a log file. */
 const shortages = new Set(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE']);
 
 /**
- * Where the log of a node goes. Lines are written synchronously, so that the last ones are not lost when the process
- * exits. A write that fails, for a full disk or a pipe that nobody reads, neither throws nor blocks: lines wait in a
- * bounded buffer, and the rest is counted.
+ * The destination of a node's log. Lines are written synchronously, so that the last lines are not lost when the
+ * process exits. A write that fails because of a full disk or an unread pipe neither throws nor blocks. Lines are kept
+ * in a bounded buffer, and lines that do not fit are dropped and counted.
  */
 export class LogOutput {
   /** Lines that were dropped since the start of the process. */
   lostCount = 0;
-  /** Called when everything is written again after lines were dropped. */
+  /** Called when writing has recovered after lines were dropped. */
   onRecovery: (lost: { readonly lines: number; readonly cause: string }) => void = () => {};
   readonly #target: string | number;
   readonly #timers: Timers;
@@ -52,7 +52,7 @@ export class LogOutput {
     if (this.#retry === undefined) this.#flushOrRetry();
   }
 
-  /** Makes a last attempt to write the waiting lines. */
+  /** Makes a final attempt to write the buffered lines. */
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
@@ -72,7 +72,10 @@ export class LogOutput {
     }
   }
 
-  /** True if no line waits any more. The rest of a partly written line stays first, so that every line is complete. */
+  /**
+   * Returns true if the buffer is empty afterwards. The remainder of a partly written line stays at the front, so that
+   * every line is complete.
+   */
   #flush(): boolean {
     let writtenCount = 0;
     try {

@@ -2,7 +2,7 @@ import type { Logger, Metrics } from '@naru/observability';
 import { type DescriptorBudget, type Runtime, withDescriptorBudget } from '@naru/runtime';
 import { openFilesLimit } from '@naru/runtime/node';
 
-/** Interval at which the limit of the process is read again, because `prlimit` can change it, milliseconds. */
+/** The interval at which the process limit is read again, because `prlimit` can change it. */
 const checkIntervalMs = 1_000;
 
 /**
@@ -20,7 +20,7 @@ export function budgetOpenFiles(
   const budget = runtime.descriptors;
   const report = (): void => {
     const { limit, shares } = budget;
-    logger.info({ limit, ...shares }, 'divided the file descriptors');
+    logger.info({ limit, ...shares }, 'set the file descriptor budget');
     if (configured === undefined || configured <= limit) return;
     logger.warn({ configured, limit }, 'max.open.files is above the limit of this process, which applies instead');
   };
@@ -46,7 +46,7 @@ function registerMetrics(metrics: Metrics, budget: DescriptorBudget): void {
   ];
   for (const { share, counted, max } of shares) {
     metrics.gauge('naru_descriptors_used', 'File descriptors in use, by share', () => counted.count, { share });
-    metrics.gauge('naru_descriptors_max', 'File descriptors of each share', max, { share });
+    metrics.gauge('naru_descriptors_max', 'File descriptor limit, by share', max, { share });
   }
   metrics.total(
     'naru_descriptors_refused_connections_total',
@@ -55,7 +55,7 @@ function registerMetrics(metrics: Metrics, budget: DescriptorBudget): void {
   );
   metrics.total(
     'naru_descriptors_reopened_files_total',
-    'Files that were opened again after their descriptor had been needed for another file',
+    'Files that were reopened after their descriptor had been released for another file',
     () => budget.files.reopenedCount,
   );
 }

@@ -4,7 +4,10 @@ import { isDiskError, type Runtime, type Timer } from '@naru/runtime';
 
 const retryMs = 1_000;
 
-/** Tells operators which process to signal. On a full disk the node runs without the file until there is room. */
+/**
+ * Records the process id so that operators can send signals. If the disk is full, the node runs without the file until
+ * space is available.
+ */
 export class PidFile {
   readonly #path: string;
   readonly #runtime: Runtime;
@@ -25,7 +28,7 @@ export class PidFile {
       await this.#replace();
     } catch (error) {
       if (!isDiskError(error, 'full')) throw error;
-      this.#logger.warn({ err: error }, 'the pid file will be written when the disk has room');
+      this.#logger.warn({ err: error }, 'the pid file will be written when disk space is available');
       // The id of an earlier process may belong to another program by now.
       await this.#runtime.disk.remove(this.#path);
       this.#writeLater();
@@ -39,7 +42,10 @@ export class PidFile {
     await this.#runtime.disk.remove(this.#path);
   }
 
-  /** Adds to the error of a locked directory which process uses it, if that process has written its pid file. */
+  /**
+   * Extends a directory lock error with the id of the process that holds the lock, if that process has written its pid
+   * file.
+   */
   async explainLock(error: unknown): Promise<never> {
     if (!isDiskError(error, 'locked')) throw error;
     const owner = await this.#runtime.disk.readFile(this.#path).catch(() => new Uint8Array(0));

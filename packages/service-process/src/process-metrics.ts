@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Distribution, Meter, type Metrics, tickMs } from '@naru/observability';
 import type { Clock, Runtime } from '@naru/runtime';
 
-/** Interval at which the delay of the event loop is measured, milliseconds. */
+/** The interval at which event loop delay is measured. */
 const delayIntervalMs = 50;
 
 export interface ProcessLoad {
@@ -11,12 +11,12 @@ export interface ProcessLoad {
   readonly idleShare: () => number;
 }
 
-/** Repeats something until the end of the process. */
+/** Repeats an action until the process exits. */
 type Repeat = (intervalMs: number, action: () => void) => void;
 
 /**
- * Measures this process, under the usual names of Prometheus' clients, and keeps the rates and percentiles of all
- * metrics up to date.
+ * Registers the metrics of this process under the names that Prometheus client libraries use, and periodically updates
+ * the rates and percentiles of all metrics.
  */
 export function measureProcess(metrics: Metrics, runtime: Runtime): ProcessLoad & { stop(): void } {
   const timers = new Set<{ cancel(): void }>();
@@ -51,7 +51,7 @@ function registerMemory(metrics: Metrics): void {
     try {
       usage = process.memoryUsage();
     } catch {
-      // Linux reports the resident memory in a file. While there is no descriptor for it, the last values remain.
+      // Linux reports the resident memory in a file. If no file descriptor is available, the previous values are kept.
     }
     return usage;
   };
@@ -68,10 +68,10 @@ function registerCpu(metrics: Metrics, { clock }: Runtime): void {
     return (user + system) / 1e6;
   });
   const startedSeconds = clock.wallMs() / 1_000 - process.uptime();
-  metrics.gauge('process_start_time_seconds', 'Start of the process, since 1970', () => startedSeconds);
+  metrics.gauge('process_start_time_seconds', 'Process start time since the Unix epoch', () => startedSeconds);
 }
 
-/** What Linux tells about the process. Elsewhere these metrics are missing. */
+/** Registers the process metrics that Linux provides. They are absent on other systems. */
 function registerSystemCounts(metrics: Metrics, { disk }: Runtime): void {
   let openFiles: number | undefined;
   let openFilesMax: number | undefined;
@@ -106,7 +106,7 @@ function observeCollections(metrics: Metrics): PerformanceObserver {
   return observer;
 }
 
-/** All requests of a node run on one event loop: its idle share is what is left for more of them. */
+/** All requests of a node run on one event loop, so its idle ratio indicates the spare capacity. */
 function registerEventLoop(metrics: Metrics, clock: Clock, repeat: Repeat): ProcessLoad['idleShare'] {
   const idle = new Meter();
   const start = performance.eventLoopUtilization();
@@ -118,7 +118,7 @@ function registerEventLoop(metrics: Metrics, clock: Clock, repeat: Repeat): Proc
       {
         name: 'naru_event_loop_idle_seconds_total',
         kind: 'counter',
-        help: 'Time in which the event loop had nothing to do',
+        help: 'Time that the event loop spent idle',
         read: (meter) => {
           meter.value = performance.eventLoopUtilization(start).idle / 1_000;
           return meter;
@@ -130,7 +130,7 @@ function registerEventLoop(metrics: Metrics, clock: Clock, repeat: Repeat): Proc
   metrics.gauge('naru_event_loop_idle_ratio', 'Idle share of the event loop in the last minute, 0 to 1', idleShare);
   const delay = metrics.distribution(
     'naru_event_loop_delay_seconds',
-    'How late the event loop runs a timer: every request waits at least as long',
+    'Event loop delay, measured with a timer; every request waits at least this long',
     1_000,
     new Distribution(),
   );

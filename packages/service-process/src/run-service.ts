@@ -42,10 +42,10 @@ export interface NodeEdges {
   readonly logger: Logger;
   /** The logger's threshold; can be changed while the node runs. */
   readonly logThreshold: LogThreshold;
-  /** Contains those of the process already. */
+  /** Already contains the process metrics. */
   readonly metrics: Metrics;
   readonly load: ProcessLoad;
-  /** Reports to the operator at once, also during startup. */
+  /** Notifies the operator immediately, even during startup. */
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -63,8 +63,8 @@ export interface NodeIdentity {
 export interface RunningNode {
   readonly clientAddress: Address;
   /**
-   * Registers a callback for a fatal error. The node must then not be shut down cleanly: only what is already on disk
-   * is valid.
+   * Registers a callback for a fatal error. After such an error the node must not be shut down cleanly, because only
+   * the data already on disk is valid.
    */
   onFailure(callback: (error: Error) => void): void;
   close(): Promise<void>;
@@ -116,7 +116,7 @@ interface RunOptions extends Reporting {
   readonly load: ProcessLoad;
 }
 
-/** Opens the log and divides the file descriptors, and runs the node with them. */
+/** Opens the log, sets the file descriptor budget and runs the node. */
 async function runProcess<Config>(
   service: Service<Config>,
   machine: Runtime,
@@ -175,7 +175,7 @@ async function runNode<Config>(
   const pidFile = new PidFile(join(directory, 'node.pid'), runtime, logger);
   const starting = service.start(runtime, config, edges);
   const node = await Promise.race([starting.catch((error) => pidFile.explainLock(error)), shutdown]);
-  // Asked to shut down before it was ready: no requests were served, so there is nothing to close cleanly.
+  // Shutdown was requested before the node was ready. No requests were served, so nothing needs a clean shutdown.
   if (typeof node === 'string') return 0;
   const failed = new Promise<Error>((resolve) => node.onFailure(resolve));
   await pidFile.write();
@@ -198,8 +198,8 @@ function reportFailure(name: string, { isSupervised, streams }: Reporting, lines
 }
 
 /**
- * Writes notices to standard error for people. A supervising parent process also gets them on standard output, one JSON
- * object per line.
+ * Writes human-readable notices to standard error. A supervising parent process also receives them on standard output,
+ * one JSON object per line.
  */
 function noticeReporter(name: string, { isSupervised, streams }: Reporting): (notice: Notice) => void {
   return ({ line, conditions }) => {
@@ -208,7 +208,10 @@ function noticeReporter(name: string, { isSupervised, streams }: Reporting): (no
   };
 }
 
-/** Resolves with the reason for the shutdown. A second signal exits at once, without waiting for a clean shutdown. */
+/**
+ * Resolves with the reason for the shutdown. On a second signal the process exits immediately, without a clean
+ * shutdown.
+ */
 function shutdownRequest(supervised: boolean): Promise<string> {
   return new Promise((resolve) => {
     let signals = 0;

@@ -1,6 +1,6 @@
 import process from 'node:process';
 
-/** Limit of the text that waits for a reader of a pipe. */
+/** The limit for text that is buffered while a pipe is not being read. */
 const waitingBytesMax = 1_048_576;
 
 /**
@@ -12,7 +12,7 @@ export class StandardStreams {
   lostCount = 0;
 
   constructor() {
-    // A command ends when its output fails, but a node must not.
+    // A command-line tool exits when its output fails, but a node must keep running.
     for (const stream of [process.stdout, process.stderr]) stream.removeAllListeners('error').on('error', () => {});
   }
 

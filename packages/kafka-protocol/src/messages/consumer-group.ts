@@ -5,8 +5,8 @@ import { noAuthorizedOperations } from './metadata.ts';
 const partitionsOfTopic = { topicId: uuid(), partitions: array(int32()) } as const;
 
 /**
- * KIP-848. A null field in a request means: unchanged since the last one. From version 1 on the member generates its id
- * itself (KIP-1082).
+ * KIP-848. A null field in a request is unchanged since the previous request. Starting with version 1, the member
+ * generates its own id (KIP-1082).
  */
 export const consumerGroupHeartbeat = defineApi({
   key: 68,

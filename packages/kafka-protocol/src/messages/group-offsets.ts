@@ -45,7 +45,7 @@ const fetchedPartition = {
   errorCode: int16(),
 } as const;
 
-/** Up to version 7 for one group, from version 8 on for several. */
+/** Versions up to 7 query one group; versions 8 and later query several. */
 export const offsetFetch = defineApi({
   key: 9,
   name: 'OffsetFetch',

@@ -2,7 +2,7 @@ import { defineApi } from '../api.ts';
 import { array, bool, int8, int16, int32, int64, optionalStruct, string, struct, structs, uint16 } from '../schema.ts';
 import { noAuthorizedOperations } from './metadata.ts';
 
-/** What a heartbeat response says about a streams group besides errors. */
+/** The status codes that a heartbeat response reports for a streams group, in addition to errors. */
 export const streamsStatusCodes = {
   STALE_TOPOLOGY: 0,
   MISSING_SOURCE_TOPICS: 1,
@@ -19,7 +19,7 @@ const endpoint = { host: string(), port: uint16() } as const;
 const taskIds = { subtopologyId: string(), partitions: array(int32()) } as const;
 const taskOffset = { subtopologyId: string(), partition: int32(), offset: int64() } as const;
 const tasks = { activeTasks: structs(taskIds), standbyTasks: structs(taskIds), warmupTasks: structs(taskIds) } as const;
-/** All three are null, or none. */
+/** These three fields are either all null or all set. */
 const changedTasks = {
   activeTasks: structs(taskIds, optional),
   standbyTasks: structs(taskIds, optional),
@@ -30,7 +30,7 @@ const internalTopics = structs({
   name: string(),
   /** 0: the coordinator derives the number. */
   partitions: int32(),
-  /** 0: the default of the brokers. */
+  /** 0 selects the broker default. */
   replicationFactor: int16(),
   topicConfigs: structs(keyValue),
 });
@@ -52,10 +52,10 @@ const topology = {
   }),
 } as const;
 
-/** The structs that the records of streams groups have in common with these messages. */
+/** The structs that these messages share with the stored records of streams groups. */
 export const streamsFields = { keyValue, endpoint, taskIds, tasks, topology } as const;
 
-/** KIP-1071. A null field means: unchanged since the last heartbeat. */
+/** KIP-1071. A null field is unchanged since the last heartbeat. */
 export const streamsGroupHeartbeat = defineApi({
   key: 88,
   name: 'StreamsGroupHeartbeat',
@@ -70,7 +70,7 @@ export const streamsGroupHeartbeat = defineApi({
     instanceId: string(optional),
     rackId: string(optional),
     rebalanceTimeoutMs: int32({ default: -1 }),
-    /** Only when the member joins. */
+    /** Sent only when the member joins. */
     topology: optionalStruct(topology, optional),
     ...changedTasks,
     processId: string(optional),

@@ -50,7 +50,10 @@ export const describeTransactions = defineApi({
   },
 });
 
-/** Ends transactions in the partitions of one leader. Version 2 names the protocol of the transaction (KIP-1228). */
+/**
+ * Writes transaction markers to the partitions of one leader. Version 2 adds the transaction protocol version
+ * (KIP-1228).
+ */
 export const writeTxnMarkers = defineApi({
   key: 27,
   name: 'WriteTxnMarkers',

@@ -32,7 +32,7 @@ export const addOffsetsToTxn = defineApi({
   response: { throttleTimeMs: int32({ default: 0 }), errorCode: int16() },
 });
 
-/** Commits or aborts a transaction. Since version 5 each transaction has an epoch of its own (KIP-890). */
+/** Commits or aborts a transaction. Starting with version 5, each transaction has its own epoch (KIP-890). */
 export const endTxn = defineApi({
   key: 26,
   name: 'EndTxn',
@@ -42,7 +42,7 @@ export const endTxn = defineApi({
   response: {
     throttleTimeMs: int32({ default: 0 }),
     errorCode: int16(),
-    /** The producer of the next transaction. */
+    /** The producer id to use for the next transaction. */
     producerId: int64({ versions: '5+', default: -1 }),
     producerEpoch: int16({ versions: '5+', default: -1 }),
   },

@@ -12,8 +12,8 @@ const token =
 const flags = ['required', 'requisite', 'sufficient', 'optional'];
 
 /**
- * Reads `org…PlainLoginModule required username="alice" password="…";`. Returns undefined for anything else; the text
- * contains passwords, so an error must not repeat it.
+ * Parses `org…PlainLoginModule required username="alice" password="…";`. Returns undefined for any other input. The
+ * text contains passwords, so error messages must not include it.
  */
 export function parseJaas(text: string): JaasEntry | undefined {
   const tokens = tokensOf(text.trim()) ?? [];
@@ -50,7 +50,7 @@ function tokensOf(text: string): Token[] | undefined {
 
 const controls: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
-/** The escapes of Java's tokenizer. */
+/** Resolves the escape sequences of Java's tokenizer. */
 function unescaped(text: string): string {
   return text.replace(/\\([0-3][0-7]{2}|[0-7]{1,2}|.)/g, (_, escaped: string) =>
     /^[0-7]/.test(escaped) ? String.fromCharCode(Number.parseInt(escaped, 8)) : (controls[escaped] ?? escaped),

@@ -1,6 +1,6 @@
 import { utf8 } from './scram-messages.ts';
 
-/** Separates the parts of a message, and is the whole answer of a client to a refusal (RFC 7628). */
+/** Separates the parts of a message. It is also the client's entire response to a rejection (RFC 7628). */
 const separator = '\x01';
 const header = /^n,(?:a=(?<identity>[^,]*))?,$/;
 const extension = /^[A-Za-z]+=[\x20-\x7e\t\r\n]*$/;
@@ -9,7 +9,7 @@ const authorization = /^auth=bearer +(?<token>[\w.-]+)$/i;
 
 export interface BearerMessage {
   readonly token: string;
-  /** The user that the client wants to be; undefined: the one in the token. */
+  /** The requested authorization identity. If undefined, the user in the token applies. */
   readonly identity: string | undefined;
 }
 
@@ -18,7 +18,9 @@ export function formatBearer(token: string): Uint8Array {
   return Buffer.from(`n,,${separator}auth=Bearer ${token}${separator}${separator}`);
 }
 
-/** Undefined for another format. Extensions (KIP-342) are ignored, as Kafka does unless a plug-in reads them. */
+/**
+ * Returns undefined for a malformed message. Extensions (KIP-342) are ignored, as in Kafka unless a plug-in reads them.
+ */
 export function parseBearer(bytes: Uint8Array): BearerMessage | undefined {
   const [start = '', ...parts] = (utf8(bytes) ?? '').split(separator);
   const isEnded = parts.pop() === '' && parts.pop() === '';
@@ -30,7 +32,7 @@ export function parseBearer(bytes: Uint8Array): BearerMessage | undefined {
   return { token, identity: found.groups?.identity?.replaceAll('=2C', ',').replaceAll('=3D', '=') || undefined };
 }
 
-/** What a server answers to a token that it refuses. The error follows when the client has acknowledged it. */
+/** The server's response to a rejected token. The error is sent after the client acknowledges this response. */
 export const bearerRefusal = '{"status":"invalid_token"}';
 
 export const bearerAcknowledgement: Uint8Array = Buffer.from(separator);

@@ -10,7 +10,7 @@ export function formatPlain({ user, password }: PlainCredentials): Uint8Array {
   return Buffer.from(`\0${user}\0${password}`);
 }
 
-/** Undefined for another format, and for a client that asks for another identity than the user's own. */
+/** Returns undefined for a malformed message, or if the authorization identity differs from the user. */
 export function parsePlain(bytes: Uint8Array): PlainCredentials | undefined {
   const [identity, user, password, ...rest] = (utf8(bytes) ?? '').split('\0');
   if (user === undefined || user === '' || password === undefined || password === '' || rest.length > 0)

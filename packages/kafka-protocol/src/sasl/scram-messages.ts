@@ -2,7 +2,7 @@
  * The four messages of SCRAM (RFC 5802 §7). The parsers return undefined for anything that does not follow the grammar.
  */
 
-/** The only header that is used: no channel binding, and no other identity than the user's own. */
+/** The only header in use: no channel binding and no separate authorization identity. */
 const gs2Header = 'n,,';
 
 export interface ClientFirst {
@@ -10,9 +10,9 @@ export interface ClientFirst {
   readonly nonce: string;
   /** Everything up to the second comma. The final message repeats it. */
   readonly header: string;
-  /** The rest, which is part of what both sides sign. */
+  /** The remainder of the message, which is part of the signed text. */
   readonly bare: string;
-  /** Asks for a login with a delegation token. */
+  /** The client requests authentication with a delegation token. */
   readonly isToken: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface ClientFinal {
   readonly header: string;
   readonly nonce: string;
   readonly proof: Uint8Array;
-  /** The message up to the proof, which is part of what both sides sign. */
+  /** The message up to the proof, which is part of the signed text. */
   readonly withoutProof: string;
 }
 
@@ -92,7 +92,7 @@ export function parseServerFinal(text: string): Uint8Array | undefined {
   return signature === undefined ? undefined : base64(signature);
 }
 
-/** What both sides sign. */
+/** Returns the text that both the client and the server sign. */
 export function authMessageOf(clientFirstBare: string, serverFirstText: string, withoutProof: string): string {
   return `${clientFirstBare},${serverFirstText},${withoutProof}`;
 }
@@ -107,7 +107,7 @@ function unescapeName(text: string): string {
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Undefined for bytes that are not UTF-8: two such names would become the same text. */
+/** Returns undefined for invalid UTF-8, because two different invalid names could decode to the same string. */
 export function utf8(bytes: Uint8Array): string | undefined {
   try {
     return strictUtf8.decode(bytes);

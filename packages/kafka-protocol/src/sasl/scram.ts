@@ -1,6 +1,6 @@
 import { createHash, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
 
-/** The mechanisms with Kafka's numbers for them, their digests and the length of a key. */
+/** The SCRAM mechanisms, each with its Kafka type number, digest and key length. */
 export const scramMechanisms = {
   'SCRAM-SHA-256': { type: 1, digest: 'sha256', keyBytes: 32 },
   'SCRAM-SHA-512': { type: 2, digest: 'sha512', keyBytes: 64 },
@@ -17,11 +17,14 @@ export function isScramMechanism(name: string): name is ScramMechanism {
 /** Kafka's limits for the iterations of a credential. */
 export const scramIterations = { min: 4_096, max: 16_384 } as const;
 
-/** Length of the salts that Naru's tools make, and the longest that a broker accepts. */
+/** The length of the salts that Naru's tools generate, and the maximum length that a broker accepts. */
 export const scramSaltBytes = 24;
 export const scramSaltBytesMax = 64;
 
-/** What a broker knows of a password (RFC 5802): enough to check a login, not enough to log in. */
+/**
+ * The credential that a broker stores for a password (RFC 5802). It is sufficient to verify a client, but not to
+ * authenticate as that client.
+ */
 export interface ScramCredential {
   readonly salt: Uint8Array;
   readonly storedKey: Uint8Array;
@@ -30,8 +33,8 @@ export interface ScramCredential {
 }
 
 /**
- * The password as bytes is what Kafka hashes. RFC 5802 asks for SASLprep before; with it, no other client could log in
- * with a password beyond ASCII.
+ * Hashes the raw bytes of the password, as Kafka does. RFC 5802 requires SASLprep first, but applying it would prevent
+ * other clients from authenticating with a non-ASCII password.
  */
 export function saltPassword(
   mechanism: ScramMechanism,
@@ -62,7 +65,7 @@ export function clientProof(mechanism: ScramMechanism, keys: ScramKeys, authMess
   return xor(keys.clientKey, hmac(mechanism, keys.storedKey, authMessage));
 }
 
-/** Checks a client's proof. Takes the same time for every proof. */
+/** Verifies a client's proof in constant time. */
 export function isClientProof(
   mechanism: ScramMechanism,
   { storedKey }: Pick<ScramCredential, 'storedKey'>,

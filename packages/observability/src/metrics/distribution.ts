@@ -1,19 +1,21 @@
 /** Steps of 1/16 of a power of two: percentiles are within 5 %. */
 const stepsPerDoubling = 16;
-/** The first bucket ends here and counts as 0, the last one ends 40 doublings later. */
+/** The upper bound of the first bucket, which is reported as 0. The last bucket ends 40 doublings higher. */
 const smallest = 2 ** -14;
 const bucketsCount = 40 * stepsPerDoubling;
 /** Time in which an observation loses half of its weight, as in Kafka's histograms (which weight with e^(-0.015 s)). */
 const halfLifeMs = 46_000;
-/** Below this weight the past is forgotten, so that an idle node does not compute with ever smaller numbers. */
+/**
+ * Below this weight, old observations are discarded, so that an idle node does not compute with ever smaller numbers.
+ */
 const weightMin = 0.001;
 
 /**
- * Observations of the last minutes. Older ones fade, so the percentiles show the present. An observation costs no
- * allocation, and the memory is fixed (5 kB).
+ * The distribution of recent observations. Older observations decay, so the percentiles reflect the last few minutes.
+ * Recording an observation does not allocate, and memory use is fixed (5 kB).
  */
 export class Distribution {
-  /** Since the start. */
+  /** The number of observations since startup. */
   count = 0;
   sum = 0;
   readonly #buckets = new Float64Array(bucketsCount);
@@ -31,12 +33,12 @@ export class Distribution {
     this.#buckets[index] = (this.#buckets[index] as number) + 1;
   }
 
-  /** Of the last minutes; 0 without observations. */
+  /** The mean of the recent observations, or 0 if there are none. */
   get mean(): number {
     return this.#weight === 0 ? 0 : this.#weightedSum / this.#weight;
   }
 
-  /** Values that the shares `qs` (ascending, in [0, 1]) of the recent observations do not exceed; 0 without any. */
+  /** Returns the quantiles `qs` (ascending, in [0, 1]) of the recent observations, or zeros if there are none. */
   quantiles(qs: readonly number[]): readonly number[] {
     const found: number[] = [];
     let below = 0;
@@ -53,7 +55,7 @@ export class Distribution {
     return found;
   }
 
-  /** Lets the observations fade by the age of `intervalMs`. Repeated calls with one time count once. */
+  /** Applies the decay for `intervalMs`. Repeated calls with the same `nowMs` have no further effect. */
   tick(nowMs: number, intervalMs: number): void {
     if (this.#tickedMs === nowMs || this.#weight === 0) return;
     this.#tickedMs = nowMs;

@@ -1,10 +1,10 @@
-/** Time constant of the rates: they describe the last minute, like the load average of Unix. */
+/** The time constant of the rates. Like the Unix load average, they describe the last minute. */
 const minuteMs = 60_000;
 
-/** Counts events, and knows how many there were per second in the last minute. */
+/** Counts events and tracks their one-minute rate. */
 export class Meter {
   value = 0;
-  /** Per second, of the last minute; as of the last `tick`. */
+  /** The one-minute rate in events per second, as of the last `tick`. */
   perSecond = 0;
   readonly #total: Meter | undefined;
   #counted = 0;
@@ -20,7 +20,10 @@ export class Meter {
     if (this.#total !== undefined) this.#total.value += amount;
   }
 
-  /** Includes what was counted in the last `intervalMs` in the rate. Repeated calls with one time count once. */
+  /**
+   * Updates the rate with the events of the last `intervalMs`. Repeated calls with the same `nowMs` have no further
+   * effect.
+   */
   tick(nowMs: number, intervalMs: number): void {
     if (this.#tickedMs === nowMs || intervalMs <= 0) return;
     const current = ((this.value - this.#counted) / intervalMs) * 1_000;

@@ -1,9 +1,9 @@
 /**
- * Which names a page uses:
+ * The naming scheme of a metrics page:
  *
- * - `prometheus`: everything. Kafka's MBeans are named as by Strimzi's rules for jmx_exporter.
- * - `jmx`: Kafka's MBeans are named as by jmx_exporter without rules. What kafka_exporter reports is left out.
- * - `exporter`: only what kafka_exporter reports.
+ * - `prometheus`: all metrics. Kafka's MBeans are named according to Strimzi's rules for jmx_exporter.
+ * - `jmx`: Kafka's MBeans are named as jmx_exporter names them without rules. The kafka_exporter metrics are omitted.
+ * - `exporter`: only the kafka_exporter metrics.
  */
 export type Spelling = 'prometheus' | 'jmx' | 'exporter';
 
@@ -12,12 +12,12 @@ export const spellings: readonly Spelling[] = ['prometheus', 'jmx', 'exporter'];
 export type MetricKind = 'counter' | 'gauge' | 'summary' | 'untyped';
 
 /**
- * A metric's name. One with a colon is the MBean of Kafka with the same value, and the attribute if it is not the usual
- * one: `kafka.server:type=ReplicaManager,name=LeaderCount`, `kafka.server:type=raft-metrics:current-epoch`.
+ * A metric name. A name that contains a colon is the equivalent Kafka MBean, followed by the attribute if that is not
+ * the default: `kafka.server:type=ReplicaManager,name=LeaderCount`, `kafka.server:type=raft-metrics:current-epoch`.
  */
 export type MetricName = string;
 
-/** An MBean's name in its parts. */
+/** The components of an MBean name. */
 export interface Bean {
   /** `kafka.server`. */
   readonly domain: string;
@@ -27,7 +27,7 @@ export interface Bean {
   readonly attribute: string | undefined;
 }
 
-/** Returns undefined for a name that is not an MBean's. */
+/** Returns undefined if the name is not an MBean name. */
 export function parseBean(metric: MetricName): Bean | undefined {
   const [domain = '', properties, attribute] = metric.split(':');
   if (properties === undefined) return undefined;
@@ -41,7 +41,7 @@ export function isExporterName(metric: MetricName): boolean {
   return metric.startsWith('kafka_');
 }
 
-/** The name in Strimzi's spelling. Undefined for MBeans of Java, for which there are `jvm_…` metrics. */
+/** Returns the name in Strimzi's scheme, or undefined for JVM MBeans, which have `jvm_…` metrics instead. */
 export function prometheusName(metric: MetricName, kind: MetricKind): string | undefined {
   const bean = parseBean(metric);
   if (bean === undefined) return metric;

@@ -2,34 +2,34 @@ import { Distribution } from './distribution.ts';
 import { Meter } from './meter.ts';
 import { labelText, type Metric, type Page, type Reading, type SeriesWriter } from './page.ts';
 
-/** Value of the first label for everything that has no series of its own. */
+/** The value of the first label in the series that aggregates all rows beyond the limit. */
 export const others = '(others)';
 
 export interface Column<Row> extends Metric {
-  /** Undefined: this row has no such series. */
+  /** Returns undefined if the row has no series in this column. */
   read(row: Row): Reading | undefined;
-  /** False for numbers that have no sum, such as the id of a broker. */
+  /** False for values that cannot be summed, such as a broker id. */
   readonly isSummable?: boolean;
 }
 
 /**
- * Metrics with the same labels: a row for each thing that is described, a column for each metric. The rows are listed
- * at every scrape, so the series of what no longer exists end by themselves.
+ * Metrics that share the same labels, with one row per described object and one column per metric. The rows are listed
+ * at every scrape, so the series of a deleted object disappear automatically.
  */
 export interface MetricTable<Row> {
   readonly labelNames: readonly string[];
   readonly rows: () => Iterable<Row>;
-  /** The values of the labels; undefined leaves a label out. */
+  /** Returns the label values. An undefined value omits the label. */
   readonly labelsOf: (row: Row) => readonly (string | undefined)[];
   readonly columns: readonly Column<Row>[];
   /**
-   * Maximum number of rows with series of their own. Further rows are summed up in one series, whose first label is
-   * `(others)` and which has no other labels.
+   * The maximum number of rows that have their own series. Further rows are aggregated into one series whose only label
+   * is the first label, with the value `(others)`.
    */
   readonly rowsMax?: number;
 }
 
-/** Writes all series of a table. Returns how many rows were summed up. */
+/** Writes all series of a table. Returns the number of aggregated rows. */
 export function writeTable<Row>(page: Page, table: MetricTable<Row>): number {
   const { labelNames, labelsOf, columns, rowsMax = Number.POSITIVE_INFINITY } = table;
   const rows = [...table.rows()];
@@ -63,7 +63,7 @@ function writeSum<Row>(write: SeriesWriter, labels: string, column: Column<Row>,
   write(labels, perSecond === undefined ? value : { value, perSecond });
 }
 
-/** Updates what the readings of a table say about the last minute. */
+/** Updates the rates and percentiles of a table's readings. */
 export function tickTable<Row>({ rows, columns }: MetricTable<Row>, nowMs: number, intervalMs: number): void {
   const listed = [...rows()];
   for (const { read } of columns) {

@@ -37,7 +37,10 @@ export class Metrics {
     return meter;
   }
 
-  /** Registers a value that is read whenever the metrics are formatted. Undefined: there is none at the moment. */
+  /**
+   * Registers a value that is read whenever the metrics are formatted. `read` returns undefined if there is no current
+   * value.
+   */
   gauge(name: MetricName, help: string, read: () => number | undefined, labels: Labels = {}): void {
     this.#single({ name, kind: 'gauge', help }, labels, read);
   }
@@ -47,7 +50,7 @@ export class Metrics {
     this.#single({ name, kind: 'counter', help }, labels, read);
   }
 
-  /** `divisor`: see `Metric`. `distribution`: one that other metrics show, too. */
+  /** See `Metric` for `divisor`. Pass `distribution` to share an existing distribution with other metrics. */
   distribution(name: MetricName, help: string, divisor = 1, distribution = new Distribution()): Distribution {
     this.#single({ name, kind: 'summary', help, divisor }, {}, () => distribution);
     return distribution;
@@ -57,7 +60,7 @@ export class Metrics {
     this.#tables.push(table as unknown as MetricTable<never>);
   }
 
-  /** `prepare` is awaited before every scrape, for values that take time. It must not fail. */
+  /** `prepare` is awaited before every scrape, for values that are read asynchronously. It must not fail. */
   beforeScrape(prepare: () => Promise<void>): void {
     this.#preparations.push(prepare);
   }
@@ -67,7 +70,7 @@ export class Metrics {
     return this.format(spelling);
   }
 
-  /** Prints all metrics in Prometheus' text format, without the preparations of a scrape. */
+  /** Formats all metrics in the Prometheus text format, without running the `beforeScrape` callbacks. */
   format(spelling: Spelling = 'prometheus'): string {
     const page = new Page(spelling);
     let summedUp = 0;
@@ -76,7 +79,7 @@ export class Metrics {
     return page.text;
   }
 
-  /** Updates rates and percentiles. To be called every `tickMs`. */
+  /** Updates rates and percentiles. Must be called every `tickMs`. */
   tick(nowMs: number): void {
     const intervalMs = this.#tickedMs === undefined ? tickMs : nowMs - this.#tickedMs;
     this.#tickedMs = nowMs;

@@ -11,10 +11,10 @@ import {
   type Spelling,
 } from './metric-name.ts';
 
-/** What a series shows: a number, or how often something happened, or how long it took. */
+/** The value of a series: a number, an event count with its rate, or a distribution. */
 export type Reading = number | Pick<Meter, 'value' | 'perSecond'> | Distribution;
 
-/** What all series of a metric have in common. */
+/** The properties shared by all series of a metric. */
 export interface Metric {
   readonly name: MetricName;
   readonly kind: MetricKind;
@@ -24,17 +24,17 @@ export interface Metric {
 }
 
 const quantiles = [0.5, 0.75, 0.95, 0.98, 0.99, 0.999];
-/** As jmx_exporter writes them. */
+/** The quantile labels in the format of jmx_exporter. */
 const quantileLabels = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'];
 const percentileAttributes = ['50th', '75th', '95th', '98th', '99th', '999th'].map((each) => `${each}Percentile`);
 
-/** Writes one series; `labels` without braces. */
+/** Writes one series. `labels` does not include the braces. */
 export type SeriesWriter = (labels: string, reading: Reading) => void;
 
-/** A page in Prometheus' text format (version 0.0.4), in one of the spellings. */
+/** A page in the Prometheus text format (version 0.0.4), in one of the naming schemes. */
 export class Page {
   readonly #spelling: Spelling;
-  /** The lines of each metric. The format wants them together. */
+  /** The lines of each metric. The format requires them to be contiguous. */
   readonly #metrics = new Map<string, { readonly head: string; body: string }>();
 
   constructor(spelling: Spelling) {
@@ -47,7 +47,7 @@ export class Page {
     return text;
   }
 
-  /** Returns undefined when this spelling does not have the metric. */
+  /** Returns undefined if the naming scheme does not include the metric. */
   writerOf(metric: Metric): SeriesWriter | undefined {
     const isExporters = isExporterName(metric.name);
     if (this.#spelling === 'jmx' ? isExporters : this.#spelling === 'exporter' && !isExporters) return undefined;
@@ -108,7 +108,7 @@ function line(name: string, labels: string, value: number): string {
   return labels === '' ? `${name} ${valueText(value)}\n` : `${name}{${labels}} ${valueText(value)}\n`;
 }
 
-/** Percentiles are not more exact than this. */
+/** Rounds to the precision of the percentiles. */
 function rounded(value: number): number {
   return Number(value.toPrecision(3));
 }
@@ -119,7 +119,7 @@ function valueText(value: number): string {
   return value > 0 ? '+Inf' : '-Inf';
 }
 
-/** `a="1",b="2"`; labels without a value are left out. */
+/** Formats labels as `a="1",b="2"`. Labels without a value are omitted. */
 export function labelText(names: readonly string[], values: readonly (string | undefined)[]): string {
   let text = '';
   for (const [i, name] of names.entries()) {
@@ -130,8 +130,8 @@ export function labelText(names: readonly string[], values: readonly (string | u
 }
 
 /**
- * Clients choose the names in labels. The format has no escapes for other control characters than the line feed, so
- * they become visible text such as `\x1b`, which cannot control the terminal of somebody who reads the page.
+ * Label values contain names chosen by clients. The format can escape no control character except the line feed, so the
+ * others are written as visible text such as `\x1b`, which cannot affect the reader's terminal.
  */
 function escapeLabel(value: string): string {
   if (!/[\\"\p{Cc}]/u.test(value)) return value;
