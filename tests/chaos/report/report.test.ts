@@ -129,7 +129,7 @@ describe('the HTML report', () => {
   test('has the summary, then failed runs before the others, with rule, directory and the command to repeat them', () => {
     expect(page).toContain('2 runs of 2 cells, 1 FAILED, 1 cells skipped');
     expect(page.indexOf('large/kill')).toBeLessThan(page.indexOf('steady/kill-leader'));
-    expect(page).toContain('C1: a record acknowledged with acks=all can be read at the offset of its acknowledgement');
+    expect(page).toContain('C1: a record acknowledged with acks=all can be read at its acknowledged offset');
     expect(page).toContain('kept in <code>/kept/001-steady-kill-leader</code>');
     expect(page).toContain('npm run chaos -- --cell large/kill-&lt;any&gt; --seed 5 --once');
     expect(page).toContain('mounting is &lt;not&gt; permitted');
