@@ -1,7 +1,7 @@
 import assert from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 
-/** Integers that a number cannot hold exactly are all the same: no valid message has one. */
+/** Integers beyond the safe range compare as equal, because no valid message contains one. */
 export function assertSame(actual: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(actual, expected)) assert.strictEqual(textOf(actual), textOf(expected));
 }

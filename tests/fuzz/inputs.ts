@@ -6,7 +6,7 @@ const directory = import.meta.dirname;
 
 /** Longer findings are not kept in the repository. */
 const lineBytesMax = 4_096;
-/** Of the inputs without a fault, the repository has only a few short ones for each target. */
+/** The repository keeps only a few short non-failing inputs for each target. */
 const plainInputs = { bytesMax: 256, countMax: 30 } as const;
 
 export const targetNames: readonly string[] = readdirSync(join(directory, 'targets'))
@@ -21,11 +21,11 @@ export async function loadTarget(name: string): Promise<FuzzTarget> {
 /** An input that is tried by every run and by `npm test`. */
 export interface KeptInput {
   readonly input: Buffer;
-  /** What the decoder did wrong before it was mended; empty for one that only reaches more code than the seeds. */
+  /** The fault that the input exposed before it was fixed. Empty if the input only increases coverage. */
   readonly fault: string;
 }
 
-/** `inputs/NAME.txt`: one input for each line, in base64, perhaps with a fault after it. */
+/** Reads `inputs/NAME.txt`, which has one base64 input per line, optionally followed by a fault. */
 export function keptInputs(name: string): readonly KeptInput[] {
   const path = pathOf(name);
   if (!existsSync(path)) return [];
@@ -45,7 +45,7 @@ export function keepFinding(name: string, input: Buffer, fault: string): boolean
   return true;
 }
 
-/** Replaces the inputs without a fault. */
+/** Replaces the stored non-failing inputs. */
 export function keepInputs(name: string, inputs: readonly Buffer[]): void {
   const faulty = keptInputs(name).filter(({ fault }) => fault !== '');
   const plain = inputs

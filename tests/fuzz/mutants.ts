@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are lines of code
 import type { WrongLine } from '../simulation/mutants/wrong-line.ts';
 
-/** A decoder without one of its limits or checks. The search must find an input that shows it. */
+/** A decoder with one of its limits or checks removed. The search must find an input that exposes the omission. */
 export interface FuzzMutant extends WrongLine {
   readonly target: string;
 }

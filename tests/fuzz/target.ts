@@ -1,19 +1,19 @@
-/** A decoder that is tried with generated input. Each file in `targets/` exports one as `target`. */
+/** A decoder that is tested with generated input. Each file in `targets/` exports one as `target`. */
 export interface FuzzTarget {
-  /** Valid inputs, made by our own encoders. `check` accepts all of them. The search begins with them. */
+  /** Valid inputs from Naru's own encoders, from which the search starts. `check` accepts all of them. */
   readonly seeds: readonly Uint8Array[];
-  /** Longest input that is generated. */
+  /** The maximum length of a generated input. */
   readonly bytesMax?: number;
   /**
-   * Reads an input. Returns whether the decoder accepted it, and throws if the decoder broke a rule: `decoded` shows
-   * which errors it may have, and what was decoded must survive being encoded and decoded again.
+   * Decodes an input and returns whether the decoder accepted it. Throws if the decoder broke a rule: it may throw only
+   * the errors passed to `decoded`, and a decoded value must survive another round of encoding and decoding.
    */
   readonly check: (input: Buffer) => boolean | Promise<boolean>;
 }
 
 /**
- * Returns what `decode` does, or undefined if it refuses the input with an error of exactly one of these classes. Any
- * other error, or one without a message, is a fault of the decoder.
+ * Returns the result of `decode`, or undefined if it rejects the input with an error of exactly one of these classes.
+ * Any other error, or an error without a message, is a fault of the decoder.
  */
 export function decoded<Value>(decode: () => Value, ...refusals: readonly unknown[]): Value | undefined {
   try {

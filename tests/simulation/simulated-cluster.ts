@@ -107,7 +107,7 @@ export class SimulatedCluster {
     await this.sim.complete(this.#startCoordinator(id));
   }
 
-  /** Starts the broker in the background: it may be unable to start until something else heals. */
+  /** Starts the broker in the background, because it may be unable to start until another fault is healed. */
   restartLater(id: number): void {
     this.node(`b${id}`).restart();
     this.#startBroker(id).catch((error: unknown) => {
@@ -158,7 +158,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * The partition's leader by the newest metadata image of any broker; undefined if it has none or the leader is down.
+   * The partition's leader according to the newest metadata image of any broker. Undefined if there is no leader or the
+   * leader is down.
    */
   leaderOf(topic: string, partition: number): number | undefined {
     const newest = this.brokers.map((b) => b.publisher.image).sort((a, b) => b.zxid - a.zxid)[0];

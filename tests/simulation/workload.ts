@@ -5,8 +5,8 @@ import { sleep } from '@naru/runtime';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
 /**
- * After this many records a producer pauses after each. The faults still meet requests in flight, and more of the same
- * load finds less than another seed.
+ * After this many records a producer pauses after each record. The faults still hit requests in flight, and another
+ * seed is more likely to find a bug than more of the same load.
  */
 const fullLoadRecords = 1_000;
 const pauseMs = 3;
@@ -18,7 +18,7 @@ export interface Acked {
 
 /**
  * Writes numbered values to one partition with acks=all, one request at a time, and retries each until it is
- * acknowledged. The checks hold the cluster to these acknowledgements (C1).
+ * acknowledged. The checks verify the cluster against these acknowledgements (C1).
  */
 export class SequentialProducer {
   readonly acked: Acked[] = [];

@@ -3,16 +3,16 @@ import { fileURLToPath } from 'node:url';
 import { instrument, type Region } from './instrument.ts';
 
 const counter = 'countFuzzRegion';
-/** Not the simulation: its random numbers choose the inputs. */
+/** Excludes the simulated runtime, whose random number generator chooses the inputs. */
 const productCode = /\/(packages|services)\/[^/]+\/src\/(?!simulated\/).*\.ts$/;
 
-/** Counts which regions of the product's code an input reaches. Modules must be imported after `install`. */
+/** Counts the regions of product code that an input reaches. Modules must be imported after `install`. */
 export class Coverage {
   readonly #regions: Region[] = [];
   /** How often the current input has reached each region. */
   readonly #counts: number[] = [];
   #reached: number[] = [];
-  /** For each region a bit for each order of magnitude in which inputs have reached it. */
+  /** For each region, one bit per order of magnitude of the hit counts that inputs have produced. */
   readonly #seen: number[] = [];
   /** Regions that any input has reached. */
   reachedCount = 0;
@@ -40,15 +40,15 @@ export class Coverage {
     });
   }
 
-  /** Forgets what was counted since the last input, such as the start of modules. */
+  /** Discards the counts since the last input, such as those from module initialization. */
   reset(): void {
     for (const id of this.#reached) this.#counts[id] = 0;
     this.#reached = [];
   }
 
   /**
-   * Ends an input. Returns the regions that no earlier input has reached; undefined if it did not reach any region much
-   * more often than earlier ones either.
+   * Finishes an input. Returns the regions that no earlier input reached. Returns undefined if there are none and no
+   * region was reached much more often than before.
    */
   finish(): readonly Region[] | undefined {
     const regions: Region[] = [];

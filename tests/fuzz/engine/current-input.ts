@@ -1,12 +1,12 @@
 const headBytes = 8;
 
 /**
- * The input that a worker is trying, in memory that outlives the worker: known also when the worker hangs or runs out
- * of memory.
+ * The input that a worker is testing. It is kept in shared memory, so it remains available if the worker hangs or runs
+ * out of memory.
  */
 export class CurrentInput {
   readonly memory: SharedArrayBuffer;
-  /** Number of inputs so far, length of this one. */
+  /** The number of inputs so far, and the length of the current input. */
   readonly #head: Int32Array;
   readonly #bytes: Uint8Array;
 

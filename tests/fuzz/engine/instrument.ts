@@ -1,9 +1,9 @@
 import { parseSync } from 'rolldown/utils';
 
-/** A place in the code that runs or does not, such as a branch of an `if`. */
+/** A conditionally executed piece of code, such as a branch of an `if`. */
 export interface Region {
   readonly id: number;
-  /** Strings and numbers in it: what an input may have to contain to get further. */
+  /** The string and number literals in the region. An input may need to contain them to reach more code. */
   readonly literals: (string | number)[];
 }
 
@@ -25,7 +25,7 @@ interface Insertion {
   readonly text: string;
 }
 
-/** Parts of a node that may or may not run when the node does. */
+/** The children of a syntax node that are executed conditionally. */
 const branches: Readonly<Record<string, readonly string[]>> = {
   IfStatement: ['consequent', 'alternate'],
   ConditionalExpression: ['consequent', 'alternate'],
@@ -41,10 +41,10 @@ const branches: Readonly<Record<string, readonly string[]>> = {
   ArrowFunctionExpression: ['body'],
 };
 
-/** Expressions around which there are types. All other nodes of TypeScript are types. */
+/** TypeScript nodes that wrap an expression. All other TypeScript nodes are types. */
 const typedExpressions = ['TSAsExpression', 'TSNonNullExpression', 'TSSatisfiesExpression'];
 
-/** Adds a call to the start of every region. Lines stay the same, so that errors name the right ones. */
+/** Inserts a call at the start of every region. Line numbers are preserved, so that stack traces stay correct. */
 export function instrument(path: string, text: string, options: InstrumentOptions): string {
   const insertions: Insertion[] = [];
   const { program } = parseSync(path, text);
@@ -81,7 +81,7 @@ class Instrumenter {
         else this.visit(part, region);
       }
     }
-    // An `if` without an `else` has a second branch, too: going on.
+    // An `if` without an `else` has an implicit second branch.
     if (node.type === 'IfStatement' && node.alternate === null) this.#insert(node.end, ` else ${this.#call()}`);
   }
 

@@ -1,20 +1,20 @@
 import { getHeapStatistics } from 'node:v8';
 import type { FuzzTarget } from '../target.ts';
 
-/** Longest time for one input. */
+/** The time limit for one input. */
 const checkMsMax = 100;
-/** Most memory that one input may take. */
+/** The memory limit for one input. */
 const memoryBytesMax = 64 * 1_048_576;
-/** A slow run counts only if it is as slow again: code may have to be compiled first. */
+/** A slow run counts only if it is reproducible, because the first run may include compilation. */
 const slowRunsMin = 3;
 
 export interface Judgement {
   readonly isAccepted: boolean;
-  /** What the decoder did wrong. */
+  /** A description of the decoder's fault. */
   readonly fault?: string | undefined;
 }
 
-/** To measure memory takes longer than most decoders: only one input of so many is measured. */
+/** Measuring memory takes longer than most decoders, so it is measured for only one in this many inputs. */
 const measuredEvery = 8;
 
 interface Run extends Judgement {
@@ -22,7 +22,7 @@ interface Run extends Judgement {
   readonly bytes: number;
 }
 
-/** Gives one input to the decoder, and checks its result, time and memory. */
+/** Passes one input to the decoder and checks the result, the time and the memory use. */
 export class Judge {
   readonly #target: FuzzTarget;
   #runs = 0;
@@ -44,7 +44,7 @@ export class Judge {
     return { isAccepted: false, fault: `takes ${Math.round(bytes / 1_048_576)} MiB of memory` };
   }
 
-  /** The time is that of the processor, which other programs do not make longer. */
+  /** Measures CPU time, which other processes do not affect. */
   async #measured(input: Buffer): Promise<Run> {
     const before = usedBytes();
     const started = process.threadCpuUsage();
@@ -66,7 +66,7 @@ export class Judge {
   }
 }
 
-/** Includes what the next garbage collection will free. */
+/** Includes memory that the next garbage collection will free. */
 function usedBytes(): number {
   const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
   return heap + external;

@@ -1,17 +1,17 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
 
-/** Numbers at which decoders go wrong. */
+/** Boundary values that commonly expose decoder bugs. */
 const edges = [
   -1, 0, 1, 2, 7, 8, 15, 16, 60, 64, 100, 127, 128, 249, 255, 256, 1_024, 4_096, 32_767, 32_768, 65_535,
 ].concat([65_536, 200_000, 2 ** 24, 2 ** 27, 2 ** 31 - 1, -(2 ** 31)]);
 const literalBytesMax = 64;
 const changesMax = 5;
 
-/** Changes inputs at random. */
+/** Mutates inputs at random. */
 export class Mutator {
   readonly #random: SeededRandom;
   readonly #bytesMax: number;
-  /** Pieces that the decoder looks for. */
+  /** Literals that occur in the decoder's code. */
   readonly #literals: Buffer[] = [];
   readonly #known = new Set<string>();
 
@@ -30,7 +30,7 @@ export class Mutator {
     }
   }
 
-  /** Returns a changed copy of `input`; `other` is another input, of which it may get a part. */
+  /** Returns a mutated copy of `input`, which may include a part of `other`. */
   mutate(input: Buffer, other: Buffer): Buffer {
     const random = this.#random;
     const changes = [this.#flip, this.#number, this.#insert, this.#remove, this.#copy, this.#literal, this.#repeat];
@@ -50,7 +50,7 @@ export class Mutator {
     return input;
   }
 
-  /** Overwrites 1, 2, 4 or 8 bytes by a number at an edge, or adds a little to the number that they are. */
+  /** Overwrites 1, 2, 4 or 8 bytes with a boundary value, or adds a small amount to the number that they encode. */
   #number(input: Buffer): Buffer {
     const random = this.#random;
     const width = 1 << random.nextInt(4);
@@ -93,7 +93,7 @@ export class Mutator {
     return input;
   }
 
-  /** Many copies of a short part: finds what takes long or needs much memory. */
+  /** Repeats a short part many times, to expose excessive use of time or memory. */
   #repeat(input: Buffer): Buffer {
     if (!this.#random.chance(0.05)) return input;
     const [from, to] = this.#range(input);

@@ -3,7 +3,7 @@ import type { WrongLine } from '../../simulation/mutants/wrong-line.ts';
 import { CurrentInput } from './current-input.ts';
 import type { Progress, Task } from './worker.ts';
 
-/** An input that takes more processor time is interrupted. */
+/** An input that uses more CPU time than this is interrupted. */
 const hangMs = 10_000;
 const watchMs = 500;
 const heapMegabytesMax = 512;
@@ -66,7 +66,7 @@ function watch(current: CurrentInput, onHang: () => void): () => void {
   return () => clearInterval(timer);
 }
 
-/** Of the whole process, which only waits for the thread of the target. */
+/** The CPU time of the whole process, whose main thread only waits for the worker. */
 function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;

@@ -4,13 +4,13 @@ import type { Coverage } from './coverage.ts';
 import { Judge } from './judge.ts';
 import { Mutator } from './mutator.ts';
 
-/** As much as a client may send before its login. */
+/** The amount that a client may send before it authenticates. */
 const bytesMaxDefault = 65_536;
-/** Longer inputs are tried, but not changed further: each of their changes would take long. */
+/** Longer inputs are tested but not mutated further, because each mutation would be slow. */
 const keptBytesMax = 2_048;
 const latestCount = 20;
 const shrinkRunsMax = 2_000;
-/** Most inputs are refused with an error, and its stack costs more than the decoder. */
+/** Most inputs are rejected with an error, and capturing its stack trace costs more than the decoder does. */
 const stackLines = { search: 2, report: 20 } as const;
 
 export interface Finding {
@@ -18,16 +18,16 @@ export interface Finding {
   readonly fault: string;
 }
 
-/** An input that reached something new. */
+/** An input that increased coverage. */
 interface Kept {
   readonly input: Buffer;
-  /** It reached code that no earlier input had reached. */
+  /** The input reached code that no earlier input had reached. */
   readonly isFurther: boolean;
 }
 
 /**
- * Looks for an input with which a decoder breaks a rule: changes inputs at random, and goes on with those that reach
- * code in which no earlier one was. The same seed tries the same inputs.
+ * Searches for an input that causes a decoder to break a rule. Mutates inputs at random and continues with those that
+ * reach new code. The same seed produces the same inputs.
  */
 export class Search {
   readonly #coverage: Coverage;
@@ -39,7 +39,7 @@ export class Search {
   runs = 0;
   accepted = 0;
 
-  /** `onInput` is called before each input, in case it never comes back. */
+  /** `onInput` is called before each input, in case the decoder never returns. */
   constructor(target: FuzzTarget, coverage: Coverage, seed: number, onInput: (input: Buffer) => void) {
     this.#coverage = coverage;
     this.#judge = new Judge(target);
@@ -50,7 +50,7 @@ export class Search {
     Error.stackTraceLimit = stackLines.search;
   }
 
-  /** Inputs that reached code which the ones before them had not reached. */
+  /** Inputs that reached code that no earlier input had reached. */
   get furtherInputs(): readonly Buffer[] {
     return this.#kept.filter(({ isFurther }) => isFurther).map(({ input }) => input);
   }
@@ -74,13 +74,13 @@ export class Search {
     return undefined;
   }
 
-  /** The shorter one of two: it takes less time, and a change of it matters more. */
+  /** Picks the shorter of two inputs, because it runs faster and a mutation affects it more. */
   #pick(): Buffer {
     const [one, other] = [this.#any(), this.#any()];
     return one.length < other.length ? one : other;
   }
 
-  /** Half of the time one of the latest: they are the ones that got furthest. */
+  /** Picks one of the most recent inputs half of the time, because they reach the deepest code. */
   #any(): Buffer {
     const count = this.#kept.length;
     if (count === 0) return Buffer.alloc(0);

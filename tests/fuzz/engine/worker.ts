@@ -13,11 +13,11 @@ export interface Task {
   readonly ms: number;
   readonly inputsMax: number;
   readonly memory: SharedArrayBuffer;
-  /** Put into the product's code. */
+  /** The mutant to inject into the product code. */
   readonly mutant: WrongLine | undefined;
 }
 
-/** What the worker reports about once a second, and at the end. */
+/** The report that the worker sends about once a second and at the end. */
 export interface Progress {
   readonly runs: number;
   readonly accepted: number;
@@ -25,11 +25,11 @@ export interface Progress {
   readonly regions: number;
   readonly isDone: boolean;
   readonly finding?: Finding | undefined;
-  /** Those that reached code which the seeds had not reached. Only at the end. */
+  /** The inputs that reached code that the seeds did not reach. Included only in the final report. */
   readonly furtherInputs: readonly Uint8Array[];
 }
 
-/** Between two turns of the event loop, which cost more than most inputs. */
+/** The time between yields to the event loop. A yield costs more than most inputs. */
 const turnMs = 20;
 const reportMs = 1_000;
 
@@ -37,7 +37,7 @@ async function work({ name, seed, ms, inputsMax, memory, mutant }: Task): Promis
   if (mutant !== undefined) injectLine(mutant);
   const coverage = new Coverage();
   coverage.install();
-  // Imports parts of the product, which must not be loaded before.
+  // This module imports product code, which must not be loaded earlier.
   const { Search } = await import('./search.ts');
   const target = await loadTarget(name);
   const current = new CurrentInput(memory);

@@ -12,7 +12,7 @@ const names: readonly (readonly (readonly [oid: string, tag: number, value: stri
   [['1.2.840.113549.1.9.1', tags.ia5, 'alice@example.com']],
 ];
 
-/** The part of a certificate in DER from which the principal comes. */
+/** The part of a DER certificate from which the principal is derived. */
 export const target: FuzzTarget = {
   seeds: [certificate(true), certificate(false)],
   check: (input) => {

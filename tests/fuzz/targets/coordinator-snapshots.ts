@@ -23,7 +23,7 @@ const commands: readonly Command[] = [
   },
 ];
 
-/** The whole tree of the coordinators, as a snapshot has it. */
+/** A snapshot of the coordinators' whole tree. */
 export const target: FuzzTarget = {
   seeds: [written()],
   check: (input) => {

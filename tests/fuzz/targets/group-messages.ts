@@ -14,7 +14,7 @@ const partitions = [
 ];
 const subscription = { topics: ['orders'], userData: null, ownedPartitions: partitions, generationId: 3, rackId: 'r' };
 
-/** What the members of a consumer group tell each other. */
+/** The messages that members of a consumer group exchange. */
 export const target: FuzzTarget = {
   seeds: [
     encodeSubscription(subscription),

@@ -12,7 +12,7 @@ import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
 const textLengthMax = 1_024;
 
-/** Headers that our code reads: deadline, name of the client, status and its message. */
+/** The headers that Naru parses: the deadline, the client name, the status and the status message. */
 export const target: FuzzTarget = {
   seeds: textSeeds('1500m', '99999999S', clientIdText('한글 %'), 'alice'),
   check: (input) => {

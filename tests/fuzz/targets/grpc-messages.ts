@@ -5,7 +5,7 @@ import { decoded, type FuzzTarget } from '../target.ts';
 
 const messageBytesMax = 104_857_600;
 
-/** The first byte says in pieces of which size the others arrive. */
+/** The first byte selects the size of the chunks in which the remaining bytes arrive. */
 export const target: FuzzTarget = {
   seeds: [Buffer.concat([Buffer.from([3]), framed(['one', '', 'three'].map((text) => Buffer.from(text)))])],
   bytesMax: 1_200,

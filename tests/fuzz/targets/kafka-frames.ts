@@ -6,7 +6,7 @@ const frameBytesMax = 1_000;
 
 const requests = [1, 2].map((id) => Buffer.concat(encodeRequest(apis.apiVersions, 0, id, 'client', {})));
 
-/** The first byte says in pieces of which size the others arrive. */
+/** The first byte selects the size of the chunks in which the remaining bytes arrive. */
 export const target: FuzzTarget = {
   seeds: [Buffer.concat([Buffer.from([3]), ...requests])],
   bytesMax: 1_200,

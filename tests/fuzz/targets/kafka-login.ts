@@ -50,7 +50,7 @@ const rules = {
   receivedBytesMax: 65_536,
 };
 
-/** A broker has no reason to log an error because of what a client sends. */
+/** Client input must never cause a broker to log an error. */
 const logger = { error: (fields: object) => assert.fail(JSON.stringify(fields)) } as unknown as Logger;
 const deps = { logger, groups: { brokerId: 1 }, admin: { publisher: { image: { clusterId: 'c' } } } };
 const served: readonly KafkaApi[] = [
@@ -66,7 +66,7 @@ const timers: Timers = {
   nextTurn: (callback) => timers.after(0, callback),
 };
 
-/** All that a client may send to a listener before it has logged in. */
+/** Everything that a client may send to a listener before it has authenticated. */
 export const target: FuzzTarget = {
   seeds: [
     Buffer.concat([apiVersions(), handshake('PLAIN', 1), authenticate(formatPlain({ user: 'alice', password }))]),

@@ -5,7 +5,7 @@ import { decoded, type FuzzTarget } from '../target.ts';
 
 const lengthBytes = 4;
 
-/** What the SDK reads. The first two bytes are the key and the version of the API that was called. */
+/** The responses that the SDK reads. The first two bytes are the key and the version of the API that was called. */
 export const target: FuzzTarget = {
   seeds: kafkaSamples('response').map(({ api, version, value }) => {
     const frame = Buffer.concat(encodeResponse(api, version, 7, value as never)).subarray(lengthBytes);

@@ -9,7 +9,7 @@ import type { FuzzTarget } from '../target.ts';
 const crcAt = 2;
 const checkedFrom = 6;
 
-/** `.snapshot` files of a log. The checksum is set right. */
+/** `.snapshot` files of a log. The checksum is recomputed for each input. */
 export const target: FuzzTarget = {
   seeds: [
     encodeProducerSnapshot([

@@ -10,7 +10,10 @@ import {
 } from '@naru/rpc';
 import { decoded, type FuzzTarget } from '../target.ts';
 
-/** The login first: it is the only one that unknown clients reach on a listener with logins. */
+/**
+ * The authentication message comes first, because it is the only one that unauthenticated clients reach on a SASL
+ * listener.
+ */
 const codecs = [
   brokerMethods,
   coordinatorMethods,
@@ -39,7 +42,7 @@ export const target: FuzzTarget = {
   },
 };
 
-/** Gives the fields of an empty message values, except lists and other messages. */
+/** Fills in the fields of an empty message, except lists and nested messages. */
 function withValues(empty: object): object {
   const values = Object.entries(empty).map(([name, value]) => {
     if (value instanceof Uint8Array) return [name, Buffer.from('bytes')];

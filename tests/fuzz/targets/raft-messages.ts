@@ -25,7 +25,7 @@ const messages: readonly PlainMessage[] = [
   { kind: 'heartbeat', ...address, commit: 6, readContext: 3 },
 ];
 
-/** What coordinators send each other. */
+/** The Raft messages that coordinators exchange. */
 export const target: FuzzTarget = {
   seeds: messages.map(encoded),
   check: (input) => {

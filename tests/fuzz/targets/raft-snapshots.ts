@@ -12,7 +12,7 @@ const simulation = createSimulation({ seed: 1 });
 const { disk, timers } = simulation.addNode('coordinator').runtime;
 const saved = await simulation.complete(save());
 
-/** A file with a snapshot of the coordinators' tree. The checksum is set right. */
+/** A snapshot file of the coordinators' tree. The checksum is recomputed for each input. */
 export const target: FuzzTarget = {
   seeds: [saved.bytes],
   check: async (input) => {

@@ -22,7 +22,10 @@ const records = [
   { key: Buffer.from('k'), value: null, timestampMs: 999, headers: [['h', Buffer.from('v')] as const] },
 ];
 
-/** What producers send and logs hold. The checksum is set right, or every change would end there. */
+/**
+ * Record batches, as sent by producers and stored in logs. The checksum is recomputed, because otherwise every mutation
+ * would fail the checksum test.
+ */
 export const target: FuzzTarget = {
   seeds: [
     ...compressions.map((compression) => encodeBatch({ records, compression })),

@@ -6,7 +6,7 @@ import type { FuzzTarget } from '../target.ts';
 const value = Buffer.from('value');
 const record = { topic: 'in', partition: 1, offset: 2n, timestamp: 3, headers: [['trace', value] as const] };
 
-/** Undefined: the decoder has refused the bytes. */
+/** Returns undefined if the decoder rejects the bytes. */
 function decoded<T>(decode: (bytes: Buffer) => T, input: Uint8Array): T | undefined {
   try {
     return decode(Buffer.from(input));

@@ -2,7 +2,7 @@ import assert from 'node:assert';
 import { decodeCommitMetadata, encodeCommitMetadata } from '../../../services/streams/src/tasks/commit-metadata.ts';
 import type { FuzzTarget } from '../target.ts';
 
-/** What an application of streams finds beside its committed offsets. */
+/** The metadata that a Streams application stores with its committed offsets. */
 export const target: FuzzTarget = {
   seeds: [new Map(), new Map(Object.entries({ revenue: 60_000, visits: -1 }))].map((processors) =>
     Buffer.from(encodeCommitMetadata({ partitionTime: 5, processors }), 'base64'),

@@ -11,7 +11,7 @@ import { decoded, type FuzzTarget } from '../target.ts';
 
 const partitions = [{ topic: 'orders', partition: 1 }];
 
-/** What the threads of a streams application and their leader tell each other. */
+/** The messages that the threads of a Streams application exchange with their group leader. */
 export const target: FuzzTarget = {
   seeds: [
     encodeSubscriptionInfo({

@@ -9,7 +9,7 @@ import type { FuzzTarget } from '../target.ts';
 const segmentEnd = 200;
 const crcBytes = 4;
 
-/** `.txnindex` files of a log. The checksum is set right. */
+/** `.txnindex` files of a log. The checksum is recomputed for each input. */
 export const target: FuzzTarget = {
   seeds: [
     encodeTransactionIndex([], segmentEnd),

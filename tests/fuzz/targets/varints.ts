@@ -4,7 +4,7 @@ import { decoded, type FuzzTarget } from '../target.ts';
 
 const bytesMax = 12;
 
-/** The numbers of records. */
+/** The variable-length integers in records. */
 export const target: FuzzTarget = {
   seeds: [0, -1, 300, -70_000, 2 ** 31 - 1, 2 ** 40, -(2 ** 53) + 1].map((value) => {
     const bytes = Buffer.alloc(bytesMax);

@@ -13,11 +13,11 @@ export const registry = kafkaRegistry({} as KafkaDependencies);
 
 const hourMs = 3_600_000;
 
-/** A simulated broker that decides by ACLs, with a topic, and a connection to it in each protocol. */
+/** A simulated broker with ACL authorization, one topic, and one connection for each protocol. */
 export class AccessWorld {
   readonly cluster: SimulatedCluster;
   readonly acls: Acls;
-  /** Another one after the broker has closed it. */
+  /** Replaced when the broker closes the connection. */
   peer: KafkaPeer;
   readonly channel: RpcChannel;
 
@@ -47,7 +47,7 @@ export class AccessWorld {
     return this.cluster.broker(1).publisher.image.topics.get(names.topic)?.id ?? '';
   }
 
-  /** Sends the newest version. Undefined when the broker closed the connection. */
+  /** Sends a request in the newest version. Returns undefined if the broker closed the connection. */
   async ask<Request extends Fields, Response extends Fields>(
     api: Api<Request, Response>,
     request: Encodable<Request>,
@@ -59,7 +59,7 @@ export class AccessWorld {
     return this.peer.response(api, version, id);
   }
 
-  /** Sends one message on a new stream, and returns the first one that comes back. */
+  /** Sends one message on a new stream and returns the first response. */
   async askStream<Request, Response>(method: StreamMethod<Request, Response>, request: Request): Promise<Response> {
     const stream = this.channel.open(method);
     let answer: Response | undefined;

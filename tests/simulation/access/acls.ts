@@ -17,7 +17,7 @@ export interface Rule {
   readonly type: ResourceType;
 }
 
-/** Operations of which an Allow includes another one. */
+/** For each operation, the other operations whose Allow implies it. */
 const including: { readonly [Included in Operation]?: readonly Operation[] } = {
   describe: ['read', 'write', 'delete', 'alter'],
   'describe-configs': ['alter-configs'],
@@ -29,7 +29,7 @@ export const everything: readonly Rule[] = resourceTypes.map((type) => ({
   type,
 }));
 
-/** All rights but these, and those that include them. */
+/** All permissions except the given ones and those that imply them. */
 export function everythingBut(missing: readonly { readonly operation: Operation; readonly type: ResourceType }[]) {
   return resourceTypes.flatMap((type) => {
     const without = missing.filter((one) => one.type === type).map(({ operation }) => operation);
@@ -61,7 +61,7 @@ export class Acls {
     return acls;
   }
 
-  /** Resolves when all brokers know them. */
+  /** Resolves when all brokers have applied the rules. */
   async set(rules: readonly Rule[]): Promise<void> {
     const wanted = JSON.stringify(rules);
     if (wanted === this.#current) return;

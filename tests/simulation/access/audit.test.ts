@@ -40,7 +40,7 @@ const marker = {
 };
 const offset = { topic: names.topic, partition: 0, offset: 1, leaderEpoch: -1, metadata: '' };
 
-/** In this order: the changes build on each other. */
+/** The order matters, because later changes depend on earlier ones. */
 const changes: readonly (readonly [name: (typeof auditedNames)[number], request: object, line: object])[] = [
   ['createTopics', { topics: [newTopic], timeoutMs }, { topic }],
   ['createPartitions', { topics: [{ name: topic, count: 2, assignments: [] }], timeoutMs }, { topic }],
@@ -76,7 +76,7 @@ const changes: readonly (readonly [name: (typeof auditedNames)[number], request:
   ['deleteTopics', { names: [topic], timeoutMs }, { topic }],
 ];
 
-/** What a cluster with one broker refuses, with an answer of a larger one. */
+/** Requests that a single-broker cluster rejects, each with the response that a larger cluster would return. */
 const elsewhere: readonly (readonly [
   name: (typeof auditedNames)[number],
   request: object,
@@ -103,7 +103,7 @@ beforeAll(async () => {
   while (!(await isCommitted())) await world.cluster.sim.runFor(100);
 });
 
-/** Fields that are left out have their defaults. */
+/** Omitted fields have their defaults. */
 function call(name: keyof typeof methods, request: object): Promise<unknown> {
   const method = methods[name] as typeof brokerMethods.metadata;
   return world.cluster.sim.complete(

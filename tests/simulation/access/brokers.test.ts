@@ -12,7 +12,7 @@ const topic = 'events';
 let cluster: SimulatedCluster;
 let acls: Acls;
 
-/** Brokers and clients have the same principal here, so its rights decide for both. */
+/** Brokers and clients have the same principal here, so its permissions apply to both. */
 beforeAll(async () => {
   const brokerConfig = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

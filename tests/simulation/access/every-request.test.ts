@@ -79,7 +79,7 @@ function neededBy(sample: Sample, all: Needs): Needs {
     .map((need) => (need.isByType ? { oneOf: need.oneOf.filter(({ type }) => type === sample.type) } : need));
 }
 
-/** Rights that are enough, by each of the ways to have them. */
+/** Returns each alternative set of permissions that is sufficient. */
 function sufficient(needs: Needs): readonly (readonly Permission[])[] {
   const first = needs.flatMap(({ oneOf }) => oneOf.slice(0, 1));
   const others = needs.flatMap(({ oneOf }, i) => oneOf.slice(1).map((right) => first.with(i, right)));
@@ -89,7 +89,7 @@ function sufficient(needs: Needs): readonly (readonly Permission[])[] {
 const allow = ({ operation, type }: Permission): Rule => ({ permission: 'allow', operation, type });
 const deny = ({ operation, type }: Permission): Rule => ({ permission: 'deny', operation, type });
 
-/** The four cases of one request, and those in which the answer was wrong. */
+/** Runs the four cases of one request and reports those with a wrong response. */
 async function mistakes(all: Needs, sample: Sample, ask: () => Promise<unknown>): Promise<readonly string[]> {
   const needs = neededBy(sample, all);
   const found: string[] = [];

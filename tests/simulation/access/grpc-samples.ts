@@ -18,7 +18,7 @@ function ofEachType(request: (resource: object) => object): readonly Sample[] {
   ];
 }
 
-/** One or more requests for each call of our own protocol. Fields that are left out have their defaults. */
+/** One or more requests for each call of Naru's gRPC protocol. Omitted fields have their defaults. */
 export const grpcSamples: Samples = {
   Metadata: [{ request: { topics: [topic] } }, { request: { allTopics: true }, shows: topic }],
   ListOffsets: [{ request: { partitions: [{ topic, partition: 0, currentLeaderEpoch: -1, timestamp: -1 }] } }],

@@ -38,7 +38,7 @@ test('a pattern assigns only topics that the member may describe, also when righ
   const nameOf = (id: string): string | undefined => image.topicNames.get(id);
   let epoch = joinEpoch;
   let owned: readonly { readonly topicId: string; readonly partitions: readonly number[] }[] = [];
-  /** The topics that the member has after some heartbeats. */
+  /** The topics that are assigned to the member after some heartbeats. */
   const assigned = async (): Promise<readonly (string | undefined)[]> => {
     for (let beat = 0; beat < 4; beat++) {
       const answer = await world.ask(apis.consumerGroupHeartbeat, {

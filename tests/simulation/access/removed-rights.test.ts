@@ -10,7 +10,7 @@ import { Acls, everythingBut } from './acls.ts';
 const topic = 'events';
 const brokers = [1, 2, 3];
 const rounds = 6;
-/** Below the session timeout, so that a broker that learns nothing stays in the cluster. */
+/** Below the session timeout, so that a broker that receives no updates stays in the cluster. */
 const silenceMsMax = 3_000;
 const acl: wire.Acl = {
   resourceType: 'topic',
@@ -28,17 +28,20 @@ interface Write {
   readonly errorCode: number;
 }
 
-/** The right was removed, and the removal answered, from the one time until the other. */
+/** An interval during which the permission was absent, starting with the response to its removal. */
 interface Without {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** Clients write to three brokers all the time while their right comes and goes, and brokers learn it late. */
+/**
+ * Clients write to three brokers continuously while their permission is granted and revoked, and the brokers learn of
+ * each change late.
+ */
 class Race {
   readonly writes: Write[] = [];
   readonly withoutRight: Without[] = [];
-  /** Partitions that grew on a broker whose metadata had no right to write. */
+  /** Partitions that grew on a broker whose metadata did not contain the write permission. */
   readonly unlawful: string[] = [];
   readonly #cluster: SimulatedCluster;
   #isOver = false;
@@ -62,7 +65,7 @@ class Race {
     return race;
   }
 
-  /** Writes to a partition, again and again. */
+  /** Writes to a partition repeatedly. */
   async #write(partition: number): Promise<void> {
     const { sim } = this.#cluster;
     const leader = await this.#cluster.untilLed(topic, partition);
@@ -114,7 +117,7 @@ class Race {
   }
 }
 
-/** Writes that were sent while the right did not exist. */
+/** Writes that were sent while the permission was absent. */
 function lateWrites({ writes, withoutRight }: Race): readonly Write[] {
   return writes.filter(({ sentMs }) => withoutRight.some(({ fromMs, toMs }) => sentMs > fromMs && sentMs < toMs));
 }

@@ -1,20 +1,20 @@
 import type { ResourceType } from '../../../services/broker/src/security/authorizer.ts';
 
-/** What the samples name. */
+/** The resource names that the samples use. */
 export const names = { topic: 'events', group: 'readers', offsets: 'manual', transaction: 'payments' } as const;
 
 /**
- * A harmless request. With the rights that its API needs, the answer has no authorization error; without them, it has
- * one, or leaves out what `shows` says.
+ * A harmless request. With the permissions that its API requires, the response has no authorization error. Without
+ * them, the response has such an error or omits the data that `shows` detects.
  */
 export interface Sample {
   readonly request: object;
-  /** Needs of the API that only some requests have, this one among them: their `when`. */
+  /** The `when` values of the API's conditional requirements that apply to this request. */
   readonly when?: readonly string[];
   readonly shows?: string;
-  /** The broker closes the connection after the answer. */
+  /** The broker closes the connection after the response. */
   readonly isClosing?: true;
-  /** The type of the named resource, for an API whose needs depend on it. */
+  /** The type of the named resource, for an API whose required permissions depend on it. */
   readonly type?: ResourceType;
 }
 

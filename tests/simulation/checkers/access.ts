@@ -3,7 +3,7 @@ import type { MetadataImage } from '../../../services/broker/src/metadata/metada
 import { require } from '../swarm/violation.ts';
 
 export const guardedTopic = 'guarded.events';
-/** The only client that writes to it, and not a super user. */
+/** The only client that writes to the topic. It is not a super user. */
 export const writer = 'User:CN=writer';
 
 /** The end of the log of a leader after the previous event. */
@@ -12,7 +12,7 @@ interface Seen {
   readonly end: number;
 }
 
-/** Checks S2 after every event of a broker: its log grows only while its metadata has the writer's right. */
+/** Checks S2 after every event of a broker: its log grows only while its metadata contains the writer's permission. */
 export class AccessChecker {
   readonly #seen = new Map<number, Seen>();
 
@@ -36,7 +36,7 @@ export class AccessChecker {
   }
 }
 
-/** Kafka's rules, without any of the broker's code for them. */
+/** Implements Kafka's ACL rules independently of the broker's code. */
 export function mayWrite({ acls }: MetadataImage): boolean {
   const matching = [...acls.values()].filter(({ pattern: { type, patternType, name } }) => {
     if (type !== 'topic') return false;

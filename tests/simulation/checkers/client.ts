@@ -6,22 +6,20 @@ import type { PartitionTruth, Truth } from './truth.ts';
 /** The consumer's next offset is not known yet. */
 const anywhere = -1;
 
-/** What clients have learned about one partition from acks, polls and ListOffsets. */
+/** The facts that clients have observed about one partition through acks, polls and ListOffsets. */
 interface Seen {
   readonly name: string;
   /** The send whose value is at each offset, by all acks and polls so far (C2, C8). */
   readonly values: (Send | undefined)[];
   /** By consumer: the next offset (C7). */
   readonly positions: Map<string, number>;
-  /** By client: the last answer to a ListOffsets request for the latest offset, and when it arrived (C10). */
+  /** By client: the last response to a ListOffsets request for the latest offset, and its arrival time (C10). */
   readonly latest: Map<string, { readonly offset: number; readonly answeredMs: number }>;
-  /** The acks that had a higher offset than all before (C14). */
+  /** The acks that had a higher offset than all earlier acks (C14). */
   readonly highestAcks: Send[];
 }
 
-/**
- * Checks C1–C10 and C14 on what clients receive, as it happens, and C1, C5 and C6 again on the complete history.
- */
+/** Checks C1–C10 and C14 on each response as clients receive it, and C1, C5 and C6 again on the complete history. */
 export class ClientChecker implements HistoryListener {
   readonly #world: World;
   readonly #history: History;

@@ -9,7 +9,7 @@ interface Written {
   readonly key: string;
   /** Undefined: a tombstone. */
   readonly value: string | undefined;
-  /** Of a transaction that is open or was aborted: it replaces nothing. */
+  /** The record belongs to an open or aborted transaction, so it does not supersede earlier records. */
   hasNoEffect: boolean;
 }
 
@@ -17,10 +17,10 @@ interface Written {
 export const compactedTopics: ReadonlySet<string> = new Set(['table', '__consumer_offsets', '__transaction_state']);
 
 /**
- * L9, and L1, L2, L4 and L5 as far as they apply to a compacted log: the records that a cleaner keeps are committed
- * records at unchanged offsets, including the last value of every key below the high watermark. Tombstones may be
- * removed after `delete.retention.ms`, and records of aborted transactions at once. A replica that starts empty copies
- * what its leader's cleaner has kept.
+ * Checks L9, and L1, L2, L4 and L5 as far as they apply to a compacted log. The records that a cleaner keeps are
+ * committed records at unchanged offsets, including the last value of every key below the high watermark. Tombstones
+ * may be removed after `delete.retention.ms`, and records of aborted transactions immediately. A replica that starts
+ * empty copies the records that its leader's cleaner has kept.
  */
 export class CompactionChecker {
   readonly #committed = new Map<PartitionTruth, Map<number, Written>>();

@@ -48,8 +48,9 @@ export type StateListener = (
 const statePath = /^\/brokers\/topics\/([^/]+)\/partitions\/(\d+)\/state$/;
 
 /**
- * What the coordinators have committed: the tree of the coordinator that has applied the most. Every applied entry is
- * committed, so nothing here can be undone. Several entries that are applied in one event count as one change.
+ * The committed state of the coordinators, taken from the tree of the coordinator that has applied the most entries.
+ * Every applied entry is committed, so this state is never rolled back. Several entries that are applied in one event
+ * count as one change.
  */
 export class Control {
   readonly counts: ControlCounts = { elections: 0, isrChanges: 0, expirations: 0 };

@@ -3,7 +3,7 @@ import { require } from '../swarm/violation.ts';
 export const copiesTopic = 'copies';
 export const copiesGroup = 'copiers';
 
-/** The last epoch that a producer may get: the next one is left for the coordinator. */
+/** The highest epoch that a producer may receive. The next epoch is reserved for the coordinator. */
 const epochMax = 32_766;
 
 /** The two partitions to which a number is copied. */
@@ -12,20 +12,20 @@ export function targetsOf(number: number, partitions: number): readonly number[]
 }
 
 interface Copied {
-  /** The end of the last transaction whose commit was answered. */
+  /** The end of the last transaction whose commit was acknowledged. */
   position: number;
   attempts: number;
-  /** By attempt: how the transaction ended, as its producer was told. */
+  /** By attempt: the outcome of the transaction, as reported to its producer. */
   readonly ends: Map<number, 'commit' | 'abort'>;
 }
 
 /**
- * What copiers are told, and what must follow from it: T7, T10, T17 and T20, seen from outside. A copied value is
+ * Checks T7, T10, T17 and T20 from the outside, using the responses that copiers receive. A copied value is
  * `COPIER/NUMBER/ATTEMPT`.
  */
 export class Copies {
   readonly #copied = new Map<number, Copied>();
-  /** By producer id and epoch: the process that has it. */
+  /** By producer id and epoch: the process to which they were assigned. */
   readonly #producers = new Map<string, string>();
   readonly counts = { commits: 0, aborts: 0 };
 
@@ -39,12 +39,12 @@ export class Copies {
     return this.#of(copier).position;
   }
 
-  /** A number for the next transaction, which no other has. */
+  /** Returns a unique number for the next transaction. */
   attempt(copier: number): number {
     return this.#of(copier).attempts++;
   }
 
-  /** T10: no two processes are the same producer. */
+  /** T10: no two processes have the same producer id and epoch. */
   given(process: string, { id, epoch }: { readonly id: number; readonly epoch: number }): void {
     const name = `${id}/${epoch}`;
     const other = this.#producers.get(name) ?? process;
@@ -52,7 +52,9 @@ export class Copies {
     require(other === process && epoch <= epochMax, 'T10', () => `${process} is given ${name}, which ${other} has`);
   }
 
-  /** The transaction has ended. `position`: where the next one continues; undefined after an abort. */
+  /**
+   * Records the end of a transaction. `position` is where the next transaction continues, or undefined after an abort.
+   */
   ended(copier: number, attempt: number, position: number | undefined): void {
     const copied = this.#of(copier);
     copied.ends.set(attempt, position === undefined ? 'abort' : 'commit');
@@ -60,14 +62,14 @@ export class Copies {
     this.counts[position === undefined ? 'aborts' : 'commits']++;
   }
 
-  /** T17: a new process continues at `offset`. `known`: the position before it asked. */
+  /** T17: a new process resumes at `offset`. `known` is the position that was known before the process requested it. */
   found(copier: number, offset: number, known: number): void {
     require(offset >= known, 'T17', () => `copier ${copier} continues at ${offset}, but has committed ${known}`);
   }
 
   /**
-   * When nothing is open any more, the visible values are the numbers below the committed offset: each once in each of
-   * its partitions, in order. `visible`: by partition.
+   * When no transaction is open, the visible values are exactly the numbers below the committed offset, each once in
+   * each of its partitions and in order. `visible` is indexed by partition.
    */
   check(copier: number, offset: number, visible: readonly (readonly string[])[]): void {
     const { position, ends } = this.#of(copier);

@@ -44,7 +44,7 @@ export function commitStamp(memberId: string, generation: number): string {
 
 /**
  * Checks G1–G6 on the records of `__consumer_offsets` as they are committed, read in log order from the leader's disk,
- * and on the answers that members receive. Within a generation, or while a member keeps a partition, a delayed commit
+ * and on the responses that members receive. Within a generation, or while a member keeps a partition, a delayed commit
  * may arrive after a newer one of the same member, as in Kafka.
  */
 export class GroupLogChecker {
@@ -79,7 +79,7 @@ export class GroupLogChecker {
       `${group}: the commit of ${offset} for ${name} was acknowledged, but is not in the log`);
   }
 
-  /** Called with the generation that a member believes to be in; -1 when it is in none (G2). */
+  /** Called with a member's current generation as the member sees it, or -1 if it has none (G2). */
   isIn(host: string, group: string, member: string, generation: number): void {
     if (generation < 0) return;
     const known = this.#groups.get(group)?.had.get(member);
@@ -240,7 +240,7 @@ export class GroupLogChecker {
   }
 }
 
-/** G1: no partition is assigned to two members of a generation. A static member may return under another member id. */
+/** G1: no partition is assigned to two members of a generation. A static member may rejoin with another member id. */
 function ownersIn(group: string, { generation, members }: GroupMetadataValue): Map<string, string> {
   const owners = new Map<string, string>();
   for (const { memberId, instanceId, assignment } of members) {

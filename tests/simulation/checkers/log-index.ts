@@ -15,7 +15,7 @@ interface Stamp {
 /** Offsets and timestamps of the records in each batch. A batch is the same on all replicas and is decoded once. */
 export type Stamps = Map<string, readonly Stamp[]>;
 
-/** L8: an index lookup finds the same as a scan of all records. Runs only when there are no faults. */
+/** L8: an index lookup returns the same result as a scan of all records. Runs only when there are no faults. */
 export async function checkIndexes(
   node: SimulatedNode,
   { log, topic, index }: Replica,

@@ -96,7 +96,7 @@ export class ReplicaChecker {
     const wasSameLeader = seen.role === 'leader' && seen.leaderEpoch === leaderEpoch;
     if (role === 'leader' && !wasSameLeader) {
       this.#elected(broker, seen);
-      // A leader that is alone in the ISR commits its whole log at once.
+      // A leader that is alone in the ISR commits its whole log immediately.
       const { highWatermark: committed } = seen.truth;
       if (highWatermark > committed) this.#stepped(broker, seen, committed, true);
     }
@@ -159,15 +159,15 @@ export class ReplicaChecker {
     truth.leaders.set(leaderEpoch, leader);
     const last = truth.committed.at(-1);
     if (last === undefined) return;
-    // The broker was paused before it became leader, and already has a successor. It has no followers and need not have
-    // what was committed since.
+    // The broker was paused before it became leader, and already has a successor. It has no followers and may lack the
+    // records that were committed since then.
     if ((this.#stateOf(replica)?.leaderEpoch ?? -1) > leaderEpoch) return;
     require(logEndOffset >= last.endOffset, 'R1', () =>
       `${leader} leads ${truth.name} with a log up to ${logEndOffset}, but ${last.endOffset} is committed`);
-    // A cleaner may have removed the batch (L9 checks what it leaves), or the run has damaged a part of the log that is
-    // not read at startup.
+    // A cleaner may have removed the batch (L9 checks the remaining records), or the run has damaged a part of the log
+    // that is not read at startup.
     if (this.#isChanged(broker.id, replica)) return;
-    // Records of one epoch have one writer (R5), so if the last batch is the same, the log before it is.
+    // Records of one epoch have one writer (R5), so if the last batch matches, all earlier batches match.
     const node = this.#world.node(`b${broker.id}`);
     const [own] = cursor.read(node.disk, replica.log.directory, last.baseOffset, last.endOffset);
     require(own?.leaderEpoch === last.leaderEpoch && own.crc === last.crc, 'R1', () =>

@@ -22,7 +22,7 @@ export function compareReplicas(
     for (const { partition: replica } of broker.replicas.hosted) {
       if (replica === undefined || replica.log.state.kind !== 'open') continue;
       if (id === atlas.victim && atlas.isDamaged(replica.log.directory)) continue;
-      // A reassignment has removed this replica, but its broker has not learned of it yet: it may be behind.
+      // A reassignment has removed this replica, but its broker has not learned of that yet. The replica may lag.
       if (!onlyCommitted && !world.control.replicasOf(replica.topic, replica.index).includes(id)) continue;
       const partition = truth.of(replica.topicId, replica.index, replica.topic);
       const { committed, name } = partition;

@@ -16,7 +16,7 @@ type TopicPartitions = readonly { readonly topicId: string; readonly partitions:
 export class ServerAssigned {
   readonly #group: string;
   readonly #members = new Map<string, KnownMember>();
-  /** Partitions that got a new holder in the current batch. */
+  /** Partitions that changed owner in the current batch. */
   readonly #taken = new Set<string>();
   epoch = 0;
 
@@ -69,7 +69,7 @@ export class ServerAssigned {
     this.#members.set(id, { epoch, held });
   }
 
-  /** Checks G1 and G2 after each batch. Returns the partitions that got a new holder in it. */
+  /** Checks G1 and G2 after each batch. Returns the partitions that changed owner in the batch. */
   settle(): ReadonlySet<string> {
     const owners = new Map<string, string>();
     for (const [id, { epoch, held }] of this.#members) {

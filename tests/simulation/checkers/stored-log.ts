@@ -4,7 +4,7 @@ import type { SimulatedDisk, SimulatedNode } from '@naru/runtime/simulated';
 import { require } from '../swarm/violation.ts';
 import { batchesIn, type CommittedBatch, type Replica, type StoredBatch } from './truth.ts';
 
-/** The segment files of a log on its disk, found without the broker's own code. */
+/** The segment files of a log on its disk, found independently of the broker's code. */
 export function segmentPaths(disk: SimulatedDisk, directory: string): readonly string[] {
   const root = directory.startsWith('/') ? directory : `/${directory}`;
   const entry = disk.tree.find(root);

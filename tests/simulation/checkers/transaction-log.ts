@@ -54,12 +54,12 @@ export class TransactionLogChecker {
     return new Map([...this.#known].map(([id, { state }]) => [id, state]));
   }
 
-  /** What the transactions of a copier have committed. */
+  /** The offset that the transactions of a copier have committed. */
   offsetOf(copier: number): number {
     return this.#offsets.get(copier) ?? 0;
   }
 
-  /** What is not over yet. */
+  /** The transactions that are not complete yet. */
   get open(): readonly string[] {
     const states = [...this.states].filter(([, state]) => {
       return state.status === 'ongoing' || endingOf(state) !== undefined;
@@ -106,7 +106,7 @@ export class TransactionLogChecker {
     const decided = endingOf(before);
     const isEnding = decided !== undefined && isSame(decided, endingOf(next));
     if (decided !== undefined && !isEnding) {
-      // The next transaction may follow without a record that says that this one is complete.
+      // The next transaction may begin without a record that marks the current one as complete.
       const isOther = next.status in outcomes || next.status.startsWith('complete');
       const outcome = outcomes[decided.status] ?? '';
       require(!isOther || !isSameEpoch(decided, next) || next.status === `complete-${outcome}`, 'T2', step);
@@ -128,7 +128,7 @@ export class TransactionLogChecker {
     else this.#ended(name, batch.header, marker.outcome);
   }
 
-  /** T12, T13: the records belong to a transaction that knows their partition, and has not ended there. */
+  /** T12, T13: the records belong to a transaction that includes their partition and has no marker there yet. */
   #appended(partition: string, { producerId, producerEpoch, baseOffset }: BatchHeader, bytes: Uint8Array): void {
     const known = this.#byProducerId.get(producerId);
     const state = known?.state;
@@ -139,7 +139,8 @@ export class TransactionLogChecker {
       transaction?.producer.id === producerId &&
       transaction.producer.epoch === epochs &&
       partitionsOf(transaction).includes(partition);
-    // Since KIP-890 the epoch of a decided transaction is one above that of its records, as always after a fence.
+    // With KIP-890, the epoch of a decided transaction is one higher than the epoch of its records. The same is always
+    // true after fencing.
     const isOfDecided = isOf(decided, producerEpoch + 1) || (state === decided && isOf(decided, producerEpoch));
     const isOfOngoing = state?.status === 'ongoing' && isOf(state, producerEpoch);
     require(isOfDecided || isOfOngoing, 'T13', what);
@@ -154,7 +155,7 @@ export class TransactionLogChecker {
     else this.#committing(producerId, bytes);
   }
 
-  /** T11: a marker says what a replicated decision says. */
+  /** T11: a marker matches a replicated decision. */
   #ended(partition: string, { producerId, producerEpoch, baseOffset }: BatchHeader, outcome: Outcome): void {
     const known = this.#byProducerId.get(producerId);
     const state = known?.state;

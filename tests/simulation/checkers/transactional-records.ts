@@ -9,8 +9,9 @@ interface Written {
 }
 
 /**
- * The committed records of transactions, and what became of them. Checks what a `read_committed` consumer reads: every
- * record of a committed transaction once and in order (T21), no other (T5), and none before its end (T4).
+ * The committed records of transactions and their outcomes. Checks that a `read_committed` consumer reads every record
+ * of a committed transaction once and in order (T21), no other record (T5), and no record before its transaction has
+ * ended (T4).
  */
 export class TransactionalRecords {
   readonly #partitions = new Map<string, Written[]>();
@@ -56,7 +57,7 @@ export class TransactionalRecords {
     require(next === found && next?.value === value, 'T21', what);
   }
 
-  /** The values that are not read yet and should be. */
+  /** The values that the consumer should read but has not read yet. */
   unread(partition: string): readonly string[] {
     return visible(this.#of(partition).slice(this.#read.get(partition) ?? 0));
   }

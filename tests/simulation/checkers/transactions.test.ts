@@ -16,7 +16,10 @@ class Logs {
   readonly #truth = new Truth();
   readonly checker = new TransactionLogChecker(this.#truth, this.records);
 
-  /** Commits the next state of a transactional id. `isBehind`: the markers of the commit before it are on their way. */
+  /**
+   * Commits the next state of a transactional id. With `isBehind`, the markers of the previous commit are still in
+   * flight.
+   */
   state(status: TransactionStatus, epoch = 5, { id = 'a', partitions = [0], isBehind = false } = {}): this {
     const state: Transaction = {
       producer: { id: 7, epoch },

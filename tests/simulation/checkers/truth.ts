@@ -29,7 +29,7 @@ export interface StoredBatch extends CommittedBatch {
 /** Called once for each batch when it is committed. */
 export type CommitListener = (batch: StoredBatch, partition: PartitionTruth) => void;
 
-/** What no broker can know: the largest high watermark that any leader has used, and the records below it. */
+/** The global truth that no single broker has: the highest high watermark of any leader, and the records below it. */
 export class PartitionTruth {
   readonly name: string;
   /** Committed batches without gaps, in order. */
@@ -60,7 +60,7 @@ export class PartitionTruth {
     return undefined;
   }
 
-  /** A leader has committed these batches. Those that were committed before must be the same. */
+  /** Records that a leader has committed these batches. Batches that were committed before must be identical. */
   commit(batches: Iterable<StoredBatch>, by: string): void {
     for (const stored of batches) {
       const { bytes: _, ...batch } = stored;
@@ -122,7 +122,7 @@ export class Truth {
   }
 }
 
-/** Whether the batch belongs to a transaction. Markers do, too. */
+/** Whether the batch belongs to a transaction. True for markers as well. */
 export function isTransactional(batch: Uint8Array): boolean {
   return (readInt16(batch, batchLayout.attributes) & attributeBits.transactional) !== 0;
 }

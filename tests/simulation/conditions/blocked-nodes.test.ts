@@ -38,7 +38,7 @@ test('log-damaged is reported until the log has been fetched again from an intac
     .publisher.image.topics.get('t')
     ?.partitions[0]?.replicas.find((id) => id !== leader);
   if (other === undefined) throw new Error('there is one replica only');
-  // The ISR is too small, so this replica stays eligible and may lead when it returns.
+  // The ISR is too small, so this replica stays eligible and may become leader when it restarts.
   await cluster.sim.complete(cluster.closeBroker(other));
   cluster.crashBroker(other);
   await cluster.sim.runUntil(() => cluster.isrOf('t', 0).length === 1, 20_000);

@@ -229,7 +229,7 @@ export class ControllerCluster {
     this.#openCoordinator(id).catch((error: unknown) => this.#failures.push(error));
   }
 
-  /** `isWiped`: the broker returns with an empty disk. */
+  /** With `isWiped`, the broker restarts with an empty disk. */
   restartBrokerSoon(id: number, isWiped: boolean): void {
     if (this.host(id).alive) return;
     this.host(id).restart();

@@ -5,7 +5,7 @@ import { createTopics } from '../../../services/broker/src/requests/admin/create
 import { deleteTopics } from '../../../services/broker/src/requests/admin/delete-topics.ts';
 import { ControllerCluster, checkStates, isLed, newTopic } from './controller-cluster.ts';
 
-/** Number of faults in a run. There are only few seeds here, because the swarm is what searches for bugs. */
+/** The number of faults in a run. This test uses only a few seeds, because the swarm does the search for bugs. */
 const rounds = 12;
 
 let elections = 0;

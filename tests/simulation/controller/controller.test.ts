@@ -110,7 +110,7 @@ describe('the controller', () => {
       () => allLed(cluster.broker(second).image) && !cluster.broker(second).image.brokers.has(first),
     );
     const led = cluster.broker(second).image.topics.get('t');
-    // When it resumes it still believes in its term. It must not execute the first request.
+    // When the controller resumes, it still considers its term valid. It must not execute the first request.
     expect(paused.controller.term?.election.epoch).toBe(epoch);
     cluster.host(first).resume();
     const attempt: Promise<unknown> | undefined = paused.controller.term?.createTopic(

@@ -35,8 +35,8 @@ class Producer {
 }
 
 /**
- * Three brokers. The topic will be led by one that is not the controller and gets no metadata updates until
- * `setUpdates(true)`.
+ * Starts three brokers. The topic will be led by a broker that is not the controller and that receives no metadata
+ * updates until `setUpdates(true)`.
  */
 async function started(seed: number) {
   const cluster = await SimulatedCluster.start({ seed });
@@ -49,7 +49,7 @@ async function started(seed: number) {
       else cluster.sim.network.cut(`b${leader}`, `c${id}`);
     }
   };
-  /** Creates a topic led by `leader`. The witness, and so its clients, know of it. */
+  /** Creates a topic led by `leader`. The witness, and therefore its clients, know the topic. */
   const create = async (): Promise<void> => {
     const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(witness)));
     const assignments = [{ partition: 0, brokerIds: [leader] }];
@@ -120,7 +120,7 @@ describe('records for a new topic that arrive before its leader is ready', () =>
 });
 
 describe('reads from a new topic that arrive before its leader is ready', () => {
-  /** The leader knows that it is elected, and `diskMs` decides how long it takes to open its log. */
+  /** The leader has learned of its election. `diskMs` determines how long it takes to open its log. */
   async function opening(seed: number, diskMs: number) {
     const { cluster, leader, create } = await started(seed);
     const times = { minMs: diskMs, meanMs: diskMs };

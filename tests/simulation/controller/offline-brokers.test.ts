@@ -154,8 +154,8 @@ describe('a topic that is created while one of its brokers is down', () => {
 });
 
 /**
- * One broker after the other stops in some way and returns, sometimes with an empty disk, while topics are created and
- * written to.
+ * The brokers stop in various ways and restart one after another, sometimes with an empty disk, while topics are
+ * created and written to.
  */
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'L7, C1: topics are created while one broker after the other is down (seed %i)',

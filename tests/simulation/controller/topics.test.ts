@@ -35,7 +35,7 @@ describe('topics that are deleted and recreated', () => {
     cluster.crashBroker(away);
     await deleteTopic(cluster, 1);
     await cluster.sim.runFor(3_000);
-    // Two brokers are left. Then the third one returns to an assignment that includes it.
+    // Two brokers are left. The third then restarts and finds an assignment that includes it.
     await cluster.createTopic(topic, 1, 2, { 'min.insync.replicas': '1' });
     await cluster.untilLed(topic, 0);
     const producer = await write(cluster, 10);

@@ -41,7 +41,7 @@ export function parseArguments(argv: readonly string[]) {
     ),
     selects: ({ order, damage, path }: Case): boolean =>
       chosenOrders.includes(order) && damages.includes(damage) && path === (values.path ?? path) && pattern.test(path),
-    /** A path that is named is played even if another case gives the same disk. */
+    /** An explicitly named path is tested even if another case produces the same disk. */
     isPathNamed: values.path !== undefined,
     sample: values.sample === undefined ? unlimited : wholeNumber('sample', values.sample),
     seed: values.seed === 'code' ? ('code' as const) : wholeNumber('seed', values.seed ?? '1', 0),

@@ -6,7 +6,7 @@ export const roles = ['broker', 'coordinator'] as const;
  * after node 3 of the victim's role has missed the last changes, so that only the victim and node 2 have them.
  */
 export const outages = ['alone', 'stopped', 'killed', 'lagging'] as const;
-/** When the victim returns. */
+/** Whether the victim restarts before or after the other nodes. */
 export const orders = ['first', 'last'] as const;
 
 export interface Situation {

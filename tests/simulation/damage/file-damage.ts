@@ -16,7 +16,7 @@ export const damageKinds = [
 ] as const;
 export type DamageKind = (typeof damageKinds)[number];
 
-/** What one damage affects: a file, a directory, or all files of one or two types. */
+/** The subject of one damage case: a file, a directory, or all files of one or two types. */
 export interface Target {
   readonly name: string;
   readonly paths: readonly string[];
@@ -27,9 +27,9 @@ export interface Target {
 export type Backups = Readonly<Record<'older' | 'oldest', DiskImage>>;
 
 /**
- * Everything that can be damaged on a disk. It is derived from the content of the disk, so that a new type of file is
- * covered as soon as a node writes it. Files can vouch for each other, so all files of a type are also damaged
- * together, and every two types that share a directory are deleted together.
+ * Lists everything that can be damaged on a disk. The list is derived from the contents of the disk, so a new file type
+ * is covered as soon as a node writes it. One file can be used to validate another, so all files of a type are also
+ * damaged together, and each pair of types that share a directory is deleted together.
  */
 export function targetsOn(image: DiskImage): Target[] {
   const targets: Target[] = representativePaths(image).map((path) => ({
@@ -50,7 +50,7 @@ export function targetsOn(image: DiskImage): Target[] {
   return targets;
 }
 
-/** All paths, except that the first, middle and last of the numbered values of a store stand for the others. */
+/** All paths, except that the numbered values of a store are represented by the first, middle and last value. */
 function representativePaths(image: DiskImage): string[] {
   const series = Map.groupBy(image.keys(), (path) =>
     image.get(path)?.kind === 'value' ? path.replace(/\d+$/, '') : path,
@@ -82,7 +82,7 @@ export function damaged(image: DiskImage, target: Target, kind: DamageKind, back
     } else if ('bytes' in entry) {
       result.set(path, { ...entry, bytes: damagedBytes(entry.bytes, kind) });
     } else if (kind === 'emptied' || kind === 'cut') {
-      // A directory is cut as an interrupted copy leaves it: the second half of its entries is missing.
+      // A directory is truncated as if by an interrupted copy: the second half of its entries is missing.
       const children = [...image.keys()].filter((each) => directoryOf(each) === path);
       const lost = children.slice(kind === 'cut' ? children.length >> 1 : 0);
       for (const each of image.keys()) if (lost.some((child) => isWithin(each, child))) result.delete(each);
@@ -124,7 +124,10 @@ function flipped(bytes: Uint8Array, position: number): Uint8Array {
   return copy;
 }
 
-/** Where the last batch or line begins: a file that is cut there still looks complete. Otherwise the length. */
+/**
+ * Returns the start of the last batch or line, where a truncated file still looks complete. Returns the length for
+ * other files.
+ */
 function startOfLastItem(bytes: Uint8Array): number {
   if (isSegment(bytes)) return bytes.length - ([...batchesIn(bytes)].at(-1)?.bytes.length ?? 0);
   const lineEnd = 0x0a;

@@ -21,8 +21,9 @@ export function transactionalProducer(machines: Machines) {
 }
 
 /**
- * Gives a new cluster a past that leaves every type of file on its disks. Returns a copy of the disks from early in
- * that past: it has an open transaction and a key whose marker and tombstone have since been removed by compaction.
+ * Runs a workload on a new cluster that leaves every type of file on its disks. Returns a copy of the disks from early
+ * in the workload. The copy has an open transaction and a key whose marker and tombstone are later removed by
+ * compaction.
  */
 export async function writePast(machines: Machines, ledger: Ledger): Promise<ReadonlyMap<string, DiskImage>> {
   const writes = new Writes(machines, ledger);
@@ -90,7 +91,9 @@ function hasAbortMarker(machines: Machines, brokerId: number): boolean {
   return batches.some(({ bytes }) => readMarker(bytes)?.outcome === 'abort');
 }
 
-/** The last changes before an outage. No checkpoint knows of them, and they leave a transaction open. */
+/**
+ * Writes the last changes before an outage. They are not covered by a checkpoint, and they leave a transaction open.
+ */
 export async function writeLastChanges(machines: Machines, ledger: Ledger): Promise<void> {
   const writes = new Writes(machines, ledger);
   const run = <Value>(work: Promise<Value>): Promise<Value> => machines.complete('the last records are written', work);
@@ -111,7 +114,7 @@ export async function lead(machines: Machines, names: readonly PartitionName[], 
   await electPreferred(machines);
 }
 
-/** A broker may give up its leadership again when it finds damage, so this does not wait for the result. */
+/** A broker may resign again when it finds damage, so this function does not wait for the result. */
 export async function electPreferred(machines: Machines): Promise<void> {
   await machines.until('all replicas are in sync', () => machines.areInSync());
   await machines.complete(

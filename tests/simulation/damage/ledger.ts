@@ -8,7 +8,7 @@ export interface Written {
   readonly value: string | null;
 }
 
-/** What clients were told about one partition. */
+/** The acknowledgements that clients received for one partition. */
 export interface PartitionLedger extends PartitionName {
   readonly isCompacted: boolean;
   /** Acknowledged records, except those of transactions that were not committed. */
@@ -30,7 +30,7 @@ export interface Ledger {
   producerId: number;
 }
 
-/** The value of all records of transactions that are aborted, at once or after the outage. */
+/** The value of all records in transactions that are aborted, either immediately or after the outage. */
 export const abortedValue = 'aborted';
 
 /** Compares the records that `reader` has found below `endOffset` with those that were acknowledged. */

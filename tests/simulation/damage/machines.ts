@@ -39,7 +39,7 @@ export interface PartitionName {
   readonly partition: number;
 }
 
-/** Three coordinators, three brokers and a client machine. No node may end by itself. */
+/** Three coordinators, three brokers and a client machine. No node may exit unexpectedly. */
 export class Machines {
   readonly sim: Simulation;
   readonly clientNode: SimulatedNode;
@@ -81,7 +81,7 @@ export class Machines {
     return { disks, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
   }
 
-  /** Starts those of the nodes that are down, and does not wait for them. */
+  /** Starts any of the given nodes that are down, without waiting for them. */
   start(some: readonly string[]): void {
     for (const host of some.filter((each) => !this.node(each).alive)) {
       this.runLog.write('CASE', `${host} starts`);
@@ -103,7 +103,7 @@ export class Machines {
     }
   }
 
-  /** An orderly stop of all brokers at once and then of all coordinators, as by `naru cluster stop`. */
+  /** Shuts down all brokers concurrently and then all coordinators, as `naru cluster stop` does. */
   async stopAll(): Promise<void> {
     const brokers = [...this.brokers.values()].map((broker) => broker.close({ controlled: true }));
     await this.complete('the brokers stop', Promise.all(brokers));

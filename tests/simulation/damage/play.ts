@@ -27,12 +27,15 @@ interface Past {
 const electionMs = { broker: 1_000, coordinator: 2_500 } as const;
 const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
 
-/** Lists and plays cases. The past and each outage are simulated once, and cases start from copies of the disks. */
+/**
+ * Lists and runs cases. The initial workload and each outage are simulated once, and cases start from copies of the
+ * disks.
+ */
 export class DamageCases {
   #past: Promise<Past> | undefined;
   readonly #outages = new Map<string, Promise<Outage>>();
 
-  /** Leaves out, and counts, the combinations that change nothing or give the same disk as an earlier one. */
+  /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
   async list(situation: Situation): Promise<{ cases: Case[]; skipped: Case[] }> {
     const { saved, backups } = await this.#outage(situation);
     const image = saved.disks.get(victimOf(situation)) as DiskImage;

@@ -12,7 +12,7 @@ import { DamageCases } from './play.ts';
 const printEveryMs = 30_000;
 const examplesPerKind = 3;
 
-/** Plays the selected cases and prints a summary, also when it is interrupted. Returns false if a case failed. */
+/** Runs the selected cases and prints a summary, even if interrupted. Returns false if a case failed. */
 export async function sweepDamage(options: Options, signal: AbortSignal): Promise<boolean> {
   const player = new DamageCases();
   const cases = await select(player, options);
@@ -43,7 +43,7 @@ export async function sweepDamage(options: Options, signal: AbortSignal): Promis
   return failed.length === 0 && reports.length > 0;
 }
 
-/** The cases are shuffled, so that a sweep that runs out of time has played some of every kind. */
+/** The cases are shuffled, so that a sweep that runs out of time has covered some cases of every kind. */
 async function select(player: DamageCases, options: Options): Promise<Case[]> {
   const selected: Case[] = [];
   let skippedCount = 0;

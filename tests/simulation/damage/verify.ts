@@ -7,10 +7,10 @@ import { checkRecords, type Ledger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
 import { consumed, Writes } from './writes.ts';
 
-/** A broker notices some damage only when it reads. It then gives up its leadership, and is elected once more. */
+/** A broker detects some damage only when it reads. It then resigns as leader and is elected again. */
 const electionsMax = 4;
 
-/** Checks a cluster in which all nodes run again against everything that it has acknowledged. */
+/** Checks a fully restarted cluster against everything that it has acknowledged. */
 export async function verify(machines: Machines, ledger: Ledger, role: 'broker' | 'coordinator'): Promise<void> {
   await machines.until('all replicas are in sync', () => machines.areInSync());
   if (role === 'coordinator') {
@@ -32,7 +32,10 @@ export async function verify(machines: Machines, ledger: Ledger, role: 'broker' 
   checkMetadata(machines, ledger);
 }
 
-/** For a cluster that does not recover: names a loss that is the cause, because a timeout says less. */
+/**
+ * If a cluster does not recover, reports the data loss that caused the failure, which is more informative than a
+ * timeout.
+ */
 export function checkNothingIsGone(machines: Machines, ledger: Ledger): void {
   if (machines.brokers.size < ids.length) return;
   checkMetadata(machines, ledger);
@@ -66,7 +69,7 @@ async function checkCoordinators(machines: Machines): Promise<void> {
   require(hashes.size === 1, 'coordinators differ', () => `at zxid ${applied()[0]}`);
 }
 
-/** What a `read_committed` consumer of the SDK reads from the beginning, and the offsets of the groups. */
+/** Checks the records that a `read_committed` SDK consumer reads from the beginning, and the offsets of the groups. */
 async function checkReads(machines: Machines, ledger: Ledger): Promise<void> {
   const found = await machines.complete('a consumer reads all records', readAll(machines, ledger));
   for (const [index, partition] of ledger.partitions.entries()) {

@@ -24,7 +24,7 @@ const transient: ReadonlySet<number> = new Set([
 export const consumed: PartitionName = { topic: 'events', partition: 0 };
 
 /**
- * Changes the cluster and enters what is acknowledged in the ledger. The idempotent producer sends its own requests,
+ * Writes to the cluster and records the acknowledged changes in the ledger. The idempotent producer sends raw requests,
  * because it must continue its sequence numbers in every copy of the prepared cluster.
  */
 export class Writes {
@@ -32,7 +32,10 @@ export class Writes {
   readonly #ledger: Ledger;
   readonly #retriesAllErrors: boolean;
 
-  /** `retriesAllErrors`: for a time in which a replica that has lost records may lead until its followers object. */
+  /**
+   * `retriesAllErrors` is for periods in which a replica that has lost records may lead until its followers report the
+   * loss.
+   */
   constructor(machines: Machines, ledger: Ledger, { retriesAllErrors = false } = {}) {
     this.#retriesAllErrors = retriesAllErrors;
     this.#machines = machines;

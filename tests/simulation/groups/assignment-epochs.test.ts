@@ -23,7 +23,7 @@ async function call<In extends Fields, Out extends Fields>(api: Api<In, Out>, ve
   return peer.response(api, version, id);
 }
 
-/** Returns the member's epoch and, if the answer has them, its partitions. */
+/** Returns the member's epoch and, if the response includes them, its partitions. */
 async function heartbeat(memberId: string, memberEpoch: number, owned: number[] = [], instanceId?: string) {
   const topicId = stage.cluster.broker(stage.controller).publisher.image.topics.get(topic)?.id ?? '';
   const answer = await call(apis.consumerGroupHeartbeat, 1, {
@@ -45,7 +45,7 @@ async function commit(memberId: string, generationId: number, partitions: number
   return answer?.topics[0]?.partitions[0]?.errorCode;
 }
 
-/** a got both partitions in epoch 1, and has revoked partition 1 for b in epoch 2. */
+/** Member a received both partitions in epoch 1, and has revoked partition 1 for member b in epoch 2. */
 beforeEach(async () => {
   stage = await TransactionStage.start();
   await stage.cluster.createTopic(topic, 2, 1);

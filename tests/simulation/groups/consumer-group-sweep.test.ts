@@ -9,7 +9,7 @@ const onceFailed = [3, 83, 102, 116, 124];
 const strategies = ['range', 'cooperative-sticky', 'sticky'] as const;
 
 describe('consumer groups under faults', () => {
-  // GROUP_SEEDS=1000-1200 plays other seeds.
+  // GROUP_SEEDS=1000-1200 runs other seeds.
   test.each(sweepSeeds(onceFailed))(
     'every record is processed, no partition has two owners, and the group recovers (G1, G6), seed %i',
     (seed) =>

@@ -15,7 +15,7 @@ const recordsCount = 600;
 const settleMs = 60_000;
 const sessionTimeoutMs = 6_000;
 
-/** What the test observes of the group from outside: the owners of partitions and the processed records. */
+/** An external view of the group: the partition owners and the processed records. */
 class GroupWatch {
   readonly holders = new Map<number, Set<Worker>>();
   readonly processed = new Set<string>();
@@ -66,7 +66,7 @@ class GroupWatch {
   }
 }
 
-/** A machine with one member of the group. It processes what it reads by adding it to a set, and then commits. */
+/** A machine with one member of the group. It processes records by adding them to a set, and then commits. */
 class Worker {
   readonly name: string;
   readonly node: SimulatedNode;

@@ -12,7 +12,7 @@ export interface MemberOptions {
   readonly history: GroupHistory;
 }
 
-/** The answers that the members of a group received, for later checks. */
+/** The responses that the members of a group received, for later checks. */
 export class GroupHistory {
   /** By partition: the highest offset whose commit was acknowledged (G3). */
   readonly acked = new Map<number, number>();
@@ -171,7 +171,7 @@ export class GroupMember {
     return false;
   }
 
-  /** Undefined if there was no answer. */
+  /** Returns undefined if there was no response. */
   async #call<Request, Response extends { errorCode: number }>(
     method: UnaryMethod<Request, Response>,
     request: Request,

@@ -14,7 +14,7 @@ const bootstrapServers = 'b1:9092,b2:9092,b3:9092';
 
 type Style = 'poll' | 'iterate' | 'run' | 'manual';
 
-/** A machine whose application is restarted whenever it has ended. */
+/** A machine whose application is restarted whenever it exits. */
 class Machine {
   readonly node: SimulatedNode;
   readonly style: Style;
@@ -105,7 +105,7 @@ class Machine {
   }
 }
 
-/** What the test observes of the group from outside. */
+/** An external view of the group. */
 class GroupWatch {
   readonly processed = new Set<string>();
   readonly violations: string[] = [];

@@ -13,7 +13,7 @@ const eager: readonly ConsumerOptions<Buffer, Buffer>[] = kinds.map((kind) => {
 });
 
 describe('a group whose members repeatedly change their protocol, under faults (KIP-848)', () => {
-  // GROUP_SEEDS=1000-1200 plays other seeds.
+  // GROUP_SEEDS=1000-1200 runs other seeds.
   test.each(sweepSeeds([1, 2, 3, 2_151, 3_123, 3_168]))(
     'every record is processed, no partition has two owners, and the group recovers (G1, G6), seed %i',
     (seed) =>

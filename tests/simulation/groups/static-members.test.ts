@@ -1,4 +1,4 @@
-// Found by chaos: two processes had one group.instance.id, and each ended the other.
+// Regression from a chaos run: two processes had the same group.instance.id, and each fenced the other.
 import { Client, FencedInstanceIdError } from '@naru/client';
 import { expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';

@@ -43,7 +43,7 @@ async function prepare(): Promise<void> {
   expect((await described())?.error?.code).toBe(errorCodes.GROUP_ID_NOT_FOUND);
 }
 
-/** Speaks our own protocol, and closes revoked tasks at once. */
+/** A member that uses Naru's gRPC protocol and closes revoked tasks immediately. */
 class Member {
   #state: Request;
 
@@ -105,7 +105,7 @@ test('the next coordinator continues a handover, and knows endpoints, dead membe
   const before = await described();
   await failOver();
   expect(await described()).toEqual({ ...before, state: 'Reconciling', coordinator: expect.anything() });
-  // a has not confirmed the revocation.
+  // Member a has not confirmed the revocation.
   await settle(b);
   expect(b.tasks).toEqual(['standby:1/0']);
   await settle(a, b);
@@ -126,7 +126,7 @@ test('a member hears of no task before its record is replicated', async () => {
   await settle(a);
   const leader = coordinatorId();
   for (const id of cluster.brokerIds) if (id !== leader) cluster.crashBroker(id);
-  // The second join changes nothing, but its answer depends on the records of the first.
+  // The second join changes nothing, but its response depends on the records of the first.
   for (let i = 0; i < 2; i++) expect((await done(b.send())).errorCode).toBe(errorCodes.COORDINATOR_NOT_AVAILABLE);
 });
 

@@ -1,4 +1,4 @@
-// Row 50 (KIP-848): the next coordinator may lack a member epoch that is not replicated, and give it out again.
+// Row 50 (KIP-848): the next coordinator may lack an unreplicated member epoch and assign that epoch again.
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { expect, test } from 'vitest';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';

@@ -87,7 +87,7 @@ describe('ApiVersions', () => {
     for (const api of served as unknown as readonly Api[]) {
       const range = apiKeys.find(({ apiKey }) => apiKey === api.key) as { minVersion: number; maxVersion: number };
       for (let version = range.minVersion; version <= range.maxVersion; version++) {
-        // A login that was not announced is answered and ends the connection.
+        // The broker responds to an authentication request without a prior handshake and then closes the connection.
         const at = api.name === 'SaslAuthenticate' ? await connect(1) : peer;
         await call(api, version, requests[api.name] as Encodable<Fields>, at);
       }

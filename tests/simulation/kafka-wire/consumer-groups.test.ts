@@ -45,7 +45,7 @@ describe('server-assigned groups (KIP-848)', () => {
     const all = given(first) as readonly number[];
     const second = await heartbeat({ memberId: 'b' });
     expect(second).toMatchObject({ errorCode: 0, memberEpoch: 2, assignment: { topicPartitions: [] } });
-    // It gets its reduced assignment in the old epoch, because it has not revoked anything yet.
+    // The member receives its reduced assignment in the old epoch, because it has not revoked anything yet.
     const reduced = await stay('a', 1);
     const kept = given(reduced) as readonly number[];
     expect(reduced.memberEpoch).toBe(1);

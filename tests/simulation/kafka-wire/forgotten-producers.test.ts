@@ -23,7 +23,7 @@ beforeEach(async () => {
   producer = await call(apis.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 });
 });
 
-/** The topic was created again, or the producer was silent for too long: its sequence numbers continue. */
+/** The topic was recreated, or the producer was idle for too long. The producer's sequence numbers continue. */
 describe('records of a transaction whose producer the log has forgotten', () => {
   const registered = [{ name: topic, partitions: [0] }];
 

@@ -31,7 +31,7 @@ beforeEach(async () => {
   producer = await call(apis.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 });
 });
 
-/** A client that gets no answer opens another connection, and repeats its request there. */
+/** A client that receives no response opens another connection and retries its request there. */
 describe("a late copy of a request in Kafka's first transaction protocol (row 44)", () => {
   test.each([
     ['EndTxn', commit],

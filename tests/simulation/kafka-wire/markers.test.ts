@@ -3,7 +3,7 @@ import { BatchBuilder } from '@naru/record';
 import { beforeEach, expect, test } from 'vitest';
 import { call, cluster, fetch, start, topic } from './wire-world.ts';
 
-// WriteTxnMarkers, with which Kafka's admin clients end transactions that no coordinator knows.
+// WriteTxnMarkers, which Kafka's admin clients use to abort transactions that are unknown to every coordinator.
 
 const transactionalId = 'shop';
 let producer: { readonly producerId: number; readonly producerEpoch: number };

@@ -74,7 +74,7 @@ test('a producer above its quota is answered at once and read again when the tim
     bytes += records.length;
     waitedMs += await produceOnce(records);
   }
-  // Every wait pays for one request, so the times add up to the time that the quota demands.
+  // Each delay accounts for one request, so the delays add up to the time that the quota requires.
   const tookMs = nowMs() - fromMs;
   expect(bytes / (tookMs / 1_000)).toBeGreaterThan(800);
   expect(bytes / (tookMs / 1_000)).toBeLessThan(1_000);
@@ -118,7 +118,7 @@ test('all new connections wait while there are too many', async () => {
     const id = one.send(apis.apiVersions, 0, {});
     await cluster.sim.runUntil(() => one.answered.includes(id));
   }
-  // Two connections at once, then two per second.
+  // Two connections are accepted immediately, then two per second.
   expect(nowMs() - fromMs).toBeGreaterThan(3_000);
   expect(nowMs() - fromMs).toBeLessThan(6_000);
 });

@@ -40,7 +40,7 @@ describe('requests of tools for features that Naru does not have', () => {
     }
     const unknown = await call(apis.describeAcls, 3, { ...all, operation: 0 });
     expect(unknown.errorCode).toBe(errorCodes.INVALID_REQUEST);
-    // Version 0 knows only literal names.
+    // Version 0 supports only literal names.
     const { results } = await call(apis.createAcls, 0, { creations: [{ ...pattern, ...entry }] });
     expect(results).toMatchObject([{ errorCode: 0 }]);
     expect((await call(apis.describeAcls, 3, { ...all, patternTypeFilter: 3 })).resources).toEqual([]);

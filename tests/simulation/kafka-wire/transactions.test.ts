@@ -33,7 +33,7 @@ async function end(producer: Producer, committed: boolean, version = 4) {
   return call(apis.endTxn, version, { transactionalId, ...producer, committed });
 }
 
-/** What a consumer with read_committed gets. */
+/** The records that a read_committed consumer receives. */
 async function committed() {
   const one = (await fetch(0, 11, { isolationLevel: 1 })).topics[0]?.partitions[0];
   const { lastStableOffset, abortedTransactions } = one ?? {};
@@ -42,7 +42,7 @@ async function committed() {
 
 beforeEach(async () => {
   await start();
-  // The first one creates the internal topic.
+  // The first request creates the internal topic.
   const found = await call(apis.findCoordinator, 4, { keyType: 1, coordinatorKeys: [transactionalId] });
   expect(found.coordinators).toMatchObject([{ errorCode: 0, nodeId: 1, host: 'b1' }]);
 });

@@ -6,7 +6,7 @@ import { readAll } from '../workload.ts';
 
 const topic = 'events';
 const partitions = [0, 1, 2];
-/** The aim: writes resume within this time. */
+/** Writes must resume within this time. */
 const resumeMsMax = 10_000;
 const writeIntervalMs = 400;
 
@@ -32,7 +32,7 @@ class Stage {
     const stage = new Stage(cluster);
     for (const id of cluster.brokerIds) stage.#watch(id);
     const client = new Client({ bootstrapServers: 'b1:9092,b2:9092,b3:9092', runtime: cluster.client.runtime });
-    // A producer has one request under way for each broker, so each partition gets its own.
+    // A producer has one request in flight per broker, so each partition has its own producer.
     for (const partition of partitions) void stage.#write(client, partition);
     await cluster.sim.runUntil(() => stage.#acked.every(({ size }) => size > 0));
     stage.takeLongestGapMs();

@@ -1,4 +1,4 @@
-// Row 65: a leader that has been replaced, and does not know it yet, still reaches its clients.
+// Row 65: a leader that has been replaced, but has not learned of it yet, is still reachable by its clients.
 import { type Api, apis, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { taskLists } from '../../../services/broker/src/groups/streams/task-set.ts';

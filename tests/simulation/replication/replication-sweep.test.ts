@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes, SequentialProducer } from '../workload.ts';
 
-/** NARU_SEEDS=100 plays more seeds, NARU_SEED=17 a single one. */
+/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
 const seeds =
   process.env.NARU_SEED !== undefined
     ? [Number(process.env.NARU_SEED)]

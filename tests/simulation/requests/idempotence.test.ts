@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 import { readAll, replicaBytes } from '../workload.ts';
 
-/** NARU_SEEDS=100 plays more seeds, NARU_SEED=17 a single one. */
+/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
 const seeds =
   process.env.NARU_SEED !== undefined
     ? [Number(process.env.NARU_SEED)]
@@ -85,7 +85,7 @@ function leader(cluster: SimulatedCluster, random: Random): number | undefined {
 }
 
 const faults = {
-  /** The record is appended but the response is lost: the case for idempotence. */
+  /** The record is appended but the response is lost, which is the case that idempotence handles. */
   reset: (cluster: SimulatedCluster) => {
     for (const id of cluster.brokerIds) cluster.sim.network.resetConnections(`b${id}`, 'client');
   },
@@ -154,7 +154,7 @@ async function settle(cluster: SimulatedCluster, writers: readonly Writer[]): Pr
   expect(cluster.failures).toEqual([]);
 }
 
-/** What is wrong in the log of a partition. `sent`: by writer. */
+/** Yields the errors in the log of a partition. `sent` is indexed by writer. */
 function* mistakes(log: ReadonlyMap<number, string>, sent: readonly (readonly Sent[])[]): Generator<string, undefined> {
   const places = new Map<string, number>();
   for (const [offset, value] of log) {

@@ -10,7 +10,7 @@ const quota = 50_000;
 const startSeconds = 5;
 const seconds = 60;
 const recordBytes = 5_000;
-/** More than all readers get. */
+/** More records than the consumers can fetch within the quota. */
 const storedRecords = (1.2 * quota * (startSeconds + seconds)) / recordBytes;
 
 let cluster: SimulatedCluster;
@@ -44,7 +44,9 @@ function clientOf(id: string): Client {
 
 const value = (): Buffer => Buffer.alloc(recordBytes);
 
-/** Lets a client work, and returns the mean of `bytes` per second after it has used what it could save up. */
+/**
+ * Runs a client and returns the mean of `bytes` per second, measured after the client has used up its burst allowance.
+ */
 async function rateOf(bytes: () => number): Promise<number> {
   await cluster.sim.runFor(startSeconds * 1_000);
   const before = bytes();
@@ -86,7 +88,7 @@ test('a producer above its quota writes in small steps, however much it has gath
     await cluster.sim.runFor(200);
     steps.push((writtenBytes() - before) / recordBytes);
   }
-  // The quota allows two records in this time. One more may have been under way.
+  // The quota allows two records in this time. One more may have been in flight.
   expect(Math.max(...steps)).toBeLessThanOrEqual(3);
   expect(Math.min(...steps)).toBeGreaterThanOrEqual(1);
   isOver = true;
@@ -105,7 +107,7 @@ test('a consumer of the SDK settles at consumer_byte_rate', async () => {
   await cluster.sim.complete(reading);
 });
 
-/** A client of Kafka's protocol that sends its next request at once, whatever it is told to wait. */
+/** A Kafka protocol client that ignores the throttle time and sends its next request immediately. */
 class HastyClient {
   bytes = 0;
   toldMs = 0;
@@ -115,7 +117,7 @@ class HastyClient {
     this.#peer = peer;
   }
 
-  /** `ask` sends a request, and `take` gets its response. */
+  /** `ask` sends a request, and `take` receives its response. */
   async work(ask: (peer: KafkaPeer) => number, take: (peer: KafkaPeer, id: number) => number): Promise<void> {
     const { sim } = cluster;
     let id = ask(this.#peer);
@@ -132,7 +134,7 @@ class HastyClient {
     };
     await sim.runUntil(isOver, 2_000 * (startSeconds + seconds));
     expectQuota((this.bytes - startBytes) / seconds);
-    // Nearly all of the time is a wait that the broker has announced.
+    // The throttle times that the broker reported account for nearly all of the elapsed time.
     expect((this.toldMs - startToldMs) / (seconds * 1_000)).toBeGreaterThan(0.95);
     expect((this.toldMs - startToldMs) / (seconds * 1_000)).toBeLessThan(1.05);
   }

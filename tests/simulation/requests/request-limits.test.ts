@@ -29,7 +29,7 @@ function batch(valueBytes: number, compression: Compression = 'zstd', timestampM
   return builder.close();
 }
 
-/** Sends one request for each `[partition, ...batches]` at once. Returns the responses as they arrive. */
+/** Sends one request for each `[partition, ...batches]` concurrently. Returns the responses as they arrive. */
 async function produce(...requests: readonly (readonly [number, ...Uint8Array[]])[]) {
   const stream = (await connect()).open(brokerMethods.produce);
   const results: (wire.PartitionAppended & { readonly id: number })[] = [];

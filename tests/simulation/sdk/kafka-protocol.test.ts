@@ -1,4 +1,5 @@
-// The SDK in Kafka's protocol, against whole simulated brokers. The suite sdk-on-kafka uses Apache Kafka instead.
+// Tests the SDK over Kafka's protocol against complete simulated brokers. The sdk-on-kafka suite uses Apache Kafka
+// instead.
 import assert from 'node:assert/strict';
 import { Client, UnknownTransactionEndError } from '@naru/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -26,7 +27,7 @@ async function play(brokers: number, work: (stage: Stage, cluster: SimulatedClus
   await cluster.sim.complete(work({ client, pause }, cluster));
 }
 
-/** Breaks the connection before the requests that `lost` selects, or before their answers. */
+/** Breaks the connection before the requests that `lost` selects, or before their responses. */
 function lose(lost: (api: string) => 'request' | 'answer' | undefined): void {
   const { call } = KafkaConnection.prototype;
   vi.spyOn(KafkaConnection.prototype, 'call').mockImplementation(async function (this: KafkaConnection, ...sent) {
@@ -80,7 +81,7 @@ describe.each([1, 2])('transaction.version=%i', (level) => {
       isBroken = false;
       const transaction = await producer.transaction();
       await transaction.send({ topic: 'out', value: 'b' });
-      // A late copy of the first commit must not fit the second transaction.
+      // A late copy of the first commit must not apply to the second transaction.
       expect(await stage.client.admin().describeTransactions(['shop'])).toMatchObject([{ producerEpoch: 1 }]);
       await transaction.commit();
       await stage.pause(500);

@@ -1,4 +1,4 @@
-// Where a consumer continues when its offsets have lost their meaning, or are not decided yet.
+// Tests where a consumer resumes when its offsets are no longer valid or belong to an undecided transaction.
 import { CommitFailedError, type Consumer, type ConsumerOptions, NoOffsetForPartitionError } from '@naru/client';
 import { describe, expect, test } from 'vitest';
 import { createTopic, numbers, type Stage, text } from '../../conformance/on-kafka/stage.ts';
@@ -21,7 +21,7 @@ async function recreate(stage: Stage, count: number): Promise<void> {
   await write(stage, named('new', count));
 }
 
-/** Polls until it has `count` records, or has waited in vain for 15 s. */
+/** Polls until `count` records have arrived or 15 s have passed. */
 async function read(consumer: Reader, count: number): Promise<string[]> {
   const values: string[] = [];
   for (let empty = 0; values.length < count && empty < 15; ) {

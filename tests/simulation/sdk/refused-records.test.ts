@@ -1,4 +1,4 @@
-// A broker refuses a whole batch because of one record. The producer fails only that record.
+// A broker rejects a whole batch because of one record. The producer fails only that record.
 import { InvalidRecordError, type Producer, TransactionAbortableError } from '@naru/client';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ProduceLane } from '../../../services/client/src/producer/produce-lane.ts';
@@ -17,7 +17,9 @@ async function createCompacted({ client }: Stage): Promise<void> {
     .orThrow();
 }
 
-/** Sends `values`; those at `bad` lack a key or come from the future in turn. Returns offsets and errors. */
+/**
+ * Sends `values`. The records at `bad` alternately lack a key or have a future timestamp. Returns offsets and errors.
+ */
 function send(producer: Pick<Producer, 'send'>, bad: readonly number[]): Promise<unknown[]> {
   const sends = values.map((value, i) => {
     const flaw = !bad.includes(i) ? {} : i % 2 === 0 ? { key: null } : { timestamp: 4e12 };

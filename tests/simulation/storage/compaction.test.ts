@@ -5,7 +5,7 @@ import { brokerMethods, type broker as wire } from '@naru/rpc';
 import { describe, expect, test } from 'vitest';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
-/** NARU_SEEDS=100 plays more seeds, NARU_SEED=17 a single one. */
+/** NARU_SEEDS=100 runs more seeds, and NARU_SEED=17 runs a single seed. */
 const seeds =
   process.env.NARU_SEED !== undefined
     ? [Number(process.env.NARU_SEED)]

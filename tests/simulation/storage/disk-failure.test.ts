@@ -35,7 +35,7 @@ describe('a disk that fails (row 56)', () => {
       await cluster.sim.runUntil(() => cluster.failures.length > 0);
       expect(cluster.failures[0]).toMatchObject({ name: 'StorageError', code: 'failed' });
       await cluster.sim.runUntil(() => cluster.leaderOf(topic, 0) !== victim || whose === 'follower');
-      // Its process ends, as in main.ts.
+      // The broker's process exits, as in main.ts.
       cluster.crashBroker(victim);
       const before = run.producer.acked.length;
       await cluster.sim.runUntil(() => run.producer.acked.length >= before + 10);

@@ -13,8 +13,8 @@ import { readAll } from '../workload.ts';
 export const topic = 'events';
 
 /**
- * A cluster that is down, in which the disk of the preferred leader has been replaced by a copy from before the last
- * records. The copy is consistent, so that this broker cannot notice the loss.
+ * A stopped cluster in which the disk of the preferred leader has been replaced by a copy from before the last records.
+ * The copy is consistent, so the broker cannot detect the loss.
  */
 export class OlderCopy {
   readonly acknowledged: string[] = [];
@@ -38,7 +38,7 @@ export class OlderCopy {
     const copy = await cluster.sim.complete(filesBelow(node.runtime.disk, '/data'));
     await scenario.write('new', 10);
     if (stop === 'stopped') {
-      // The followers learn the high watermark. Killed ones have neither learned nor saved it.
+      // Lets the followers learn the high watermark. Killed followers have neither learned nor saved it.
       await cluster.sim.runFor(1_000);
       await cluster.sim.complete(Promise.all(cluster.brokerIds.map((id) => cluster.closeBroker(id))));
     }
@@ -62,7 +62,7 @@ export class OlderCopy {
     this.acknowledged.push(...values);
   }
 
-  /** Starts these brokers one after the other. Each has the time to be elected before the next one. */
+  /** Starts the brokers one after another, leaving enough time for each to be elected before the next starts. */
   async start(brokerIds: readonly number[]): Promise<void> {
     for (const id of brokerIds) {
       await this.cluster.restartBroker(id);

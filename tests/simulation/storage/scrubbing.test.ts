@@ -6,7 +6,7 @@ const topic = 'events';
 const directory = `/data/${topic}-0`;
 const segment = `${directory}/00000000000000000000.log`;
 
-/** A partition that is written all the time and never read. */
+/** A partition that is written continuously and never read. */
 async function started(replicationFactor: number, minInSync: number) {
   const brokerConfig = { 'log.scrub.interval.ms': 1_000, 'replica.lag.time.max.ms': 3_000 };
   const cluster = await SimulatedCluster.start({ seed: 72, brokerConfig });

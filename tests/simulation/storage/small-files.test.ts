@@ -10,7 +10,7 @@ const deleted = 1_000;
 const logStartFile = '/data/log-start-offset-checkpoint';
 const epochFile = `/data/${topic}-0/leader-epoch-checkpoint`;
 
-/** Replaces digits in a file on the disk by as many others. */
+/** Replaces digits in a file on the disk with the same number of other digits. */
 function change(disk: SimulatedDisk, path: string, from: string, to: string): void {
   expect(to).toHaveLength(from.length);
   const at = Buffer.from(disk.contentOf(path)).indexOf(from);
@@ -154,7 +154,7 @@ describe('row 64: a wrong number in a small file deletes nothing', () => {
   });
 });
 
-/** Converts a data directory to the format of release 994ec99, without markers and checksums. */
+/** Converts a data directory to the format of release 0.1.0, without markers and checksums. */
 function toFormat1(disk: SimulatedDisk): void {
   for (const path of disk.files().keys()) {
     if (/(\.(logstart|topicid|directoryid|epochcrc)|\/log-manifest)$/.test(path)) disk.loseFile(path);

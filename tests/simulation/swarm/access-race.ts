@@ -18,7 +18,7 @@ const allow: NewAcl = {
 const denyName = { ...allow, entry: { ...allow.entry, permissionType: 'deny' } } as const satisfies NewAcl;
 const denyPrefix: NewAcl = { ...denyName, pattern: { type: 'topic', name: 'guarded.', patternType: 'prefixed' } };
 
-/** The ways to take the right away. The opposite gives it back. */
+/** The ways to revoke the permission. The inverse operation restores it. */
 const removals = ['delete-allow', 'deny-name', 'deny-prefix'] as const;
 const denials = { 'deny-name': denyName, 'deny-prefix': denyPrefix } as const;
 
@@ -26,21 +26,21 @@ const timeouts = { 'default.api.timeout.ms': 8_000, 'request.timeout.ms': 4_000 
 const requestTimeoutMs = 2_000;
 
 /**
- * A client with a certificate writes to a topic of its own while its right comes and goes. Checks S1: once a removal is
- * answered, no request that is sent then is carried out.
+ * A client with a certificate writes to its own topic while its permission is repeatedly granted and revoked. Checks
+ * S1: no request that is sent after a revocation was acknowledged is executed.
  */
 export class AccessRace {
   readonly #world: World;
   readonly #client: Client;
   readonly #random: SeededRandom;
-  /** How the right was removed, from the answer until it is given back. */
+  /** How the permission was revoked. Set from the acknowledgement until the permission is restored. */
   #removal: (typeof removals)[number] | undefined;
   #grants = 0;
   #isRunning = true;
   /** Ends the pause of the writer. */
   #wake = (): void => {};
   #channel: { readonly brokerId: number; readonly opened: RpcChannel } | undefined;
-  /** Requests that were refused for want of the right. */
+  /** Requests that were denied for lack of the permission. */
   denied = 0;
   failure: unknown;
 
@@ -75,7 +75,7 @@ export class AccessRace {
       const removal = pick(removals, this.#random);
       await this.#until(() => (removal === 'delete-allow' ? remove(admin, allow) : create(admin, denials[removal])));
       this.#removal = removal;
-      // The first request after the answer is the one that a broker is most likely to allow wrongly.
+      // The first request after the acknowledgement is the one that a broker is most likely to allow by mistake.
       this.#wake();
       await this.#pause(1_000);
       this.#removal = undefined;
@@ -85,7 +85,7 @@ export class AccessRace {
     await admin.close();
   }
 
-  /** Repeats a change until it is answered without an error. */
+  /** Retries a change until it succeeds. */
   async #until(change: () => Promise<boolean>): Promise<void> {
     while (this.#isRunning) {
       const isDone = await change().catch((error: unknown) => {
@@ -133,14 +133,14 @@ export class AccessRace {
     return images.sort((a, b) => b.zxid - a.zxid)[0];
   }
 
-  /** An earlier request for the right, whose client has given it up, may arrive after the removal. */
+  /** An earlier request to grant the permission, which its client has abandoned, may arrive after the revocation. */
   get #isWithoutRight(): boolean {
     return this.#newest !== undefined && !mayWrite(this.#newest);
   }
 
   /**
-   * A broker that has lost the coordinators and the other brokers keeps its ACLs, and the cluster does not wait for it.
-   * When it is back, its metadata are newer than its registration.
+   * A broker that is cut off from the coordinators and the other brokers keeps its ACLs, and the cluster does not wait
+   * for it. After it rejoins, its metadata is newer than its registration.
    */
   #isMember(id: number): boolean {
     const broker = this.#world.brokers.get(id);

@@ -10,8 +10,8 @@ import type { AmbushKind } from './schedule.ts';
 import { idOf, type World } from './world.ts';
 
 /**
- * Faults that wait for a certain moment of the protocol. By chance a race of three things within milliseconds happens
- * once in thousands of runs. Ambushes do nothing that other faults could not do; only their timing is chosen.
+ * Faults that wait for a specific point in the protocol. With random timing, a race of three events within milliseconds
+ * occurs once in thousands of runs. Ambushes do nothing that other faults could not do; only their timing is chosen.
  */
 export const ambushes: Readonly<Record<AmbushKind, Action>> = {
   'bounce-voter': bounceVoter,
@@ -21,7 +21,7 @@ export const ambushes: Readonly<Record<AmbushKind, Action>> = {
   'return-alone': returnAlone,
 };
 
-/** Share of the session timeout for which a host's requests are held back, so that its session does not expire. */
+/** The fraction of the session timeout for which a host's requests may be delayed without its session expiring. */
 const heldShareMax = 0.6;
 
 function sessionMs(world: World): number {
@@ -29,7 +29,8 @@ function sessionMs(world: World): number {
 }
 
 /**
- * Delays what `host` sends to the coordinators until the returned function is called. It still receives their messages.
+ * Delays the messages from `host` to the coordinators until the returned function is called. The host still receives
+ * their messages.
  */
 function holdBack(world: World, host: string): () => void {
   const { sim } = world;
@@ -69,7 +70,7 @@ function joining(world: World, brokerId: number, joinerId: number): Member | und
 /**
  * Rows 9, 10: a follower restarts before the change that adds it to the ISR is written.
  *   1. A broker restarts quickly, so that it has to rejoin its ISRs.
- *   2. A leader finds that the broker has caught up. Its write is held back.
+ *   2. A leader finds that the broker has caught up. The leader's write is delayed.
  *   3. The broker restarts again and registers as a new incarnation.
  *   4. The write arrives.
  */
@@ -105,8 +106,8 @@ function bounceJoiner(scene: Scene): boolean {
 /**
  * Rows 23, 24: a controller decides on a state that the leader changes before the decision is written.
  *   1. The network between a leader and a follower is cut, so that the follower lags.
- *   2. The leader starts a controlled shutdown. The controller marks it as stopping, and its next write, which moves
- *      the leadership, is held back.
+ *   2. The leader starts a controlled shutdown. The controller marks it as stopping. The controller's next write, which
+ *      moves the leadership, is delayed.
  *   3. The leader removes the follower from the ISR and continues to acknowledge records.
  *   4. The controller's write arrives, based on the former ISR.
  */
@@ -153,8 +154,8 @@ function overtakeController({ world, random, after, watch, report, happened }: S
 /**
  * Row 18: the ISR change of a deleted topic is written to its successor of the same name.
  *   1. A topic is new, so its state has version 0. Its followers are cut off, so that they lag.
- *   2. The leader removes them from the ISR. Its write is held back.
- *   3. The topic is deleted and created again with another leader. The new state has version 0, too.
+ *   2. The leader removes them from the ISR. Its write is delayed.
+ *   3. The topic is deleted and recreated with another leader. The new state also has version 0.
  *   4. The write arrives.
  */
 function outliveTopic({ world, admin, watch, report, happened }: Scene): boolean {
@@ -173,7 +174,7 @@ function outliveTopic({ world, admin, watch, report, happened }: Scene): boolean
       if (old === undefined) {
         const leaderHost = `b${state.leader}`;
         const others = state.isr.filter(({ brokerId }) => brokerId !== state.leader);
-        // Topics are deleted and created by the controller, which must not be held back.
+        // Topics are deleted and created by the controller, so the controller must not be delayed.
         if (state.version > 0 || others.length === 0 || controller(world).includes(leaderHost)) return true;
         for (const { brokerId } of others) network.cut(leaderHost, `b${brokerId}`);
         heal = () => {
@@ -214,10 +215,10 @@ function isProposing(world: World, brokerId: number): boolean {
 }
 
 /**
- * Row 57: a damaged replica returns before the intact ones.
- *   1. A committed batch is corrupted. Above the recovery point that looks like a hole in the unsynced tail.
+ * Row 57: a damaged replica restarts before the intact replicas.
+ *   1. A committed batch is corrupted. Above the recovery point, this looks like a hole in the unsynced tail.
  *   2. All brokers stop.
- *   3. The broker with the corrupt batch returns first, becomes the controller and decides alone.
+ *   3. The broker with the corrupt batch restarts first, becomes the controller and decides alone.
  */
 function returnAlone(scene: Scene): boolean {
   const { world, random, atlas, after, report } = scene;
@@ -227,7 +228,7 @@ function returnAlone(scene: Scene): boolean {
   const how = mayLosePower ? pick<Death>(['crash', 'power', 'power-lost'], random) : 'crash';
   for (const host of brokerHosts(world)) {
     world.kill(host, how);
-    // The other brokers return after the old sessions have expired and a controller can decide.
+    // The other brokers restart after the old sessions have expired and a controller can decide.
     const backMs = host === atlas.host ? random.nextInt(200) : 1.5 * sessionMs(world) + random.nextInt(3_000);
     after(backMs, () => world.start(host));
   }

@@ -10,7 +10,7 @@ export interface Ballot {
 export interface BallotObserver {
   /** Called before the ballot is written to disk. The write waits for the promise. */
   writing(voter: number, ballot: Ballot): Promise<void> | undefined;
-  /** Called when the ballot is durable. The answer to the candidate is sent in the same event. */
+  /** Called when the ballot is durable. The response to the candidate is sent in the same event. */
   written(voter: number, ballot: Ballot): void;
 }
 

@@ -8,7 +8,7 @@ import type { TransactionParameters } from './parameters.ts';
 import { NoAnswer, TransactionCalls } from './transaction-calls.ts';
 import type { World } from './world.ts';
 
-/** Errors after which a client repeats its request. */
+/** Transient errors, after which a client retries its request. */
 const passing: ReadonlySet<number> = new Set([
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   errorCodes.NOT_LEADER_OR_FOLLOWER,
@@ -30,7 +30,7 @@ const fenced: ReadonlySet<number> = new Set([
 const retryMs = 20;
 const numbersMax = 4;
 
-/** The transaction cannot be continued. The producer begins again, as what it is. */
+/** The transaction cannot be continued. The producer initializes again with its current id and epoch. */
 class Broken extends Error {}
 class Fenced extends Error {}
 
@@ -43,8 +43,8 @@ export interface CopierContext {
 }
 
 /**
- * One process that copies a stream of numbers exactly once: it writes each number to two partitions, and commits with
- * them how far it is. The next process with its transactional id continues there.
+ * One process that copies a stream of numbers exactly once. It writes each number to two partitions and commits its
+ * position in the same transaction. The next process with the same transactional id resumes at that position.
  */
 export class Copier {
   readonly id: number;
@@ -57,7 +57,7 @@ export class Copier {
   #producer: broker.Producer | undefined;
   #position = 0;
 
-  /** `name`: no other process has it. */
+  /** `name` must be unique among the processes. */
   constructor(context: CopierContext, id: number, host: string, name: string) {
     const { world, parameters } = context;
     this.id = id;
@@ -69,7 +69,7 @@ export class Copier {
     this.#calls = new TransactionCalls(world, this.#runtime, { transactionalId: transactionalIdOf(id), protocol });
   }
 
-  /** Ends when another process has taken the transactional id. */
+  /** Returns when another process has taken over the transactional id. */
   async run(): Promise<void> {
     try {
       for (;;) await this.#work();
@@ -110,7 +110,7 @@ export class Copier {
     this.#sequences.clear();
   }
 
-  /** One transaction. */
+  /** Runs one transaction. */
   async #copy(): Promise<void> {
     const { copies } = this.#context;
     const end = this.#position + 1 + this.#random.nextInt(numbersMax);
@@ -122,7 +122,7 @@ export class Copier {
       await this.#pause(this.#random.chance(0.1) ? 300 : 10);
     }
     const isCommit = this.#random.chance(0.8);
-    // Without an epoch for each transaction, a request that is repeated could end the next one (X3).
+    // Without a separate epoch for each transaction, a retried request could end the next transaction (row 44).
     const { producer } = await this.#repeat(() => this.#end(isCommit), this.#calls.protocol !== 'first');
     copies.ended(this.id, attempt, isCommit ? end : undefined);
     this.#continueAs(producer);
@@ -141,7 +141,7 @@ export class Copier {
     await this.#repeat(async () => {
       return { errorCode: await this.#calls.addPartitions(producer, copiesTopic, [...values.keys()]) };
     });
-    // All have an answer before anything else is done.
+    // Waits for all responses before continuing.
     const results = await Promise.allSettled(
       [...values].map(([partition, ofPartition]) => this.#produce(producer, partition, ofPartition)),
     );
@@ -168,7 +168,7 @@ export class Copier {
     return this.#calls.end(this.#producer as broker.Producer, isCommit);
   }
 
-  /** `mayRepeat`: the request can be sent again without an answer to the one before. */
+  /** `mayRepeat`: the request may be retried even if the previous attempt received no response. */
   async #repeat<Answer extends { readonly errorCode: number }>(
     ask: () => Promise<Answer>,
     mayRepeat = false,

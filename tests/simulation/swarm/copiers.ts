@@ -11,12 +11,12 @@ import { require } from './violation.ts';
 import type { World } from './world.ts';
 
 const topicExists = 36;
-/** How often a supervisor looks for copiers without a process. */
+/** The interval at which the supervisor checks for copiers without a process. */
 const superviseMs = 300;
 /** The last epoch of a producer. */
 const epochMax = 32_766;
 
-/** What the copiers of a run need. */
+/** The dependencies of the copiers of a run. */
 interface Surroundings {
   readonly world: World;
   readonly parameters: TransactionParameters;
@@ -31,8 +31,9 @@ export function hostsOf(copier: number): readonly [string, string] {
 }
 
 /**
- * Transactional producers, each with two machines. While the faults last, a copier moves to its other machine again and
- * again: after its process was killed, while it is frozen, or while it still runs. A consumer reads what is committed.
+ * Transactional producers, each with two machines. During the faults, a copier repeatedly moves to its other machine:
+ * after its process was killed, while the process is paused, or while it is still running. A consumer reads the
+ * committed records.
  */
 export class Copiers {
   readonly #options: Surroundings;
@@ -89,7 +90,7 @@ export class Copiers {
     this.#isReading = false;
   }
 
-  /** Nothing is open, and everything that is committed was read. */
+  /** Whether no transaction is open and all committed records have been read. */
   get isSettled(): boolean {
     const { log, records } = this.#options;
     return log.open.length === 0 && this.#names.every((name) => records.unread(name).length === 0);
@@ -99,7 +100,7 @@ export class Copiers {
     return this.partitions.map(({ topic, partition }) => `${topic}-${partition}`);
   }
 
-  /** Checks the copies when all is settled. */
+  /** Checks the copies once `isSettled` is true. */
   check(): void {
     const { log, records } = this.#options;
     const visible = this.#names.map((name) => records.visible(name));
@@ -107,11 +108,11 @@ export class Copiers {
     this.#checkStates();
   }
 
-  /** T19: what a coordinator remembers is what its log says. */
+  /** T19: a coordinator's in-memory state matches its log. */
   #checkStates(): void {
     const { world, log } = this.#options;
     for (const [broker, { transactions }] of world.brokers) {
-      // A broker that has lost its session does not know of its successor, and keeps what the log said earlier.
+      // A broker that has lost its session is unaware of its successor and keeps an earlier state of the log.
       const current = transactions.shards.filter(({ partition, leaderEpoch }) => {
         return world.control.stateOf('__transaction_state', partition.index)?.leaderEpoch === leaderEpoch;
       });
@@ -179,7 +180,7 @@ export class Copiers {
     });
   }
 
-  /** A new process takes over from one that was killed, is frozen, or still runs. */
+  /** A new process takes over from one that was killed, is paused, or is still running. */
   #move(id: number): void {
     const { sim } = this.#options.world;
     const hosts = hostsOf(id);
@@ -201,8 +202,8 @@ export class Copiers {
   }
 
   /**
-   * Brings the producer close to its last epoch, as thousands of transactions would. That needs a moment between two
-   * transactions, which is short.
+   * Brings the producer close to its last epoch, as thousands of transactions would. This is possible only in the short
+   * interval between two transactions.
    */
   #age(id: number, attempts = 500): void {
     if (attempts === 0 || !this.#isDisturbed) return;

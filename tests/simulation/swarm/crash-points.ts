@@ -23,9 +23,8 @@ interface Armed {
 }
 
 /**
- * Kills a process inside a call to its disk: before the call changes anything, after it has changed the page cache but
- * not returned, or just after it has returned. The last one finds code that sends an answer between two of its own
- * steps.
+ * Kills a process inside a disk call: before the call changes anything, after it has changed the page cache but not
+ * returned, or just after it has returned. The last case finds code that sends a response between two of its own steps.
  */
 export class CrashPoints {
   readonly #kill: (host: string, how: Death) => void;

@@ -3,7 +3,7 @@ import { changedPaths, damaged, targetsOn } from '../damage/file-damage.ts';
 import { pick } from './parameters.ts';
 import { brokerHosts, coordinatorHosts, type Scene } from './scene.ts';
 
-/** Many damages change nothing, such as a flipped bit in an empty file, or are not allowed in the run. */
+/** Many kinds of damage change nothing, such as a flipped bit in an empty file, or are not allowed in the run. */
 const attemptsMax = 30;
 
 /** Damages the victim broker in any of the ways of `npm run sim:damage`. */
@@ -47,7 +47,7 @@ function strike(
   const hosts = random.chance(0.4) ? peers : [victim];
   for (const host of hosts) world.kill(host);
   disk.restore(damage.image);
-  // The others return so late that their sessions have expired and the victim could be elected without them.
+  // The other nodes restart so late that their sessions have expired and the victim could be elected without them.
   const sessionMs = Number(world.parameters.brokerSettings['session.timeout.ms']);
   const isFirst = hosts.length > 1 && random.chance(0.7);
   for (const host of hosts) {
@@ -59,7 +59,7 @@ function strike(
 }
 
 function drawDamage({ random, atlas }: Scene, victim: string, before: DiskImage, isAllowed: (path: string) => boolean) {
-  // Most files are indexes and marks, so each sort of target is drawn equally often, however many there are.
+  // Most files are indexes and markers, so each type of target is drawn equally often, regardless of its file count.
   const sorts = [...Map.groupBy(targetsOn(before), ({ name, paths }) => sortOf(name, paths, before)).values()];
   for (let attempt = 0; attempt < attemptsMax && sorts.length > 0; attempt++) {
     const target = pick(pick(sorts, random), random);

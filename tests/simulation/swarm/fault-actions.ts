@@ -97,8 +97,8 @@ function pause(scene: Scene, hosts: readonly string[]): boolean {
 }
 
 /**
- * Loses everything that is sent in one direction, and then the connection: requests that never arrive, or responses to
- * requests that were executed.
+ * Drops everything that is sent in one direction and then breaks the connection. This loses either requests, or the
+ * responses to requests that were executed.
  */
 function lose(scene: Scene, isRequest: boolean): boolean {
   const { world, random, after, report } = scene;
@@ -237,7 +237,7 @@ export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind>, Action>> =
   'fast-bounce': (scene) => bounce(scene, oneOf(running(scene.world, brokerHosts(scene.world)), scene.random)),
   'bounce-coordinator': (scene) =>
     bounce(scene, oneOf(running(scene.world, coordinatorHosts(scene.world)), scene.random)),
-  // They return one after the other. The first may be one that had acknowledged unsynced entries.
+  // The coordinators restart one after another. The first may be one that had acknowledged unsynced entries.
   'power-loss-of-coordinators': ({ world, random, after, report }) => {
     const how = pick<Death>(['power', 'power-lost'], random);
     for (const host of coordinatorHosts(world)) {

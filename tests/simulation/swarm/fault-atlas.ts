@@ -13,7 +13,7 @@ export interface StoredRange {
 }
 
 /**
- * Knows what the fault model allows a run to damage: anything on one broker, unless it holds the only copy of an
+ * Determines what the fault model allows a run to damage: anything on one broker, unless it holds the only copy of an
  * acknowledged record (`min.insync.replicas` is 1).
  */
 export class FaultAtlas {
@@ -30,7 +30,7 @@ export class FaultAtlas {
     return `b${this.victim}`;
   }
 
-  /** A path outside of the directories of partitions concerns all topics. */
+  /** A path outside the partition directories affects all topics. */
   mayDamage(world: World, path: string): boolean {
     const topic = /^\/data\/([^/]+)-\d+(\/|$)/.exec(path)?.[1];
     return (topic === undefined ? world.control.topics : [topic]).every(
@@ -38,7 +38,7 @@ export class FaultAtlas {
     );
   }
 
-  /** Copies the disk of a node, so that a later fault can put older files back. */
+  /** Copies the disk of a node, so that a later fault can restore older files. */
   backUp(world: World, host: string): void {
     const older = world.node(host).disk.image();
     this.#backups.set(host, { older, oldest: this.#backups.get(host)?.oldest ?? older });

@@ -10,7 +10,7 @@ import type { AdminFaults, Ambush } from './scene.ts';
 import type { Fault, FaultKind, LastingKind } from './schedule.ts';
 import type { World } from './world.ts';
 
-/** Interval between the copies of a disk from which older files are put back. */
+/** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
 const allActions = { ...actions, ...ambushes };

@@ -26,7 +26,7 @@ export interface GroupContext {
   readonly topics: readonly string[];
 }
 
-/** A machine that runs one member of the group and restarts it whenever it has ended. */
+/** A machine that runs one member of the group and restarts it whenever it exits. */
 export class GroupMember {
   readonly host: string;
   readonly #context: GroupContext;
@@ -38,7 +38,7 @@ export class GroupMember {
   #stop = new AbortController();
   #isRunning = false;
   #starts = 0;
-  /** The first error that must not happen. */
+  /** The first unexpected error. */
   failure: unknown;
 
   constructor(host: string, context: GroupContext, holders: Holders, index: number) {
@@ -97,7 +97,7 @@ export class GroupMember {
       .then(() => {
         if (this.node.runtime !== runtime) return;
         this.#isRunning = false;
-        // The application ended by itself: restart it, as a supervisor would.
+        // The application exited on its own. Restart it, as a supervisor would.
         if (!signal.aborted) world.sim.at(restartAfterMs, () => this.node.alive && this.start());
       });
   }

@@ -5,15 +5,15 @@ export interface Send {
   readonly number: number;
   readonly topic: string;
   readonly partition: number;
-  /** The record's value. No other send has the same. */
+  /** The record's value, which is unique among all sends. */
   readonly payload: Buffer;
   readonly invokedMs: number;
   /**
-   * `unknown` while the send is in flight, and forever after an indefinite error (row 55). `refused`: certainly not
-   * written.
+   * `unknown` while the send is in flight, and permanently after an indefinite error (row 55). `refused`: definitely
+   * not written.
    */
   outcome: 'unknown' | 'acked' | 'refused';
-  /** When the producer got the result, and the offset of an acknowledged record. */
+  /** The time at which the producer received the result, and the offset of an acknowledged record. */
   answeredMs: number;
   offset: number;
   error: string;

@@ -6,11 +6,13 @@ export const provenPort = 9094;
 
 const always = { fromMs: 0, untilMs: Date.UTC(2099, 0) };
 
-/** Who the nodes of a run are: the simulated network passes on what their certificates say, without cryptography. */
+/**
+ * The identities of the nodes in a run. The simulated network passes certificate subjects along without cryptography.
+ */
 export class Identities {
   readonly #authority = new CertificateAuthority('Simulation');
 
-  /** Brokers prove who they are to each other, and decide by ACLs about clients with a certificate. */
+  /** Brokers authenticate to each other, and use ACLs to authorize clients that have a certificate. */
   settingsOf(host: string): Readonly<Record<string, string>> {
     const { certificate, key } = this.#issue(host);
     return {

@@ -12,9 +12,9 @@ const resumeMsMax = 10_000;
 const probeEveryMs = 250;
 
 /**
- * Checks that writes resume while a fault lasts. The random faults cannot show that: they overlap, and most of them end
- * by themselves within seconds. So this fault is injected alone, into the cluster that has recovered from them.
- * Returns false if the run has no victim for it.
+ * Checks that writes resume while a fault persists. The random faults cannot show this, because they overlap and most
+ * of them end within seconds. This fault is therefore injected alone, after the cluster has recovered from the others.
+ * Returns false if the run has no suitable victim.
  */
 export async function checkLastingFault(
   world: World,

@@ -14,7 +14,7 @@ export interface ProducerParameters {
   /** Each of its records is in the log at most once (C4). */
   readonly isIdempotent: boolean;
   readonly meanIntervalMs: number;
-  /** Records sent at once. */
+  /** The number of records that are sent together. */
   readonly burst: number;
   readonly recordBytesMax: number;
   readonly settings: Readonly<Record<string, string | number>>;
@@ -31,7 +31,7 @@ export type GroupProtocol = (typeof groupProtocols)[number];
 export const memberStyles = ['sync', 'async', 'auto', 'run'] as const;
 export type MemberStyle = (typeof memberStyles)[number];
 
-/** Kafka's two transaction protocols (the second one since KIP-890), and ours. */
+/** Kafka's two transaction protocols (the second was introduced by KIP-890), and Naru's own. */
 export const transactionProtocols = ['first', 'second', 'ours'] as const;
 export type TransactionProtocol = (typeof transactionProtocols)[number];
 
@@ -39,7 +39,7 @@ export type TransactionProtocol = (typeof transactionProtocols)[number];
 export interface TransactionParameters {
   /** By producer. */
   readonly protocols: readonly TransactionProtocol[];
-  /** Of the topic to which they write. */
+  /** The number of partitions of the topic to which the producers write. */
   readonly partitions: number;
   /** `transaction.timeout.ms` of the producers. */
   readonly timeoutMs: number;
@@ -62,8 +62,8 @@ export interface GroupParameters {
 }
 
 /**
- * Everything that is drawn before a run. The seed alone decides it, and each run has another kind of cluster and other
- * faults (swarm testing).
+ * All parameters that are drawn before a run. They depend only on the seed, and each run has a different kind of
+ * cluster and different faults (swarm testing).
  */
 export interface Parameters {
   readonly seed: number;
@@ -76,9 +76,9 @@ export interface Parameters {
   readonly group: GroupParameters | undefined;
   /** Whether there is also a compacted topic. */
   readonly hasTable: boolean;
-  /** Whether brokers decide by ACLs, and one client loses its right again and again. */
+  /** Whether brokers enforce ACLs, and one client's permission is repeatedly revoked. */
   readonly hasAccess: boolean;
-  /** A budget of file descriptors with which brokers close and reopen their files all the time. */
+  /** A file descriptor budget so small that brokers close and reopen their files continuously. */
   readonly descriptorsMax: number | undefined;
   readonly transactions: TransactionParameters | undefined;
   readonly brokerSettings: Readonly<Record<string, string | number | boolean>>;
@@ -101,7 +101,7 @@ export interface Parameters {
  */
 export type RunsWithTransactions = 'all' | 'some';
 
-/** The draws must keep their order and number: the random sequence of a seed decides its run. */
+/** The order and number of the draws must not change, because the random sequence of a seed determines its run. */
 export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'): Parameters {
   const random = new SeededRandom(`parameters ${seed}`);
   const brokers = random.chance(0.6) ? 3 : between(4, 6, random);
@@ -154,10 +154,10 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
   };
 }
 
-/** Added later: no seed with a known result is among them, and the others had to remain the same runs. */
+/** None of these seeds has a known result. All other seeds must keep their existing runs. */
 const accessSeeds: ReadonlySet<number> = new Set([15, 20, 23, 28, 29]);
 
-/** Added later, like those above. None of them has an ambush. */
+/** Chosen in the same way as the seeds above. None of them has an ambush. */
 const transactionSeeds: ReadonlySet<number> = new Set([6, 10, 14, 18, 35, 43, 45, 51, 53, 54]);
 
 /** Coordinators with slow disks would be a second fault. */
@@ -173,7 +173,7 @@ function drawTransactions(random: SeededRandom): TransactionParameters {
   };
 }
 
-/** Beside copiers the other producers send less. Then such a run costs no more than others. */
+/** In a run with copiers, the other producers send less, so that the run costs no more than other runs. */
 function rarer(producer: ProducerParameters): ProducerParameters {
   return { ...producer, meanIntervalMs: 6 * producer.meanIntervalMs };
 }
@@ -233,7 +233,7 @@ function drawDelays(
     ? 0.2 + 2 * random.nextFloat()
     : 5 + random.nextInt(20);
   const syncMs = random.chance(0.7) ? 0.3 + random.nextFloat() : 2 + random.nextInt(20);
-  // Slow writes to the coordinators' disks give crashes more unsynced entries to tear apart.
+  // Slow writes to the coordinators' disks leave more unsynced entries for a crash to tear.
   const isQuorumSlow = weather === 'slow-quorum' || (weather === 'quorum' && random.chance(0.5));
   const coordinatorSyncMs = isQuorumSlow ? between(30, 250, random) : syncMs;
   // If the timeout is shorter than a round of votes, no leader is ever elected.

@@ -3,7 +3,10 @@ import type { SeededRandom } from '@naru/runtime/simulated';
 import { pick } from './parameters.ts';
 import type { World } from './world.ts';
 
-/** Requests of an administrator that does not wait for the previous one to complete. Some fail or get no response. */
+/**
+ * Requests from an administrator who does not wait for the previous request to complete. Some fail or receive no
+ * response.
+ */
 export class Placement {
   readonly #world: World;
   readonly #client: Client;

@@ -46,7 +46,9 @@ export class QuorumMembers {
     return this.#world.coordinatorIds.every((id) => this.#standing(leader, id) === 'voter' && this.#isConfirmed(id));
   }
 
-  /** Until then, the election after the loss of another coordinator would wait for that one (row 70). */
+  /**
+   * If another coordinator failed before this one is confirmed, the election would wait for the failed one (row 70).
+   */
   #isConfirmed(id: number): boolean {
     return this.#world.coordinators.get(id)?.status().isUnconfirmed === false;
   }
@@ -85,7 +87,7 @@ export class QuorumMembers {
     }
   }
 
-  /** The leader of the newest term. A leader that was paused may still believe in an older one. */
+  /** The leader of the newest term. A paused leader may still be in an older term. */
   #leader(): number | undefined {
     const statuses = [...this.#world.coordinators.values()].map((coordinator) => coordinator.status());
     const term = Math.max(...statuses.map((status) => status.term));

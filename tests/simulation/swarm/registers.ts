@@ -40,8 +40,9 @@ export class Registers {
   }
 
   /**
-   * Z12: no session expires shortly after its client got a response. `sessions` are those in the newest tree. A broken
-   * stream shortens the timeout to `session.disconnect.grace.ms`, and the client cannot know whether one broke.
+   * Z12: no session expires shortly after its client received a response. `sessions` are those in the newest tree. A
+   * broken stream shortens the timeout to `session.disconnect.grace.ms`, and the client cannot know whether a stream
+   * broke.
    */
   checkSessions(sessions: ReadonlyMap<string, unknown>): void {
     for (const [id, touchedMs] of this.#touchedMs) {

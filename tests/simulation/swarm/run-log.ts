@@ -3,7 +3,7 @@ import { type LogFields, type Logger, silentLogger } from '@naru/observability';
 const timeColumns = 11;
 
 /**
- * The log of a run: what the nodes log and the faults that strike them. Costs nothing when it is not printed, and is
+ * The log of a run, with the nodes' log lines and the injected faults. It costs nothing when it is not printed, and is
  * not part of the trace hash.
  */
 export class RunLog {
@@ -26,7 +26,7 @@ export class RunLog {
     this.#print(line);
   }
 
-  /** The last `count` lines that match. Of repeated lines only the last one. */
+  /** The last `count` matching lines. Only the last occurrence of a repeated line is included. */
   last(count: number, matches: (line: string) => boolean): readonly string[] {
     const newest = new Map<string, string>();
     for (const line of this.#lines.toReversed()) {

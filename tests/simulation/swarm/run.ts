@@ -60,7 +60,7 @@ export interface RunReport {
   readonly cleaned: number;
   /** Completed reads and writes of the clients in `Registers`. */
   readonly registers: number;
-  /** Requests that were refused because their client had lost its right. */
+  /** Requests that were denied because the client's permission had been revoked. */
   readonly denied: number;
   /** Committed transactions. */
   readonly transactions: number;
@@ -77,8 +77,8 @@ const recoveryMsMax = 60_000;
 const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
 
 /**
- * Plays one seed: a cluster with a workload and faults. Then the faults end, and the cluster must recover without
- * losing records.
+ * Runs one seed: a cluster with a workload and faults. Then the faults end, and the cluster must recover without losing
+ * records.
  */
 export async function runSeed(parameters: Parameters, runLog = new RunLog()): Promise<RunReport> {
   const run = new Run(parameters, runLog);
@@ -225,8 +225,8 @@ class Run {
   }
 
   /**
-   * Ends the faults. A minority of the coordinators may stay down, and the others must recover within a limit: every
-   * request is answered, and every replica is in sync.
+   * Ends the faults. A minority of the coordinators may stay down, and the rest of the cluster must recover within a
+   * time limit: every request receives a response, and every replica is in sync.
    */
   async #recover(): Promise<void> {
     const { sim, coordinatorIds } = this.world;
@@ -259,7 +259,7 @@ class Run {
     await sim.runUntil(() => this.#workload.openSends === 0 && this.#isHealthy(), recoveryMsMax);
   }
 
-  /** Each transactional producer goes on, and every transaction that was begun ends. */
+  /** Waits until each transactional producer makes progress and every transaction that was begun has ended. */
   async #settleTransactions(): Promise<void> {
     const copiers = this.#copiers;
     if (copiers === undefined) return;
@@ -269,7 +269,7 @@ class Run {
     await sim.runUntil(() => copiers.counts.commits > commits + 10, recoveryMsMax);
     copiers.pause();
     await sim.runUntil(() => copiers.isSettled, recoveryMsMax);
-    // A coordinator learns at the end of a turn what is replicated.
+    // A coordinator learns which records are replicated at the end of an event loop turn.
     await sim.runFor(100);
     copiers.check();
     copiers.stopReading();
@@ -297,7 +297,7 @@ class Run {
     return true;
   }
 
-  /** The partitions of the workload, of copiers, of groups, of the compacted topic and of the one that ACLs guard. */
+  /** The partitions of the workload, the copiers, the groups, the compacted topic and the ACL-protected topic. */
   *#partitions(): Iterable<{ readonly topic: string; readonly partition: number }> {
     yield* this.#workload.partitions;
     if (this.world.control.stateOf(copiesTopic, 0) !== undefined) yield* this.#copiers?.partitions ?? [];

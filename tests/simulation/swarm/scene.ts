@@ -6,7 +6,7 @@ import type { Placement } from './placement.ts';
 import type { QuorumMembers } from './quorum-members.ts';
 import type { World } from './world.ts';
 
-/** What a fault needs to choose its victim and to strike. */
+/** The context that a fault needs to choose its victim and take effect. */
 export interface Scene {
   readonly world: World;
   /** The fault's own random sequence. */
@@ -25,7 +25,7 @@ export interface Scene {
    * `end`.
    */
   watch(ms: number, ambush: Ambush): void;
-  /** Logs what the fault does. */
+  /** Logs the action of the fault. */
   report(text: string): void;
   /** For faults that take effect later or perhaps never: to be called when they do. */
   readonly happened: () => void;
@@ -57,7 +57,7 @@ export function oneOf(hosts: readonly string[], random: SeededRandom): readonly 
   return hosts.length === 0 ? [] : [pick(hosts, random)];
 }
 
-/** The host of the controller by the newest metadata image, if it is running. */
+/** The host of the controller according to the newest metadata image, if it is running. */
 export function controller(world: World): readonly string[] {
   let newest = { zxid: -1, controllerId: -1 };
   for (const { publisher } of world.brokers.values()) if (publisher.image.zxid > newest.zxid) newest = publisher.image;

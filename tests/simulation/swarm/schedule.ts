@@ -1,8 +1,8 @@
 import type { SeededRandom } from '@naru/runtime/simulated';
 
 /**
- * All kinds of faults except the later ones below; `docs/internals/simulation.md` describes them. A fault chooses its
- * victim when it strikes, with a random sequence of its own.
+ * All kinds of faults except those listed separately below. `docs/internals/simulation.md` describes them. A fault
+ * chooses its victim when it is injected, using its own random sequence.
  */
 export const faultKinds = [
   'clog',
@@ -67,11 +67,11 @@ export const latestKinds = ['maintenance'] as const;
 /** The faults of `npm run sim:damage` on a broker. They have a random sequence of their own, too. */
 export const fileKinds = ['damage-broker'] as const;
 
-/** One of these follows the recovery in some runs, alone, and does not end (`lasting-fault.ts`). */
+/** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
 
-/** Faults that wait for a moment of the protocol (`ambushes.ts`). They have weathers of their own. */
+/** Faults that wait for a specific point in the protocol (`ambushes.ts`). They have their own weathers. */
 export const ambushKinds = [
   'bounce-voter',
   'bounce-joiner',
@@ -102,7 +102,7 @@ export interface Fault {
   readonly durationMs: number;
 }
 
-/** What the cluster of a run can survive. */
+/** The limits of the faults that the cluster of a run can survive. */
 export interface Limits {
   readonly durationMs: number;
   readonly sessionTimeoutMs: number;
@@ -112,7 +112,10 @@ export interface Limits {
   readonly weather: Weather;
 }
 
-/** The faults that a run favours: bugs that need several faults of one kind at once are rare in an even mixture. */
+/**
+ * A weather is a profile of the faults that a run favours. Bugs that need several simultaneous faults of one kind are
+ * rare in a uniform mixture.
+ */
 export const weathers = ['mixed', 'quorum', 'slow-quorum', 'damage'] as const;
 /** Weathers with races that happen by chance only once in thousands of runs. */
 export const ambushWeathers = ['duels', 'overtaking', 'alone'] as const;
@@ -165,7 +168,7 @@ const rare: ReadonlySet<FaultKind> = new Set([
   'add-partition',
 ]);
 
-/** Swarm testing: each run draws some of the kinds, with its own weights, either evenly distributed or in bunches. */
+/** Swarm testing: each run draws some of the kinds, with its own weights, either evenly spaced or in bursts. */
 export function drawSchedule(random: SeededRandom, limits: Limits): readonly Fault[] {
   const weights = new Map<FaultKind, number>();
   for (const kind of faultKinds) {

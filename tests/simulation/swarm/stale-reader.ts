@@ -14,13 +14,14 @@ const timeoutMs = 2_000;
 const latest = -1;
 
 /**
- * Checks C14 with a client whose metadata is old. It asks each broker that leads in its own view while a successor
- * leads, too. The other clients rarely do that. Such a broker may answer only if it is elected again meanwhile.
+ * Checks C14 with a client whose metadata is stale. The client queries each broker that still considers itself leader
+ * although it has a successor, which the other clients rarely do. Such a broker may serve the request only if it has
+ * been elected again in the meantime.
  */
 export class StaleReader {
   readonly #world: World;
   readonly #truth: Truth;
-  /** Replicas with an unanswered question. A paused broker would collect them. */
+  /** Replicas with a request in flight. Otherwise requests would accumulate on a paused broker. */
   readonly #asked = new Set<Partition>();
   #isRunning = true;
   failure: unknown;
@@ -46,7 +47,7 @@ export class StaleReader {
     while (this.#isRunning) {
       for (const [brokerId, { replicas }] of this.#world.brokers) {
         for (const { partition } of replicas.hosted) {
-          // `churn` may be another topic when the question arrives.
+          // `churn` may have been recreated by the time the request arrives.
           if (!partition?.isLeader || partition.topic === 'churn' || this.#asked.has(partition)) continue;
           this.#check(`b${brokerId}`, partition).catch(this.#fail);
         }
@@ -68,7 +69,7 @@ export class StaleReader {
       `${broker} answered a read of ${name} after ${successorName} had led epoch ${successorEpoch}`);
   }
 
-  /** Returns the error code of the answer. */
+  /** Returns the error code of the response. */
   async #ask(broker: string, partition: Partition): Promise<number | undefined> {
     const rpc = createRpc(this.#world.node(host).runtime);
     const channel = await rpc.connect({ host: broker, port: clientPort }, { timeoutMs });

@@ -39,8 +39,8 @@ export class Table {
   }
 
   /**
-   * C8 and L9 as a client sees them, after all faults have ended: every record that it reads was committed at its
-   * offset, and together they make the table of all committed records.
+   * Checks C8 and L9 from a client's view, after all faults have ended. Every record that the client reads was
+   * committed at its offset, and together they yield the same table as all committed records.
    */
   async check(truth: PartitionTruth, checker: CompactionChecker): Promise<void> {
     const consumer = this.#client.consumer({ 'auto.offset.reset': 'earliest' });

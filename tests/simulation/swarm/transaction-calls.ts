@@ -30,7 +30,7 @@ export interface GroupOffset {
   readonly offset: number;
 }
 
-/** Where requests go. */
+/** Locates the brokers to which requests are sent. */
 interface Leaders {
   readonly brokerIds: readonly number[];
   readonly control: { stateOf(topic: string, partition: number): { readonly leader: number } | undefined };
@@ -38,11 +38,11 @@ interface Leaders {
 
 interface WithProducer {
   readonly errorCode: number;
-  /** What the producer is from now on; undefined: as before. */
+  /** The new producer id and epoch, or undefined if they are unchanged. */
   readonly producer?: Producer | undefined;
 }
 
-/** No answer has arrived: the request may have been carried out, or may be later. */
+/** No response has arrived. The request may have been executed, or may be executed later. */
 export class NoAnswer extends Error {
   override readonly name = 'NoAnswer';
 }
@@ -180,7 +180,7 @@ export class TransactionCalls {
     return `b${leader}`;
   }
 
-  /** The leader of the partition that stores the key. The first question for it makes a broker create the topic. */
+  /** The leader of the partition that stores the key. The first lookup causes a broker to create the topic. */
   async #coordinatorOf(keyType: number, key: string): Promise<string> {
     const topic = keyType === groupKey ? '__consumer_offsets' : '__transaction_state';
     const { control, brokerIds } = this.#world;

@@ -13,17 +13,17 @@ interface TopicPartition {
 }
 
 /**
- * After this many events the producers send at a reduced rate. The faults continue; more of the same load finds less
- * than another seed.
+ * After this many events the producers send at a reduced rate, while the faults continue. Another seed is more likely
+ * to find a bug than more of the same load.
  */
 const fullLoadEvents = 96_000;
 const reducedLoad = 1 / 6;
 
-/** Largest number of unanswered sends of a producer. More would only fill memory while the cluster is down. */
+/** The maximum number of in-flight sends of a producer. More would only fill memory while the cluster is down. */
 const openSendsMax = 200;
 /**
- * The same after the faults. On a slow network 200 large records may take longer than their timeout, so that none would
- * ever be acknowledged.
+ * The corresponding limit after the faults. On a slow network 200 large records may take longer than their timeout, so
+ * that none would ever be acknowledged.
  */
 const openSendsMaxInPeace = 10;
 
@@ -100,7 +100,7 @@ export class Workload {
     this.#isPaused = true;
   }
 
-  /** Resumes sending after the faults, with fewer unanswered sends. */
+  /** Resumes sending after the faults, with fewer sends in flight. */
   resumeSending(): void {
     this.#isPaused = false;
     this.#openSendsMax = openSendsMaxInPeace;
@@ -161,7 +161,7 @@ export class Workload {
     while (this.#isReading) await this.poll(consumer, host, 1_000);
   }
 
-  /** Polls once and records the result. Temporary errors are ignored, and the caller polls again. */
+  /** Polls once and records the result. Transient errors are ignored, and the caller polls again. */
   async poll(consumer: Consumer, host: string, timeoutMs: number): Promise<number> {
     try {
       const records = await consumer.poll(timeoutMs);

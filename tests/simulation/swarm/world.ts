@@ -16,8 +16,8 @@ export const coordinatorPort = 2181;
 export const peerPort = 2888;
 
 /**
- * A node that ended by itself (a failed disk, a start without coordinators) is restarted after this time, as by a
- * supervisor.
+ * A node that exited on its own (after a disk failure, or a start without coordinators) is restarted after this time,
+ * as a supervisor would do.
  */
 const restartAfterMs = 300;
 
@@ -27,7 +27,7 @@ export const probesTopic = 'probes';
 /** Topics with `min.insync.replicas=2` in every run. */
 const alwaysReplicated: ReadonlySet<string> = new Set([copiesTopic, probesTopic, '__transaction_state']);
 
-/** Is notified when processes start and end. */
+/** Is notified when processes start and exit. */
 export interface ProcessObserver {
   brokerStarted(broker: Broker): void;
   /** `broker` has the state in which it died, possibly in the middle of an event. */
@@ -54,14 +54,14 @@ export class World {
   /** The committed metadata, regardless of what any broker knows. */
   readonly control = new Control();
   readonly ballots = new Ballots();
-  /** Undefined in a run whose brokers do not ask who their clients are. */
+  /** Undefined in a run whose brokers do not authenticate clients. */
   readonly identities: Identities | undefined;
   readonly #runLog: RunLog;
   readonly #observers: ProcessObserver[] = [];
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #brokers = new Map<number, Broker>();
   readonly #coordinators = new Map<number, Coordinator>();
-  /** Why nodes ended by themselves, for error messages. */
+  /** The reasons why nodes exited on their own, for error messages. */
   readonly endings: string[] = [];
   /** Coordinators whose disks have failed a sync. The missing entries may be noticed at any start. */
   readonly forgetful = new Set<string>();
@@ -167,7 +167,7 @@ export class World {
     this.#open(host);
   }
 
-  /** A graceful shutdown, as after SIGTERM, and then the end of the process. */
+  /** Shuts the node down gracefully, as after SIGTERM, and then terminates the process. */
   async stop(host: string): Promise<void> {
     const node = this.node(host);
     const { runtime } = node;

@@ -126,7 +126,7 @@ describe('transactions of the SDK', () => {
 
 const count = 200;
 
-/** Copies orders to payments. The handler fails now and then. */
+/** Copies orders to payments. The handler fails occasionally. */
 async function copy(cluster: SimulatedCluster, signal: AbortSignal): Promise<void> {
   const { sim } = cluster;
   const client = new Client({ bootstrapServers, runtime: cluster.client.runtime, logger: false });
@@ -169,7 +169,9 @@ describe('run with exactlyOnce', () => {
   });
 });
 
-/** A member that now and then takes longer than `max.poll.interval.ms` for a record, and is replaced meanwhile. */
+/**
+ * A member that occasionally takes longer than `max.poll.interval.ms` for a record, and is replaced in the meantime.
+ */
 function slowMember(cluster: SimulatedCluster, transactionalId: string, groupProtocol: string): Client {
   const { sim } = cluster;
   const client = new Client({ bootstrapServers, runtime: cluster.client.runtime, logger: false });

@@ -42,7 +42,7 @@ class Transactions {
   }
 }
 
-/** Everything that a new consumer finds until no record arrives for a while. */
+/** Reads with a new consumer until no record arrives for a while. */
 async function readAll(cluster: SimulatedCluster, consumer: Consumer): Promise<string[]> {
   consumer.assign([{ topic, partition: 0 }]);
   const values: string[] = [];

@@ -1,4 +1,4 @@
-// Row 48: a replica has the records of a transaction, and is away for longer than `delete.retention.ms`.
+// Row 48: a replica has the records of a transaction, and is offline for longer than `delete.retention.ms`.
 import { batchesOf } from '@naru/record';
 import { expect, test } from 'vitest';
 import { TransactionStage } from './transaction-stage.ts';

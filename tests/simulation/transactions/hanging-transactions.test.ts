@@ -1,4 +1,4 @@
-// A transaction that no coordinator knows holds back consumers until an operator ends it.
+// A transaction that is unknown to every coordinator blocks consumers until an operator aborts it.
 import { Client } from '@naru/client';
 import { BatchBuilder } from '@naru/record';
 import { expect, test } from 'vitest';

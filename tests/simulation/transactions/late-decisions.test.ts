@@ -1,4 +1,4 @@
-// Row 44 in Kafka's first transaction protocol: an EndTxn is delayed, while its coordinator leaves and returns.
+// Row 44 in Kafka's first transaction protocol: an EndTxn is delayed while its coordinator loses and regains the role.
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
@@ -53,7 +53,7 @@ test('a coordinator that returns does not end the transaction that its successor
   expect(await commit(await connect(one)), 'a client that still waits asks again').toBe(errorCodes.NONE);
 });
 
-// KafkaJS gives up its transaction when the connection of an EndTxn is closed.
+// KafkaJS abandons its transaction when the connection of an EndTxn is closed.
 test('a broker that has never been the coordinator serves a connection from before its election', async () => {
   await begin();
   const existing = await connect(newcomer);

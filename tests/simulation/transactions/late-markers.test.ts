@@ -63,7 +63,7 @@ test('a marker that arrives again does not end the next transaction of its produ
   expect(partition.lastStableOffset).toBe(4);
 });
 
-// A broker that is elected again sends its markers again, while those of its last epoch still wait for their request.
+// A re-elected broker resends its markers while the markers of its previous epoch are still waiting to be sent.
 test('a marker is written although an outdated one of its producer is in the same request', async () => {
   const { partition, endTogether } = await start();
   append(partition, 0);

@@ -30,7 +30,7 @@ export class TransactionStage {
     const client = new TransactionalClient(cluster, transactionalId, 600_000);
     await cluster.sim.complete(client.start());
     const stage = new TransactionStage(cluster, client.producer as broker.Producer);
-    // The first question about a group creates the topic of the offsets.
+    // The first request for a group creates the offsets topic.
     await cluster.sim.complete(stage.admin.describeGroups(['any']));
     return stage;
   }
@@ -65,7 +65,10 @@ export class TransactionStage {
     await sim.runFor(100);
   }
 
-  /** Cuts the controller off from the other brokers. It stays in the ISRs for a while, and high watermarks stand. */
+  /**
+   * Cuts the controller off from the other brokers. It stays in the ISRs for a while, so the high watermarks stop
+   * advancing.
+   */
   stallReplication(): void {
     for (const id of [this.one, this.other]) this.cluster.sim.network.cut(`b${id}`, `b${this.controller}`);
   }

@@ -6,7 +6,7 @@ import type { SimulatedCluster } from '../simulated-cluster.ts';
 const retryMs = 20;
 const groupKeyType = 0;
 const transactionKeyType = 1;
-/** Errors after which every client repeats its request. */
+/** Transient errors, after which every client retries its request. */
 const passing: ReadonlySet<number> = new Set([
   errorCodes.COORDINATOR_LOAD_IN_PROGRESS,
   errorCodes.COORDINATOR_NOT_AVAILABLE,
@@ -25,7 +25,7 @@ export interface CommittedAt {
   readonly offset: number;
 }
 
-/** A transactional producer that sends the requests of our protocol itself, one after the other. */
+/** A transactional producer that sends raw requests of Naru's gRPC protocol, one at a time. */
 export class TransactionalClient {
   readonly #cluster: SimulatedCluster;
   readonly #transactionalId: string;
@@ -108,7 +108,7 @@ export class TransactionalClient {
     return errorCode;
   }
 
-  /** Asks the coordinator, after errors that pass again. */
+  /** Sends a request to the coordinator, and retries after transient errors. */
   async #ask<Answer extends { readonly errorCode: number }>(
     call: (channel: RpcChannel) => Promise<Answer>,
     wanted = { keyType: transactionKeyType, keys: [this.#transactionalId] },

@@ -9,7 +9,7 @@ const group = 'copiers';
 const at = { topic, partition: 0 };
 const shortRetention = { 'offsets.retention.minutes': 1, 'offsets.retention.check.interval.ms': 1_000 };
 
-/** The coordinator of the group cannot reach that of the transaction. */
+/** The group coordinator cannot reach the transaction coordinator. */
 async function withCoordinatorsApart(): Promise<TransactionStage> {
   const stage = await TransactionStage.start();
   await stage.move(offsets, [stage.one, stage.controller]);

@@ -6,7 +6,7 @@ import { committedOffset, committedValues, TransactionalClient } from './transac
 const topics = ['orders', 'payments'];
 /** The transactional ids of the producers. */
 const ids = ['a', 'b', 'c'];
-/** What they commit offsets of. */
+/** The partition for which the producers commit offsets. */
 const source = { topic: 'orders', partition: 0 };
 
 async function start(seed: number): Promise<SimulatedCluster> {
@@ -108,7 +108,7 @@ async function produceFor(cluster: SimulatedCluster, id: string, durationMs: num
     const isCommitted = isSent && i % 3 !== 0;
     const code = await client.end(isCommitted);
     isReady = code === errorCodes.NONE;
-    // A producer that was fenced has not committed, but a request before the last one may have.
+    // The last request of a fenced producer did not commit, but an earlier attempt may have.
     const outcome = isReady ? (isCommitted ? 'committed' : 'aborted') : isCommitted ? 'unknown' : 'aborted';
     ended.push({ value, outcome });
     await new Promise<void>((resolve) => sim.at(50, resolve));
