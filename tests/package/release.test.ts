@@ -56,7 +56,9 @@ describe('the release', () => {
     // These packages are in the bundle.
     const installed = [...(await installedPackages()), '@bufbuild/protobuf', 'fzstd', 'jose'];
     expect(listed.sort()).toEqual(
-      installed.map((name) => `${name}@${packages[`node_modules/${name}`].version}`).sort(),
+      installed
+        .map((path) => `${path.split('/node_modules/').at(-1)}@${packages[`node_modules/${path}`].version}`)
+        .sort(),
     );
     expect(installed.filter((name) => packages[`node_modules/${name}`].dev)).toEqual([]);
     expect(installed).toEqual(
@@ -104,12 +106,8 @@ test('invalid flags are reported by name', async () => {
   });
 });
 
+/** Returns the paths of the packages relative to `node_modules`, including nested packages. */
 async function installedPackages(): Promise<string[]> {
-  const modules = join(release, 'node_modules');
-  const names = await readdir(modules);
-  const scoped = names.filter((name) => name.startsWith('@'));
-  const inScopes = await Promise.all(
-    scoped.map(async (scope) => (await readdir(join(modules, scope))).map((name) => `${scope}/${name}`)),
-  );
-  return [...names.filter((name) => !name.startsWith('@')), ...inScopes.flat()];
+  const files = await readdir(join(release, 'node_modules'), { recursive: true });
+  return files.flatMap((file) => /^((?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+)\/package\.json$/.exec(file)?.[1] ?? []);
 }
