@@ -16,7 +16,7 @@ interface RestartCheck {
   readonly isController?: boolean;
 }
 
-const noAnswer: RestartCheck = { canRestart: false, reasons: ['it does not respond on its HTTP port'] };
+const noResponse: RestartCheck = { canRestart: false, reasons: ['it does not respond on its HTTP port'] };
 
 /**
  * Restarts the nodes of a local cluster one at a time, each when the cluster can tolerate its absence. The coordinators
@@ -76,7 +76,7 @@ async function waitUntilReady({ name }: NodeLayout, address: string): Promise<vo
     if (response?.ok) return;
     if (performance.now() > endMs) {
       const reason =
-        response === undefined ? noAnswer.reasons[0] : (await response.text()).trim().replaceAll('\n', '; ');
+        response === undefined ? noResponse.reasons[0] : (await response.text()).trim().replaceAll('\n', '; ');
       throw new CommandError(`${name} has restarted but is not ready, so no other node was restarted: ${reason}`);
     }
     await sleep(pollMs);
@@ -85,7 +85,7 @@ async function waitUntilReady({ name }: NodeLayout, address: string): Promise<vo
 
 async function restartAnswer(address: string): Promise<RestartCheck> {
   const response = await get(`http://${address}/v1/can-restart`);
-  return response === undefined ? noAnswer : ((await response.json()) as RestartCheck);
+  return response === undefined ? noResponse : ((await response.json()) as RestartCheck);
 }
 
 function get(url: string): Promise<Response | undefined> {
