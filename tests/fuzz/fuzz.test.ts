@@ -8,7 +8,7 @@ import { fuzzMutants } from './mutants.ts';
 describe.each(targetNames)('%s', async (name) => {
   const target = await loadTarget(name);
 
-  test('accepts what our own encoders make', async () => {
+  test('accepts the output of the encoders', async () => {
     for (const seed of target.seeds) {
       expect(await target.check(Buffer.from(seed)), Buffer.from(seed).toString('base64')).toBe(true);
     }

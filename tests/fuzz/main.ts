@@ -14,16 +14,16 @@ import { keepFinding, keepInputs, targetNames } from './inputs.ts';
 import { fuzzMutants } from './mutants.ts';
 
 const usage = `npm run fuzz -- [TARGET ...] [--minutes 10 | --inputs N] [--seed N] [--keep] [--mutants] [--list]
-Gives generated input to our own decoders, and reports what makes one crash, hang, use too much memory, or decode
-something else than was encoded. It goes on with the inputs that reach the most code. Nothing is sent anywhere.
-   TARGET         only these; all others have their turn one after another
+Feeds generated input to Naru's decoders, and reports any input that makes a decoder crash, hang, use too much memory,
+or fail a round trip. The search continues with the inputs that reach the most code. It does not use the network.
+   TARGET         run only these targets; by default, all targets run in sequence
    --minutes 10   time for all targets together
    --inputs N     number of inputs for each target or mutant, instead of a time limit
    --seed N       tries the same inputs as an earlier run with this seed
    --keep         keeps inputs that reach more code than the seeds, for later runs and for npm test
-   --mutants      takes one limit or check out of a decoder at a time: each must be found
+   --mutants      removes one limit or check from a decoder at a time; each removal must be detected
    --list         prints all targets
-An input with a fault is added to tests/fuzz/inputs/TARGET.txt, so that npm test fails until it is mended.
+A failing input is added to tests/fuzz/inputs/TARGET.txt, so that npm test fails until the fault is fixed.
 Exit status 1: a fault was found. 2: wrong arguments. 130: interrupted.`;
 
 const seedsMax = 1_000_000_000;

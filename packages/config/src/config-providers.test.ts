@@ -41,7 +41,7 @@ test('a value that looks like a reference stays text', () => {
   expect(resolved('${env:BROKER_PASSWORD}')).toBe('${file:/etc/passwd:x}');
 });
 
-test('without config.providers references are text, and a remark says so without the value', () => {
+test('without config.providers, references stay unresolved and the warning omits the value', () => {
   const values = { setting: 'secret${env:HOME}', other: '${a}' };
   expect(resolveProviders(values, sources)).toEqual(values);
   expect(remarksOnReferences(values)).toEqual([
@@ -50,7 +50,7 @@ test('without config.providers references are text, and a remark says so without
   expect(remarksOnReferences({ ...providers, ...values })).toEqual([]);
 });
 
-describe('an error says what to do', () => {
+describe('an error states the fix', () => {
   test.each([
     ['${file:/run/none:key}', 'cannot read /run/none: it does not exist; create it or correct the path'],
     ['${file:/run/secrets/broker.properties:user}', "has no key 'user'; add the line 'user=…' to it"],
@@ -65,7 +65,7 @@ describe('an error says what to do', () => {
     expect(() => resolved(value)).toThrow(message);
   });
 
-  test('and never shows what is in a file', () => {
+  test('and never reveals the contents of a file', () => {
     expect(() => resolved('${file:/etc/broken:key}')).toThrow(/^(?!.*hunter2).*is not a properties file/);
   });
 

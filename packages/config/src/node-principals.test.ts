@@ -37,7 +37,7 @@ describe('broker.principals', () => {
     expect(twice?.includes('User:CN=b12,OU=b1')).toBe(false);
   });
 
-  test('is undefined without entries, and refuses what is no principal', () => {
+  test('is undefined without entries, and rejects an invalid principal', () => {
     expect(parsePrincipals('broker.principals', ' ; ')).toBeUndefined();
     expect(() => parsePrincipals('broker.principals', 'CN=broker-1')).toThrow("'broker.principals' has 'CN=broker-1'");
   });

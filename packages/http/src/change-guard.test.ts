@@ -64,14 +64,14 @@ test('a node without security needs no token and writes none', async () => {
   expect(events).toContain('User:ANONYMOUS POST /thing');
 });
 
-test('the content of a damaged file is not accepted, and the refusal restores the file', async () => {
+test('the content of a damaged file is not accepted, and the rejection restores the file', async () => {
   const { post, file, token } = await setUp(true);
   writeFileSync(file, 'damaged\n');
   expect((await post('Bearer damaged')).status).toBe(401);
   expect((await post(`Bearer ${token()}`)).status).toBe(200);
 });
 
-test('a node that cannot write its token starts, and refuses changes until it can', async () => {
+test('a node that cannot write its token starts, and rejects changes until it can', async () => {
   const { post, directory, token } = await setUp(true, (path) => writeFileSync(path, 'not a directory'));
   expect((await post()).status).toBe(401);
   rmSync(directory);

@@ -75,7 +75,7 @@ test.each([
   ['/v1/topics/t', { method: 'POST', headers: json, body: '{"a"' }, 400, 'not valid JSON'],
   ['/v1/topics/t', { method: 'POST', body: 'a=1' }, 415, 'content-type: application/json'],
   ['/v1/topics/t', { method: 'POST', headers: json, body: `"${'x'.repeat(1_100_000)}"` }, 413, 'larger than 1048576'],
-])('answers %s %j with %i', async (path, sent, status, text) => {
+])('responds to %s %j with %i', async (path, sent, status, text) => {
   expect(await ask(path, sent)).toEqual([status, expect.stringContaining(text)]);
 });
 
@@ -86,7 +86,7 @@ test.each([
   ['naru-0.naru.kafka.svc.cluster.local:9404', 200],
   ['rebound.example.com', 421],
   ['rebound.svc.example.com', 421],
-])('a private route asked for as %s answers %i', async (host, status) => {
+])('a private route requested as %s returns %i', async (host, status) => {
   expect((await ask('/v1/topics/t', { headers: { host } }))[0]).toBe(status);
 });
 
@@ -103,7 +103,7 @@ test('a client that breaks off is no error of this node', async () => {
   expect(error).not.toHaveBeenCalled();
 });
 
-test('an unexpected error is in the log, not in the answer', async () => {
+test('an unexpected error is in the log, not in the response', async () => {
   const [status, text] = await ask('/broken');
   expect([status, text]).toEqual([500, expect.not.stringContaining('secret')]);
   expect(error).toHaveBeenCalledWith(expect.objectContaining({ path: '/broken' }), expect.any(String));

@@ -76,7 +76,7 @@ describe('wire format', () => {
   });
 });
 
-describe('limits of what a few bytes can allocate', () => {
+describe('allocation limits for small messages', () => {
   const list = new Message(
     { numbers: array(int32()), blobs: structs({ blob: bytes({ nullable: '0+' }) }) },
     parseVersions('1+'),

@@ -54,7 +54,7 @@ beforeEach(() => {
 
 const lines = () => notices.map(({ line }) => line);
 
-test('a condition is reported within a second with its cause, and again when it has ended', () => {
+test('a condition is reported within a second with its cause, and again when it has cleared', () => {
   world.run(5_000);
   expect(lines()).toEqual([]);
   trouble = '/data is full';
@@ -78,7 +78,7 @@ test('a persisting condition is reported again at growing intervals', () => {
   expect(lines().length).toBeLessThan(14);
 });
 
-test('a condition that has ended by the next check, such as an election, is not reported', () => {
+test('a condition that has cleared by the next check, such as an election, is not reported', () => {
   for (let i = 0; i < 20; i++) {
     trouble = 'no leader';
     world.run(400);

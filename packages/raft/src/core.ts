@@ -41,7 +41,7 @@ export class RaftCore {
   role: Role = 'follower';
   leader: NodeId = 0;
 
-  /** 0: this node does not take part in recovery. */
+  /** 0 if this node does not take part in recovery. */
   readonly incarnation: number;
   standing: Standing;
   /** Ticks without a leader since startup. */

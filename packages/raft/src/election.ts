@@ -95,7 +95,7 @@ export function handleVoteRequest(core: RaftCore, request: VoteRequest): void {
   const granted = free && core.log.isUpToDate(lastIndex, lastTerm);
   if (lastIndex > 0) core.hasSeenEntries = true;
   if (kind === 'pre-vote') {
-    // A granted pre-vote carries the term that was asked for, a rejected one the term of this node.
+    // A granted pre-vote carries the requested term. A rejected pre-vote carries the term of this node.
     const answer = { kind: 'pre-vote-response', from: core.id, to: from, reject: !granted } as const;
     core.send({ ...answer, term: granted ? term : core.term });
     // An election among unconfirmed voters may need every vote, and then only the longest log can win.

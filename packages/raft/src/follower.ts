@@ -5,7 +5,7 @@ import type { AppendRequest, Heartbeat, InstallSnapshot, LogIndex, NodeId } from
 
 /** Handling of the messages that a node receives from its leader. */
 
-/** The sender of an append, heartbeat or snapshot of the current term is its leader. */
+/** The sender of an append, heartbeat or snapshot of the current term is the leader of that term. */
 function follow(core: RaftCore, leader: NodeId): void {
   assert(core.role !== 'leader', 'a term has one leader (Election Safety, Z1)');
   if (core.role !== 'follower' || core.leader !== leader) core.becomeFollower(core.term, leader);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Progress } from './progress.ts';
 
 describe('progress of a follower', () => {
-  test('one probe at a time is sent until the follower answers; an acknowledgement starts pipelining', () => {
+  test('one probe at a time is sent until the follower responds; an acknowledgement starts pipelining', () => {
     const progress = new Progress(5, 2);
     progress.sent(7);
     expect(progress.paused).toBe(true);
@@ -11,7 +11,7 @@ describe('progress of a follower', () => {
     expect([progress.match, progress.next, progress.paused]).toEqual([7, 8, false]);
   });
 
-  test('unanswered appends are bounded, and one acknowledgement releases all earlier ones', () => {
+  test('in-flight appends are bounded, and one acknowledgement releases all earlier ones', () => {
     const progress = new Progress(1, 2);
     progress.becomeReplicate();
     progress.sent(3);
@@ -39,7 +39,7 @@ describe('progress of a follower', () => {
     expect(progress.next).toBe(7);
   });
 
-  test('after some election timeouts without an answer to a snapshot, the follower is probed again', () => {
+  test('after some election timeouts without a response to a snapshot, the follower is probed again', () => {
     const progress = new Progress(1, 2);
     progress.becomeSnapshot(100);
     for (let check = 0; check < 9; check += 1) progress.checkSnapshotTimeout();

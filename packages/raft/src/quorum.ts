@@ -5,7 +5,7 @@ export function majority(size: number): number {
   return Math.floor(size / 2) + 1;
 }
 
-/** Both configurations must agree during a change (Raft §6). An empty one agrees with everything. */
+/** Both configurations must agree during a change (Raft §6). An empty configuration always agrees. */
 function decide(configuration: Configuration, one: (voters: readonly NodeId[]) => number): number {
   const incoming = one(configuration.voters);
   return configuration.outgoing.length === 0 ? incoming : Math.min(incoming, one(configuration.outgoing));

@@ -23,7 +23,10 @@ export function senderOf(message: Message): Sender {
   return message.sender ?? earlierRelease;
 }
 
-/** On the leader: the largest value that a quorum has reached, even if one unconfirmed member has lost data. */
+/**
+ * Called on the leader. Returns the largest value that a quorum has reached, even if one unconfirmed member has lost
+ * data.
+ */
 export function leaderQuorumValue(core: RaftCore, valueAt: (node: NodeId) => number): number {
   return reliableQuorumValue(
     core.log.configuration,
@@ -37,7 +40,7 @@ export function acknowledgedRound(core: RaftCore): number {
   return leaderQuorumValue(core, (node) => (node === core.id ? core.reads.round : core.reads.acknowledgedBy(node)));
 }
 
-/** Step 1, for every response that the leader receives. */
+/** Step 1. Called for every response that the leader receives. */
 export function noteSender(core: RaftCore, progress: Progress, { incarnation, standing }: Sender): void {
   if (incarnation === progress.incarnation) return;
   progress.restarted(incarnation, core.log.lastIndex + 1);

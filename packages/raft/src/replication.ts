@@ -54,7 +54,7 @@ export function replicate(core: RaftCore): void {
 function appendDue(core: RaftCore, progress: Progress): boolean {
   if (progress.paused) return false;
   if (progress.state === 'replicate') return progress.next <= core.log.lastIndex;
-  // A probe is worth sending even when it is empty. A snapshot is sent only to a follower that responds.
+  // A probe is useful even if it is empty. A snapshot is sent only to a follower that responds.
   return reachable(core, progress.next - 1) || (progress.recentlyActive && core.log.snapshot !== undefined);
 }
 

@@ -18,7 +18,7 @@ export interface Entry {
 /** Must be durable before any message that depends on it is sent (Raft §5.1, figure 2: persistent state). */
 export interface HardState {
   readonly term: Term;
-  /** 0: no vote in this term. */
+  /** 0 if the node has not voted in this term. */
   readonly vote: NodeId;
   /** Last known commit index; only a hint. */
   readonly commit: LogIndex;

@@ -42,7 +42,7 @@ describe('Z1–Z6, Z15, row 28 with lost, duplicated and reordered messages, cra
   });
 });
 
-describe('row 70: one node at a time returns with an older copy of its disk', () => {
+describe('row 70: one node at a time restarts with an older copy of its disk', () => {
   const run = (seed: number, olderDisks: 'recovered' | 'trusted') => {
     const options = { seed, size: seed % 4 === 0 ? 5 : 3, steps: 6_000, changesMembers: seed % 3 === 0 } as const;
     return new Simulation({ ...options, rules: soundRules, olderDisks }).run();

@@ -19,7 +19,7 @@ function recordsIn(bytes: Uint8Array, budget: DecodeBudget): number {
   return count;
 }
 
-test.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)('a refused batch counts as much as its limit (%s)', (codec) => {
+test.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)('a rejected batch counts as much as its limit (%s)', (codec) => {
   const budget = new DecodeBudget(1_500_000, 1_000_000);
   expect(recordsIn(batch(codec, 1, 900_000), budget)).toBe(1);
   expect(budget.spentBytes).toBe(budget.decompressedBytes + elementBytes);

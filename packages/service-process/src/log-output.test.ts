@@ -37,7 +37,7 @@ test.skipIf(!existsSync('/dev/full'))('on a full disk, a mebibyte of lines waits
   output.close();
 });
 
-test('when there is room again, the waiting lines are written whole and in order, and the loss is reported', async () => {
+test('when space is available again, the buffered lines are written whole and in order, and the loss is reported', async () => {
   const { folder, simulation, timers } = stage();
   execFileSync('mkfifo', [join(folder, 'pipe')]);
   const pipe = openSync(join(folder, 'pipe'), constants.O_RDWR | constants.O_NONBLOCK);

@@ -37,7 +37,7 @@ export interface Service<Config> {
   readonly closeTimeoutMs: number;
 }
 
-/** Outputs of a node. */
+/** The logging, metrics and notification facilities of a node. */
 export interface NodeEdges {
   readonly logger: Logger;
   /** The logger's threshold; can be changed while the node runs. */
@@ -51,12 +51,12 @@ export interface NodeEdges {
 
 export interface NodeIdentity {
   readonly id: number;
-  /** Holds `node.pid` and `node.log`. */
+  /** The directory that contains `node.pid` and `node.log`. */
   readonly directory: string;
   readonly logLevel: LogLevel;
-  /** Replaces `node.log`; `-` is standard output. */
+  /** The log file to use instead of `node.log`. `-` selects standard output. */
   readonly logFile?: string | undefined;
-  /** `max.open.files`. */
+  /** The value of `max.open.files`. */
   readonly openFilesMax?: number | undefined;
 }
 

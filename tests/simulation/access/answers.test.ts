@@ -81,7 +81,7 @@ test('authorized operations are those that the client may do (KIP-430)', async (
   expect(await operations()).toEqual([read | describes, create | describes]);
 });
 
-test('a refused record with acks=0 closes the connection, as nothing else tells the client', async () => {
+test('a rejected record with acks=0 closes the connection, which is the only way to notify the client', async () => {
   await world.acls.set(allow('topic', 'describe'));
   const partitions = [{ index: 0, records: batchOf('lost') }];
   const topics = [{ topicId: world.topicId, partitions }];
@@ -89,7 +89,7 @@ test('a refused record with acks=0 closes the connection, as nothing else tells 
   expect(world.peer.isClosed).toBe(true);
 });
 
-test('records that wait for the first ones of their producer are refused when the right is removed meanwhile', async () => {
+test('records that wait for earlier records of their producer are rejected if the permission is revoked meanwhile', async () => {
   await world.acls.set(everything);
   const builder = new BatchBuilder();
   // The log does not know the producer, and its batches do not begin with number 0.
@@ -108,7 +108,7 @@ test('records that wait for the first ones of their producer are refused when th
   expect(await end()).toEqual(before);
 });
 
-test('a fetch that waits for records is refused when the right is removed meanwhile', async () => {
+test('a waiting fetch is rejected if the permission is revoked meanwhile', async () => {
   await world.acls.set(everything);
   const version = 13;
   const latest = { partitionIndex: 1, timestamp: -1 };

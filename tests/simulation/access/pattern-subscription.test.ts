@@ -33,7 +33,7 @@ async function allow(): Promise<void> {
   await world.cluster.sim.complete(world.channel.call(brokerMethods.deleteAcls, { filters, timeoutMs }));
 }
 
-test('a pattern assigns only topics that the member may describe, also when rights change', async () => {
+test('a pattern assigns only topics that the member may describe, even when permissions change', async () => {
   const { image } = world.cluster.broker(1).publisher;
   const nameOf = (id: string): string | undefined => image.topicNames.get(id);
   let epoch = joinEpoch;

@@ -124,7 +124,7 @@ function lateWrites({ writes, withoutRight }: Race): readonly Write[] {
 
 const isDone = ({ errorCode }: Write): boolean => errorCode === errorCodes.NONE;
 
-test.each([1, 2, 3])('a removed right is removed on all brokers (S1, S2): seed %i', async (seed) => {
+test.each([1, 2, 3])('a revoked permission is revoked on all brokers (S1, S2): seed %i', async (seed) => {
   const race = await Race.run(seed);
   const late = lateWrites(race);
   expect(late.length).toBeGreaterThan(rounds);
@@ -136,12 +136,12 @@ test.each([1, 2, 3])('a removed right is removed on all brokers (S1, S2): seed %
 describe('wrong rules are found', () => {
   afterEach(() => vi.restoreAllMocks());
 
-  test('a removal that is answered before all brokers know it breaks S1', async () => {
+  test('a revocation that is acknowledged before all brokers have applied it breaks S1', async () => {
     vi.spyOn(MetadataPropagation.prototype, 'behind').mockResolvedValue([]);
     expect(lateWrites(await Race.run(1)).filter(isDone).length).toBeGreaterThan(0);
   });
 
-  test('a broker that keeps an answer of its authorizer breaks S1 and S2', async () => {
+  test('a broker that caches a decision of its authorizer breaks S1 and S2', async () => {
     const { allows } = AclAuthorizer.prototype;
     const kept = new Set<string>();
     vi.spyOn(AclAuthorizer.prototype, 'allows').mockImplementation(function (this: AclAuthorizer, ...question) {

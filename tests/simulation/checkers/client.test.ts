@@ -15,7 +15,7 @@ function withTwoAcks(): History {
   return history;
 }
 
-test('C14: the latest offset is above every record that was acknowledged before the question', () => {
+test('C14: the latest offset is above every record that was acknowledged before the request', () => {
   const answer = (offset: number, askedMs: number) => () =>
     withTwoAcks().latestOffset('admin', 'orders', 0, offset, askedMs);
   expect(answer(5, 250)).toThrow('C14');

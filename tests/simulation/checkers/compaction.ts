@@ -7,7 +7,7 @@ import { type CommitListener, isTransactional, type PartitionTruth, type Replica
 /** A committed record. */
 interface Written {
   readonly key: string;
-  /** Undefined: a tombstone. */
+  /** Undefined for a tombstone. */
   readonly value: string | undefined;
   /** The record belongs to an open or aborted transaction, so it does not supersede earlier records. */
   hasNoEffect: boolean;

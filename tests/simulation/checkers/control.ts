@@ -80,7 +80,7 @@ export class Control {
     return this.#topics.get(topic)?.partitions[String(partition)] ?? [];
   }
 
-  /** The same for the topic with this id. Its leader may not know yet that the topic was deleted and created again. */
+  /** Like `replicasOf`, but by topic id. The leader may not know yet that the topic was deleted and recreated. */
   replicasOfTopic(topicId: string, partition: number): readonly number[] {
     return this.#topicsById.get(topicId)?.partitions[String(partition)] ?? [];
   }

@@ -68,14 +68,14 @@ const begun = (): Logs => new Logs().state('empty').state('ongoing').send('one')
 const decided = (): Logs => begun().state('prepare-commit', 6);
 
 describe('the logs of transactions', () => {
-  test('two transactions and an abort by the coordinator are right', () => {
+  test('two transactions and an abort by the coordinator are valid', () => {
     const logs = decided().mark('commit').state('complete-commit', 6);
     logs.state('ongoing', 6).send('two', 6).state('prepare-abort', 7).mark('abort', 7).state('complete-abort', 7);
     expect(logs.records.visible('copies-0')).toEqual(['one']);
     expect(logs.checker.open).toEqual([]);
   });
 
-  test('a transaction begins while the one before gets its markers', () => {
+  test('a transaction begins while the markers of the previous one are written', () => {
     const logs = decided().state('ongoing', 6, { isBehind: true }).mark('commit').send('two', 6);
     logs.state('prepare-commit', 7).mark('commit', 7).state('complete-commit', 7);
     expect(logs.records.visible('copies-0')).toEqual(['one', 'two']);
@@ -115,7 +115,7 @@ describe('a consumer of committed records', () => {
       .send('three', 7);
   };
 
-  test('reads what is committed', () => {
+  test('reads the committed records', () => {
     const logs = both().read(0, 'one').state('prepare-commit', 8).mark('commit', 8);
     expect(logs.records.unread('copies-0')).toEqual(['three']);
     expect(logs.read(4, 'three').records.unread('copies-0')).toEqual([]);
@@ -142,7 +142,7 @@ describe('copies', () => {
   };
   const right = ['0/0/0', '0/1/0', '0/2/2'];
 
-  test('are right with each number once', () => {
+  test('are valid if each number occurs once', () => {
     copied().check(0, 3, [right, right]);
     copied().found(0, 3, 3);
   });

@@ -317,7 +317,7 @@ describe('the controller', () => {
     expect(cluster.sim.nowMs - beganMs).toBeLessThan(5_500);
   });
 
-  it('continues the controlled shutdown that its predecessor started: the stopping broker gets no leadership', async () => {
+  it('continues the controlled shutdown that its predecessor started: the stopping broker receives no leadership', async () => {
     const cluster = await ControllerCluster.start('shutdown and a new controller');
     const first = await cluster.untilController();
     const leaving = another(cluster, first);
@@ -340,7 +340,7 @@ describe('the controller', () => {
     }
   });
 
-  it('restores every partition after all brokers and coordinators crashed at once', async () => {
+  it('restores every partition after all brokers and coordinators crashed simultaneously', async () => {
     const cluster = await ControllerCluster.start('everything dies');
     await create(cluster, 1, 't');
     for (const id of [1, 2, 3]) cluster.crashBroker(id);

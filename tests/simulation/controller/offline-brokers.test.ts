@@ -69,7 +69,7 @@ async function expectWhole({ cluster }: World, producer: SequentialProducer): Pr
 
 describe('a topic that is created while one of its brokers is down', () => {
   test.each(['stopped', 'killed', 'without its disk'])(
-    'a broker that was %s gets a replica and joins the ISR',
+    'a broker that was %s receives a replica and joins the ISR',
     async (how) => {
       const world = await started(1);
       const { cluster, create } = world;

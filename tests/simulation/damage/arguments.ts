@@ -4,7 +4,7 @@ import { damageKinds } from './file-damage.ts';
 
 export const usage = `npm run sim:damage -- [options]    damage each file of one node in each way, and check that nothing is lost
    --role, --outage, --order, --damage
-                      play only cases with one of these values, separated by commas:
+                      run only cases with one of these values, separated by commas:
                       role    ${roles.join(', ')}
                       outage  ${outages.join(', ')}
                       order   ${orders.join(', ')}
@@ -12,13 +12,13 @@ export const usage = `npm run sim:damage -- [options]    damage each file of one
    --path PATH        only this file, directory or type of file, as --list prints it
    --match REGEX      only the paths that match
    --sample 200       only this many of the selected cases, drawn at random
-   --seed 1|code      decides the sample and the order of the cases, default 1; code: derived from the code
+   --seed 1|code      determines the sample and the order of the cases, default 1; code: derived from the code
    --minutes 10       start no new case after this time
    --workers 2        number of processes, default 2
-   --mutant NAME      replace a rule of the production code by a wrong one (npm run sim:mutants -- --list)
-   --list             print the selected cases instead of playing them
+   --mutant NAME      replace a rule of the production code with a wrong one (npm run sim:mutants -- --list)
+   --list             print the selected cases instead of running them
    --verbose          print every failed case, not only the first ones of each kind
-   --trace            print what each node logs; the selection must be one case
+   --trace            print the log of each node; the selection must be one case
 Exit status 1: a case failed. 2: wrong arguments. 130: interrupted.`;
 
 export type Options = ReturnType<typeof parseArguments>;

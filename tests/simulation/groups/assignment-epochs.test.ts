@@ -83,7 +83,7 @@ test('only epochs from the assignment to the present count', async () => {
   expect([await commit('a', 1, [0]), await commit('a', 2, [0])]).toEqual([errorCodes.NONE, errorCodes.NONE]);
 });
 
-test('a partition that came back refuses epochs from before it left, also at the next coordinator', async () => {
+test('a regained partition rejects epochs from before its revocation, even at the next coordinator', async () => {
   expect(await heartbeat('b', 2)).toEqual([2, [1]]);
   await heartbeat('b', -1);
   expect(await heartbeat('a', 2, [0])).toEqual([3, [0, 1]]);
@@ -100,7 +100,7 @@ test('a partition that is being revoked is still held', async () => {
   expect(await commit('a', 1, [0])).toBe(errorCodes.NONE);
 });
 
-test('a member that joins again has restarted at the committed offsets, so its earlier epochs are refused', async () => {
+test('a member that joins again has restarted at the committed offsets, so its earlier epochs are rejected', async () => {
   expect(await heartbeat('a', 0, [], 'first')).toEqual([2, [0]]);
   await moveCoordinator(stage.other);
   expect([await commit('a', 1, [0]), await commit('a', 2, [0])]).toEqual([stale, errorCodes.NONE]);

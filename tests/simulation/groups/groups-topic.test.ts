@@ -50,7 +50,7 @@ async function untilInSync(cluster: SimulatedCluster, count: number): Promise<vo
 }
 
 describe('__consumer_offsets when the first consumer starts before the other brokers', () => {
-  test('starts on one broker and gets replicas as others join; commits survive the first broker', async () => {
+  test('starts on one broker and receives replicas as others join; commits survive the first broker', async () => {
     const cluster = await firstBrokerAlone({ 'min.insync.replicas': 1 });
     await cluster.sim.runUntil(() => cluster.broker(1).controller.term !== undefined);
     expect(await findCoordinator(cluster)).toBe(errorCodes.NONE);

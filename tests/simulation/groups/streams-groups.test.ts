@@ -130,7 +130,7 @@ test('a member hears of no task before its record is replicated', async () => {
   for (let i = 0; i < 2; i++) expect((await done(b.send())).errorCode).toBe(errorCodes.COORDINATOR_NOT_AVAILABLE);
 });
 
-test('a waiting heartbeat is answered when the delay ends, and when an administrator removes a member', async () => {
+test('a waiting heartbeat completes when the delay expires, and when an administrator removes a member', async () => {
   await startCluster(1, { 'group.streams.initial.rebalance.delay.ms': 8_000 });
   await prepare();
   const [a, b] = [new Member('a'), new Member('b')];
@@ -150,7 +150,7 @@ test('a waiting heartbeat is answered when the delay ends, and when an administr
   expect(a.tasks).toHaveLength(4);
 });
 
-test('internal topics are created with the rights of the member, and hidden topics hide the description', async () => {
+test('internal topics are created with the permissions of the member, and hidden topics hide the description', async () => {
   await startCluster(1, { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' });
   const acls = await Acls.create(cluster);
   await acls.set(everything);

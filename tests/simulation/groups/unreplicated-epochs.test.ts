@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { KafkaPeer } from '../../../services/broker/src/listeners/testing/kafka-peer.ts';
 import { offsets, TransactionStage, topic } from '../transactions/transaction-stage.ts';
 
-test('a member is not told an epoch whose record is not replicated in time', async () => {
+test('a member does not receive an epoch whose record is not replicated in time', async () => {
   const stage = await TransactionStage.start();
   const { cluster, one, controller } = stage;
   await stage.move(offsets, [one, controller]);

@@ -117,7 +117,7 @@ describe('produce', () => {
     for (const version of [0, 1, 2]) expect((await produce(batch(1), version))?.errorCode).toBe(35);
   });
 
-  test('message sets of formats 0 and 1, corrupt, oversized, multiple and missing batches are rejected with the right code', async () => {
+  test('message sets of formats 0 and 1, corrupt, oversized, multiple and missing batches are rejected with the correct code', async () => {
     const old = batch(1);
     old[16] = 1;
     const corrupt = batch(1);
@@ -209,7 +209,7 @@ describe('produce', () => {
     ]);
   });
 
-  test('an idempotent producer gets an id, and its duplicate batch is acknowledged, but not appended (KIP-98)', async () => {
+  test('an idempotent producer receives an id, and its duplicate batch is acknowledged, but not appended (KIP-98)', async () => {
     const { producerId, producerEpoch } = await call(apis.initProducerId, 4, {
       transactionalId: null,
       transactionTimeoutMs: 1_000,

@@ -106,7 +106,7 @@ describe('server-assigned groups (KIP-848)', () => {
     expect(await codeOf(heartbeat({ memberId: '' }))).toBe(errorCodes.INVALID_REQUEST);
   });
 
-  test('a static member that left temporarily returns with a new member id and gets its partitions back; the old id is fenced (row 52)', async () => {
+  test('a static member that left temporarily returns with a new member id and receives its partitions back; the old id is fenced (row 52)', async () => {
     const first = await heartbeat({ memberId: 'a', instanceId: 'i' });
     await heartbeat({ memberId: 'x' });
     expect(await heartbeat({ memberId: 'a', instanceId: 'i', memberEpoch: -2 })).toMatchObject({ memberEpoch: -2 });

@@ -69,7 +69,7 @@ describe('groups', () => {
     ]);
   });
 
-  test('FindCoordinator for many groups at once', async () => {
+  test('FindCoordinator for many groups in one request', async () => {
     const coordinatorKeys = Array.from({ length: 5_000 }, (_, i) => `g-${i}`);
     const { coordinators } = await call(apis.findCoordinator, 6, { coordinatorKeys });
     expect(coordinators).toHaveLength(5_000);
@@ -104,7 +104,7 @@ describe('groups', () => {
     }
   });
 
-  test('KIP-394: from version 4 on a new member first gets its member id; older versions admit it immediately', async () => {
+  test('KIP-394: from version 4 on a new member first receives its member id; older versions admit it immediately', async () => {
     const first = await call(apis.joinGroup, 5, { ...joining, memberId: '' });
     expect(first.errorCode).toBe(errorCodes.MEMBER_ID_REQUIRED);
     const joined = await call(apis.joinGroup, 5, { ...joining, memberId: first.memberId });

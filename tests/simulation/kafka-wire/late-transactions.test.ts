@@ -57,7 +57,7 @@ describe("a late copy of a request in Kafka's first transaction protocol (row 44
     expect(await commit(await connect(1))).toBe(0);
   });
 
-  test('a producer that was replaced is told so on an old connection, too', async () => {
+  test('a replaced producer is fenced on an old connection, too', async () => {
     const former = peer;
     expect(await register(0, former)).toBe(0);
     await cluster.sim.runFor(10);

@@ -48,7 +48,7 @@ async function openTransactions() {
   return topics[0]?.partitions[0]?.activeProducers.map(({ currentTxnStartOffset }) => currentTxnStartOffset);
 }
 
-test.each([1, 2])('version %i ends a transaction in a partition, so that consumers go on', async (version) => {
+test.each([1, 2])('version %i ends a transaction in a partition, so that consumers continue', async (version) => {
   expect(await produce()).toBe(0);
   expect(await stable()).toEqual([0, []]);
   expect(await openTransactions()).toEqual([0]);
@@ -59,7 +59,7 @@ test.each([1, 2])('version %i ends a transaction in a partition, so that consume
   expect(await stable()).toEqual([3, [0]]);
 });
 
-test('markers of a wrong epoch are refused and end nothing', async () => {
+test('markers of a wrong epoch are rejected and end nothing', async () => {
   expect(await produce()).toBe(0);
   const end = { transactionalId, ...producer, committed: true };
   const next = await call(apis.endTxn, 5, end);

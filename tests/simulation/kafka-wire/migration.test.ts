@@ -147,7 +147,7 @@ describe('a group that changes its protocol while it has members (KIP-848)', () 
     expect(topics[0]?.partitions[0]?.committedOffset).toBe(7);
   });
 
-  test('a static member returns with the new protocol and gets its partitions back; its old member id is fenced (KIP-345, row 52)', async () => {
+  test('a static member returns with the new protocol and receives its partitions back; its old member id is fenced (KIP-345, row 52)', async () => {
     await begin();
     const old = await classicMember(null, { groupInstanceId: 'i' });
     const back = await consumer('c', 0, { instanceId: 'i' });

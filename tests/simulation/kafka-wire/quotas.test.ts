@@ -61,7 +61,7 @@ test('quotas are set, described, changed and removed', async () => {
   expect(await describeAll([])).toMatchObject({ entries: [] });
 });
 
-test('a producer above its quota is answered at once and read again when the time is over', async () => {
+test('a producer above its quota receives an immediate response and is muted for the throttle time', async () => {
   await start({ 'quota.window.num': 2 });
   await alter({ 'client-id': null }, { producer_byte_rate: 1_000 });
   let throttleMs = 0;
@@ -81,7 +81,7 @@ test('a producer above its quota is answered at once and read again when the tim
   expect(waitedMs / tookMs).toBeGreaterThan(0.95);
 });
 
-test('a client that does not wait for answers gets no more than its quota', async () => {
+test('a client that does not wait for responses cannot exceed its quota', async () => {
   await start({ 'quota.window.num': 2 });
   await alter({ 'client-id': null }, { producer_byte_rate: 2_000 });
   const records = batch(50);
@@ -93,7 +93,7 @@ test('a client that does not wait for answers gets no more than its quota', asyn
   expect(served * records.length).toBeGreaterThan(2_000 * 4);
 });
 
-test('an address with too many new connections gets no further ones for a while', async () => {
+test('an address with too many new connections receives no further ones for a while', async () => {
   await start({ 'quota.window.num': 2 });
   await alter({ ip: null }, { connection_creation_rate: 3 });
   const isServed = async (): Promise<boolean> => {
@@ -123,7 +123,7 @@ test('all new connections wait while there are too many', async () => {
   expect(nowMs() - fromMs).toBeLessThan(6_000);
 });
 
-test('creating and deleting partitions is limited: refused, or carried out with a wait by older clients', async () => {
+test('creating and deleting partitions is limited: requests are rejected, or executed and throttled for older clients', async () => {
   await start({ 'controller.quota.window.num': 1 });
   await alter({ 'client-id': 'test' }, { controller_mutation_rate: 2 });
   const create = async (name: string, version: number) => {
@@ -157,7 +157,7 @@ test('a changed quota ends the wait', async () => {
 });
 
 test.each([11, 12])(
-  'a consumer above its quota gets empty responses and loses nothing (version %i)',
+  'a consumer above its quota receives empty responses and loses nothing (version %i)',
   async (version) => {
     await start({ 'quota.window.num': 2 });
     for (let i = 0; i < 10; i++) await produceOnce();

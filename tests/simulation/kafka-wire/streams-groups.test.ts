@@ -93,7 +93,7 @@ test('the coordinator waits for sources, creates internal topics and then assign
   });
 });
 
-test('the status says why an internal topic cannot be created', async () => {
+test('the status explains why an internal topic cannot be created', async () => {
   const stateChangelogTopics = [internal('log', { replicationFactor: 3 })];
   await join('a', { topology: topologyOf({ sourceTopics: [topic], stateChangelogTopics }) });
   await cluster.sim.runFor(500);
@@ -204,7 +204,7 @@ test('an empty group changes its type and keeps its offsets, until it is deleted
   expect(await remove()).toBe(errorCodes.GROUP_ID_NOT_FOUND);
 });
 
-test('wrong heartbeats are refused with a reason and change nothing', async () => {
+test('wrong heartbeats are rejected with a reason and change nothing', async () => {
   await twoMembers();
   const before = await described();
   const wrong: readonly (readonly [Request, keyof typeof errorCodes, RegExp])[] = [

@@ -95,7 +95,7 @@ test("DescribeQuorum: returns the coordinators as the replicas of Kafka's metada
   expect(answer.nodes).toMatchObject([{ nodeId: found?.leaderId, listeners: [{ name: 'COORDINATOR' }] }]);
 });
 
-test('KIP-1242: a client that expects another broker or cluster gets REBOOTSTRAP_REQUIRED', async () => {
+test('KIP-1242: a client that expects another broker or cluster receives REBOOTSTRAP_REQUIRED', async () => {
   const client = { clientSoftwareName: 'a', clientSoftwareVersion: '1' };
   const { clusterId } = await call(apis.describeCluster, 0, {});
   const requested = async (meant: { clusterId?: string; nodeId?: number }) =>

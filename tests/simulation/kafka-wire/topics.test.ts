@@ -21,7 +21,7 @@ describe('automatic topic creation', () => {
     expect(config?.get('cleanup.policy')).toBe('compact');
   });
 
-  test('while a broker is down, it gets a replica, which is reported as offline', async () => {
+  test('while a broker is down, it receives a replica, which is reported as offline', async () => {
     await start({ 'default.replication.factor': 3 }, 3);
     cluster.crashBroker(3);
     await cluster.sim.runUntil(() => !cluster.broker(1).publisher.image.brokers.has(3));
@@ -32,7 +32,7 @@ describe('automatic topic creation', () => {
     expect([...(found?.partitions[0]?.isrNodes ?? [])].sort()).toEqual([1, 2]);
   });
 
-  test('an unregistered broker gets no replica', async () => {
+  test('an unregistered broker receives no replica', async () => {
     await start({ 'default.replication.factor': 3 }, 3);
     const peer = await connect(1);
     const unregister = (brokerId: number) => call(apis.unregisterBroker, 0, { brokerId }, peer);

@@ -54,7 +54,7 @@ test('partitions that are registered together cost one record', async () => {
   expect(await states()).toEqual(['empty 0', 'ongoing 2', 'prepare-commit 2', 'complete-commit 0']);
 });
 
-test('a transaction is complete before a record says so, and the next one saves that record', async () => {
+test('a transaction is complete before its completion is recorded, and the next transaction avoids that record', async () => {
   const next = await commit(await startProducer());
   await cluster.sim.runFor(100);
   expect(JSON.stringify(await call(apis.describeTransactions, 0, { transactionalIds: [transactionalId] }))).toContain(

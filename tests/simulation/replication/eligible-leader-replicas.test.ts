@@ -63,7 +63,7 @@ describe('eligible leader replicas (KIP-966, rows 7, 8)', () => {
     expect(cluster.failures).toEqual([]);
   }
 
-  test('a live replica that left the ISR when it shrank below min.insync.replicas is elected at once', async () => {
+  test('a live replica that left the ISR when it shrank below min.insync.replicas is elected immediately', async () => {
     cluster.sim.network.cut(`b${leader}`, `b${last}`);
     await aloneInTheIsr();
     cluster.crashBroker(leader);
@@ -87,7 +87,7 @@ describe('eligible leader replicas (KIP-966, rows 7, 8)', () => {
     await everythingIsThere();
   });
 
-  test('a replica that returns with an empty disk is not elected, even from the ELR', async () => {
+  test('a replica that restarts with an empty disk is not elected, even from the ELR', async () => {
     cluster.crashBroker(last);
     await aloneInTheIsr();
     cluster.crashBroker(leader);

@@ -133,7 +133,7 @@ describe('reassignment of a partition under load (KIP-455, row 13)', () => {
     await expectMoved(run, source);
   });
 
-  test('a broker that was down when it completed removes its log when it returns (row 58: by the committed assignment)', async () => {
+  test('a broker that was down when it completed removes its log when it restarts (row 58: by the committed assignment)', async () => {
     const run = await started(16);
     const { cluster, source, target } = run;
     const away = source.find((id) => id !== controllerOf(cluster)) as number;

@@ -80,7 +80,7 @@ function cut(brokerId: number, ...nodes: string[]): void {
   for (const node of nodes) stage.cluster.sim.network.cut(`b${brokerId}`, node);
 }
 
-describe('a replaced leader refuses reads', () => {
+describe('a replaced leader rejects reads', () => {
   async function replaceFirst(): Promise<void> {
     for (const name of [topic, offsets]) await stage.move(name, [stage.other, stage.controller]);
     await advanceTo(2);
@@ -146,7 +146,7 @@ describe('a replaced leader refuses reads', () => {
   });
 });
 
-describe('the current leader answers', () => {
+describe('the current leader serves reads', () => {
   test('that a position is beyond the end, also beside a partition with records', async () => {
     await advanceTo(2);
     await stage.cluster.createTopic('empty', 1, 1);

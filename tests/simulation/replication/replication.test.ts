@@ -72,7 +72,7 @@ describe('acknowledged records survive (C1), and all replicas are equal (L7)', (
     await check(run);
   });
 
-  test('when a broker loses power and returns before its session expires (row 10)', async () => {
+  test('when a broker loses power and restarts before its session expires (row 10)', async () => {
     const run = await started(4);
     for (let round = 0; round < 3; round++) {
       const leader = run.cluster.leaderOf(topic, 0) as number;
@@ -83,7 +83,7 @@ describe('acknowledged records survive (C1), and all replicas are equal (L7)', (
     await check(run);
   });
 
-  test('when all machines lose power at once', async () => {
+  test('when all machines lose power simultaneously', async () => {
     const run = await started(5);
     run.cluster.losePowerOfAll();
     await run.cluster.sim.runFor(1_000);

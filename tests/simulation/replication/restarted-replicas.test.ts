@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { OlderCopy, topic } from '../storage/older-copy.ts';
 
 describe('a restarted replica does not prove its own completeness (row 66)', () => {
-  test('the partition waits for a second member, and says for whom and how to override that', async () => {
+  test('the partition waits for a second member, and reports which member and how to override the wait', async () => {
     const scenario = await OlderCopy.prepare('killed');
     const { cluster, faulty, intact } = scenario;
     await scenario.start([faulty]);
@@ -24,24 +24,27 @@ describe('a restarted replica does not prove its own completeness (row 66)', () 
 });
 
 describe('after an unclean election (row 67)', () => {
-  test.each(['stopped', 'killed'] as const)('replicas that were %s quarantine what they remove', async (stop) => {
-    const scenario = await OlderCopy.prepare(stop);
-    const { cluster, faulty, intact } = scenario;
-    await scenario.start([faulty]);
-    await cluster.sim.complete(scenario.client.admin().electLeaders('unclean', [{ topic, partition: 0 }]));
-    await scenario.start(intact);
-    expect(cluster.leaderOf(topic, 0)).toBe(faulty);
-    expect(cluster.isrOf(topic, 0)).toHaveLength(3);
-    expect(await scenario.values()).toEqual(scenario.acknowledged.slice(0, 10));
-    for (const id of intact) {
-      const quarantined = await scenario.quarantined(id);
-      expect(scenario.acknowledged.slice(10).filter((value) => !quarantined.includes(value))).toEqual([]);
-    }
-  });
+  test.each(['stopped', 'killed'] as const)(
+    'replicas that were %s quarantine the records that they remove',
+    async (stop) => {
+      const scenario = await OlderCopy.prepare(stop);
+      const { cluster, faulty, intact } = scenario;
+      await scenario.start([faulty]);
+      await cluster.sim.complete(scenario.client.admin().electLeaders('unclean', [{ topic, partition: 0 }]));
+      await scenario.start(intact);
+      expect(cluster.leaderOf(topic, 0)).toBe(faulty);
+      expect(cluster.isrOf(topic, 0)).toHaveLength(3);
+      expect(await scenario.values()).toEqual(scenario.acknowledged.slice(0, 10));
+      for (const id of intact) {
+        const quarantined = await scenario.quarantined(id);
+        expect(scenario.acknowledged.slice(10).filter((value) => !quarantined.includes(value))).toEqual([]);
+      }
+    },
+  );
 });
 
 describe('a replica never destroys committed records on the word of a leader (row 67)', () => {
-  test('the only member of the ISR is replaced when it returns without records that a follower has', async () => {
+  test('the only member of the ISR is replaced when it restarts without records that a follower has', async () => {
     const scenario = await OlderCopy.prepare('stopped');
     const { cluster, faulty, intact } = scenario;
     await scenario.onlyMember(faulty);

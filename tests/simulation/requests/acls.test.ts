@@ -48,7 +48,7 @@ function known(): readonly (readonly string[])[] {
 const ok = { errorCode: 0, errorMessage: '' };
 
 describe('a change of ACLs', () => {
-  test('is known to all brokers when it is answered, and the last deletion removes the znode', async () => {
+  test('is known to all brokers when it is acknowledged, and the last deletion removes the znode', async () => {
     const { sim } = cluster;
     const images = create(1, acl('alice')).then((results) => ({ results, principals: known() }));
     const everywhere = [['User:alice'], ['User:alice'], ['User:alice']];
@@ -68,13 +68,13 @@ describe('a change of ACLs', () => {
     expect(known()).toEqual([[], [], []]);
   });
 
-  test('is answered without a broker that was killed, when its session has ended', async () => {
+  test('is acknowledged without a killed broker once its session has expired', async () => {
     await cluster.sim.complete(create(1, acl('alice')));
     cluster.crashBroker(3);
     expect(await cluster.sim.complete(remove(1, {}))).toMatchObject(ok);
   });
 
-  test('is not answered by a broker that has lost the coordinators, although it finds nothing to delete', async () => {
+  test('is not acknowledged by a broker that has lost the coordinators, although it finds nothing to delete', async () => {
     const { sim } = cluster;
     for (const id of cluster.coordinatorIds) sim.network.cut('b3', `c${id}`);
     await sim.complete(create(1, acl('alice')));
@@ -83,7 +83,7 @@ describe('a change of ACLs', () => {
     expect(await sim.complete(remove(3, {}))).toEqual({ ...ok, acls: [acl('alice')] });
   });
 
-  test('names a live broker that has lost the coordinators, because it may still allow what was removed', async () => {
+  test('names a live broker that has lost the coordinators, because it may still grant the revoked permission', async () => {
     const { sim } = cluster;
     await sim.complete(create(1, acl('alice')));
     for (const id of cluster.coordinatorIds) sim.network.cut('b3', `c${id}`);
@@ -97,14 +97,14 @@ describe('a change of ACLs', () => {
   });
 });
 
-test('an ACL that could never match is refused, and the others of the request are created', async () => {
+test('an ACL that could never match is rejected, and the others of the request are created', async () => {
   const [wrong, right] = await cluster.sim.complete(create(1, acl('alice', ''), acl('bob')));
   expect(wrong).toMatchObject({ errorCode: errorCodes.INVALID_REQUEST });
   expect(right).toEqual(ok);
   expect(known()[1]).toEqual(['User:bob']);
 });
 
-test('filters find what they name, and "match" all that applies to a resource', async () => {
+test('filters find the ACLs that they name, and "match" finds all ACLs that apply to a resource', async () => {
   const { sim } = cluster;
   const [exact, all] = [acl('exact'), acl('all', '*')];
   const prefixed = { ...acl('prefixed', 'ord'), patternType: 'prefixed' };

@@ -43,7 +43,7 @@ describe('a retried change', () => {
     return (await cluster.sim.complete(answer)).topics[0];
   }
 
-  test('a retried creation succeeds, and another request gets TOPIC_ALREADY_EXISTS', async () => {
+  test('a retried creation succeeds, and another request receives TOPIC_ALREADY_EXISTS', async () => {
     await withoutAnswer(create(attempt), () => witness().topics.has(topic));
     const result = await outcome(create(attempt)(other));
     expect(result).toMatchObject({ errorCode: errorCodes.NONE, topicId: attempt, numPartitions: 2 });

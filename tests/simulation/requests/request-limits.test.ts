@@ -48,7 +48,7 @@ async function produce(...requests: readonly (readonly [number, ...Uint8Array[]]
 describe('row 75: decompression', () => {
   const compacted = { 'cleanup.policy': 'compact' };
 
-  test('a batch and a request have limits, and nothing of a refused partition is appended', async () => {
+  test('a batch and a request have limits, and nothing of a rejected partition is appended', async () => {
     await start({ 'batch.max.decoded.bytes': mebibyte, 'request.max.decoded.bytes': 2 * mebibyte }, compacted);
     const allowed = batch(900_000);
     const results = await produce([0, batch(mebibyte)], [0, allowed, allowed, allowed, allowed], [0, allowed, allowed]);
@@ -163,7 +163,7 @@ describe('row 75: lists', () => {
     expect(peer.response(apis.fetch, 11, id)?.topics[0]?.partitions).toHaveLength(3);
   });
 
-  test('a fetch stream that collects refusals without asking for them is ended', async () => {
+  test('a fetch stream that collects rejections without asking for them is ended', async () => {
     await start({ 'request.max.entries': 100 });
     const stream = (await connect()).open(brokerMethods.fetch);
     const errors: (RpcError | undefined)[] = [];
@@ -208,7 +208,7 @@ describe('row 75: unread responses', () => {
     await produce(...range(4).map(() => [0, batch(550_000, 'none')] as const));
   }
 
-  test('while there is room, a client may read late; it is closed only like an idle one', async () => {
+  test('below the limit, a client may read late; it is closed only as an idle client would be', async () => {
     await fill();
     const late = await fetcher(2, false);
     await cluster.sim.runFor(50_000);
@@ -238,7 +238,7 @@ describe('row 75: unread responses', () => {
     expect(stalled.some(({ channel }) => channel.closed)).toBe(true);
   });
 
-  test('at the limit a fetch waits, and it is answered when connections that do not read have been closed', async () => {
+  test('at the limit a fetch waits, and completes when connections that do not read have been closed', async () => {
     await fill();
     for (let i = 0; i < 14; i++) await fetcher(3, false);
     const waiting = await fetcher(1, true);

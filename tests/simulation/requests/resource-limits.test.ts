@@ -62,7 +62,7 @@ describe('few file descriptors (row 74)', () => {
     await expectAllRecords(cluster, producers);
   });
 
-  test('a listener that clients have filled refuses clients with the reason, and accepts brokers', async () => {
+  test('a listener that clients have filled rejects clients with the reason, and accepts brokers', async () => {
     const cluster = await SimulatedCluster.start({ seed: 2, coordinators: 1, brokerConfig, openFilesMax });
     const { sim } = cluster;
     await cluster.createTopic(topic, 1, 3, { 'min.insync.replicas': '2' });
@@ -104,25 +104,28 @@ describe('few file descriptors (row 74)', () => {
 });
 
 describe('a full disk (row 74)', () => {
-  test.each([0, 30, 60, 200])('with %i bytes left, a new topic and an election wait for room', async (freeBytes) => {
-    const cluster = await SimulatedCluster.start({ seed: freeBytes, coordinators: 1, brokerConfig });
-    await cluster.createTopic(topic, 3, 3, { 'min.insync.replicas': '2' });
-    const producers = await produce(cluster, 3);
-    await stop(cluster, producers);
-    for (const id of cluster.brokerIds) cluster.node(`b${id}`).disk.fillUpAfter(freeBytes);
-    await cluster.createTopic('other', 6, 3);
-    await cluster.sim.runFor(1_000);
-    cluster.crashBroker(3);
-    await cluster.sim.runFor(10_000);
-    await cluster.restartBroker(3);
-    await cluster.sim.runFor(3_000);
-    expect(cluster.failures).toEqual([]);
-    for (const id of cluster.brokerIds) cluster.node(`b${id}`).disk.fillUpAfter(Number.POSITIVE_INFINITY);
-    await untilInSync(cluster, 'other', 6);
-    await expectAllRecords(cluster, producers);
-  });
+  test.each([0, 30, 60, 200])(
+    'with %i bytes left, a new topic and an election wait for disk space',
+    async (freeBytes) => {
+      const cluster = await SimulatedCluster.start({ seed: freeBytes, coordinators: 1, brokerConfig });
+      await cluster.createTopic(topic, 3, 3, { 'min.insync.replicas': '2' });
+      const producers = await produce(cluster, 3);
+      await stop(cluster, producers);
+      for (const id of cluster.brokerIds) cluster.node(`b${id}`).disk.fillUpAfter(freeBytes);
+      await cluster.createTopic('other', 6, 3);
+      await cluster.sim.runFor(1_000);
+      cluster.crashBroker(3);
+      await cluster.sim.runFor(10_000);
+      await cluster.restartBroker(3);
+      await cluster.sim.runFor(3_000);
+      expect(cluster.failures).toEqual([]);
+      for (const id of cluster.brokerIds) cluster.node(`b${id}`).disk.fillUpAfter(Number.POSITIVE_INFINITY);
+      await untilInSync(cluster, 'other', 6);
+      await expectAllRecords(cluster, producers);
+    },
+  );
 
-  test('a topic can be deleted to make room, and created again', async () => {
+  test('a topic can be deleted to free disk space, and created again', async () => {
     const cluster = await SimulatedCluster.start({ seed: 4, coordinators: 1, brokerConfig });
     const { sim } = cluster;
     await cluster.createTopic(topic, 2, 3);

@@ -69,7 +69,7 @@ test('a busy partition does not wait for the fetch of a quiet one', () =>
 describe.each([1, 2])('transaction.version=%i', (level) => {
   beforeEach(() => void vi.spyOn(KafkaConnection.prototype, 'featureLevel').mockReturnValue(level));
 
-  test.each(['request', 'answer'] as const)('the producer goes on after each %s of a commit was lost', (part) =>
+  test.each(['request', 'answer'] as const)('the producer continues after each %s of a commit was lost', (part) =>
     play(1, async (stage) => {
       const partitions = await createTopic(stage, 'out', 1);
       const producer = stage.client.producer({ transactionalId: 'shop', maxBlockMs: 3_000 });
@@ -89,7 +89,7 @@ describe.each([1, 2])('transaction.version=%i', (level) => {
     }),
   );
 
-  test('records are copied exactly once while answers are lost and leaders and coordinators crash', () =>
+  test('records are copied exactly once while responses are lost and leaders and coordinators crash', () =>
     play(3, async (stage, cluster) => {
       const { client, pause } = stage;
       await createTopic(stage, 'in', 1);

@@ -127,7 +127,7 @@ describe.each(sdkProtocols)('%s: after a topic was deleted and created again', (
       expect(await consumer.committed([place])).toMatchObject([{ offset: 10n }]);
     }));
 
-  test('closing does not commit what was processed in the old topic', () =>
+  test('closing does not commit the positions in the old topic', () =>
     withSdk(protocol, async (stage) => {
       const consumer = await consumerOfOldTopic(stage, { groupId: 'g', autoCommitIntervalMs: 600_000 });
       await read(consumer, 11);

@@ -5,7 +5,7 @@ import { OlderCopy, topic } from './older-copy.ts';
 describe.each(['stopped', 'killed'] as const)(
   'all brokers were %s, and one has an older disk (rows 66, 67)',
   (stop) => {
-    test.each(['first', 'second', 'last'] as const)('nothing is lost when it returns %s', async (when) => {
+    test.each(['first', 'second', 'last'] as const)('nothing is lost when it restarts %s', async (when) => {
       const scenario = await OlderCopy.prepare(stop);
       const { cluster, faulty, intact } = scenario;
       await scenario.start(intact.toSpliced({ first: 0, second: 1, last: 2 }[when], 0, faulty));

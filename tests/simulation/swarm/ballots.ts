@@ -3,7 +3,7 @@ import type { Runtime, Store, StoreOperation } from '@naru/runtime';
 /** The term and vote that a coordinator writes to its store. */
 export interface Ballot {
   readonly term: number;
-  /** 0: no vote yet. */
+  /** 0 if the coordinator has not voted yet. */
   readonly vote: number;
 }
 
@@ -17,7 +17,7 @@ export interface BallotObserver {
 /** Observes the votes of coordinators in the writes to their stores. */
 export class Ballots {
   readonly #last = new Map<number, Ballot>();
-  /** Only one at a time. */
+  /** There is at most one observer at a time. */
   observer: BallotObserver | undefined;
 
   guard(voter: number, runtime: Runtime): Runtime {

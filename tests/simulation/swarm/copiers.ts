@@ -39,7 +39,7 @@ export class Copiers {
   readonly #options: Surroundings;
   readonly #random: SeededRandom;
   readonly #copies = new Copies();
-  /** By host. */
+  /** The running copiers, by host. */
   readonly #running = new Map<string, Copier>();
   #starts = 0;
   #isActive = false;
@@ -75,7 +75,7 @@ export class Copiers {
     });
   }
 
-  /** Ends the faults of copiers, and their transactions. */
+  /** Stops injecting copier faults and starting new transactions. */
   pause(): void {
     this.#isActive = false;
     this.#isDisturbed = false;

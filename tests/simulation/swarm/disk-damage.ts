@@ -14,7 +14,7 @@ export function damageBroker(scene: Scene): boolean {
   return changed.length > 0;
 }
 
-/** The same for `c1`, the one coordinator that may lose what it has synced (see `failing-sync`). */
+/** Like `damageBroker`, but for `c1`, the only coordinator that may lose synced data (see `failing-sync`). */
 export function damageCoordinator(scene: Scene): boolean {
   const { world, members } = scene;
   if (!members.mayForget('c1')) return false;

@@ -6,7 +6,7 @@ export interface TopicParameters {
   readonly partitions: number;
   readonly replicas: number;
   readonly minInSync: number;
-  /** False: Kafka's page-cache semantics. Then no machine of the run loses power or unsynced bytes. */
+  /** If false, Kafka's page-cache semantics apply, and no machine of the run loses power or unsynced bytes. */
   readonly flushBeforeAck: boolean;
 }
 
@@ -37,11 +37,11 @@ export type TransactionProtocol = (typeof transactionProtocols)[number];
 
 /** Transactional producers, each with a transactional id of its own. */
 export interface TransactionParameters {
-  /** By producer. */
+  /** The protocol of each producer. */
   readonly protocols: readonly TransactionProtocol[];
   /** The number of partitions of the topic to which the producers write. */
   readonly partitions: number;
-  /** `transaction.timeout.ms` of the producers. */
+  /** The producers' `transaction.timeout.ms`. */
   readonly timeoutMs: number;
 }
 
@@ -50,7 +50,7 @@ type ClientSettings = Readonly<Record<string, string | number>>;
 /** One group that reads all topics. */
 export interface GroupParameters {
   readonly protocol: GroupProtocol;
-  /** By member. */
+  /** The style of each member. */
   readonly styles: readonly MemberStyle[];
   /** By member: whether it has a `group.instance.id`. */
   readonly statics: readonly boolean[];

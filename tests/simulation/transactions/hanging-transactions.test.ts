@@ -19,7 +19,7 @@ async function appendUnverified(cluster: SimulatedCluster): Promise<void> {
   expect(found.partition.append(records, true, guard)).toMatchObject({ kind: 'appended' });
 }
 
-test('a hanging transaction is found and aborted; one that a coordinator knows is not taken for hanging', async () => {
+test('a hanging transaction is found and aborted; a transaction known to a coordinator is not reported as hanging', async () => {
   const cluster = await SimulatedCluster.start({ seed: 1, brokers: 2, coordinators: 1 });
   await cluster.createTopic(at.topic, 1, 2);
   await appendUnverified(cluster);

@@ -85,7 +85,7 @@ test('a new coordinator writes no marker for a decision that is not replicated',
   expect(stage.replica(topic, other).lastStableOffset).toBe(2);
 });
 
-test('a topic that was created again gets no marker of its predecessor, and holds up no transaction', async () => {
+test('a recreated topic receives no marker of its predecessor, and blocks no transaction', async () => {
   const stage = await TransactionStage.start();
   const { cluster, admin, producer } = stage;
   const { sim } = cluster;

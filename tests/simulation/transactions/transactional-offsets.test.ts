@@ -53,7 +53,7 @@ test('a member that is removed while its offsets wait for the transaction cannot
   expect(answer?.errorCode).toBe(errorCodes.UNKNOWN_MEMBER_ID);
 });
 
-test('offsets that have waited are not written behind the back of the next leader epoch', async () => {
+test('delayed offsets are not written without the knowledge of the next leader epoch', async () => {
   const stage = await withCoordinatorsApart();
   const { one, controller, producer } = stage;
   const commit = stage.calls('ours').commitOffset(producer, { group, ...at, offset: 7 });

@@ -30,7 +30,7 @@ async function findCoordinator(): Promise<{ readonly errorCode: number; readonly
 }
 
 describe('while the cluster is being upgraded from a release without transactions', () => {
-  test('the first transaction waits until all running brokers know them', async () => {
+  test('the first transaction waits until all running brokers support transactions', async () => {
     await writeAsOlder(paths.broker(2));
     const errorMessage = 'Transactions need an upgrade of broker 2.';
     expect(await findCoordinator()).toMatchObject({ errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, errorMessage });
@@ -57,7 +57,7 @@ describe('while the cluster is being upgraded from a release without transaction
     expect(await findCoordinator()).toMatchObject({ errorCode: 0 });
   });
 
-  test('no producer begins after a broker went back to the release before', async () => {
+  test('no producer begins after a broker was downgraded to the previous release', async () => {
     const { nodeId } = (await findCoordinator()) as { nodeId?: number };
     await writeAsOlder(paths.broker(2));
     const channel = await cluster.sim.complete(cluster.rpc.connect(cluster.addressOf(nodeId ?? 0)));

@@ -1,7 +1,7 @@
 import { defineApi } from '../api.ts';
 import { int8, int16, int32, string, structs } from '../schema.ts';
 
-/** 3 is a literal name, the only type in version 0. */
+/** Pattern type 3 is a literal name, the only type in version 0. */
 const patternType = int8({ versions: '1+', default: 3 });
 
 export const describeAcls = defineApi({

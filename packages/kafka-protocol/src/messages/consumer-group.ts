@@ -34,7 +34,7 @@ export const consumerGroupHeartbeat = defineApi({
     memberId: string({ nullable: '0+', default: null }),
     memberEpoch: int32(),
     heartbeatIntervalMs: int32(),
-    /** Null: unchanged. */
+    /** Null if the assignment is unchanged. */
     assignment: optionalStruct({ topicPartitions: structs(partitionsOfTopic) }, { nullable: '0+' }),
   },
 });

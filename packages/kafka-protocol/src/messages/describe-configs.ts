@@ -11,7 +11,7 @@ export const describeConfigs = defineApi({
       /** 2 topic, 4 broker. */
       resourceType: int8(),
       resourceName: string(),
-      /** Null: all. */
+      /** Null selects all keys. */
       configurationKeys: array(string(), { nullable: '0+', default: null }),
     }),
     includeSynonyms: bool({ versions: '1+', default: false }),

@@ -9,7 +9,7 @@ export const describeTopicPartitions = defineApi({
   versions: '0',
   flexible: '0+',
   request: {
-    /** Empty: all. */
+    /** An empty list selects all topics. */
     topics: structs({ name: string() }),
     responsePartitionLimit: int32({ default: 2_000 }),
     cursor: optionalStruct({ topicName: string(), partitionIndex: int32() }, { nullable: '0+' }),

@@ -10,7 +10,7 @@ export const electLeaders = defineApi({
   request: {
     /** 0 preferred, 1 unclean. */
     electionType: int8({ versions: '1+', default: 0 }),
-    /** Null: all. */
+    /** Null selects all partitions. */
     topicPartitions: structs({ topic: string(), partitions: array(int32()) }, { nullable: '0+' }),
     timeoutMs: int32({ default: 60_000 }),
   },

@@ -39,7 +39,7 @@ export const listGroups = defineApi({
   versions: '0-5',
   flexible: '3+',
   request: {
-    /** Empty: all. */
+    /** An empty list selects all states. */
     statesFilter: array(string(), { versions: '4+', default: [] }),
     typesFilter: array(string(), { versions: '5+', default: [] }),
   },

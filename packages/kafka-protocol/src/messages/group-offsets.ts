@@ -53,7 +53,7 @@ export const offsetFetch = defineApi({
   flexible: '6+',
   request: {
     groupId: string({ versions: '0-7', default: '' }),
-    /** Null: all. */
+    /** Null selects all topics. */
     topics: structs(
       { name: string(), partitionIndexes: array(int32()) },
       { versions: '0-7', nullable: '2-7', default: [] },

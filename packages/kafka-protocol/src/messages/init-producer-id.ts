@@ -7,7 +7,7 @@ export const initProducerId = defineApi({
   versions: '0-5',
   flexible: '2+',
   request: {
-    /** Null: idempotent without transactions. */
+    /** Null for an idempotent producer without transactions. */
     transactionalId: string({ nullable: '0+' }),
     transactionTimeoutMs: int32(),
     producerId: int64({ versions: '3+', default: -1 }),

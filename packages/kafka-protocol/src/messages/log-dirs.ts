@@ -7,7 +7,7 @@ export const describeLogDirs = defineApi({
   versions: '1-5',
   flexible: '2+',
   request: {
-    /** Null: all. */
+    /** Null selects all topics. */
     topics: structs({ topic: string(), partitions: array(int32()) }, { nullable: '0+' }),
   },
   response: {

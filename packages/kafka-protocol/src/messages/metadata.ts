@@ -10,7 +10,7 @@ export const metadata = defineApi({
   versions: '0-13',
   flexible: '9+',
   request: {
-    /** Null: all topics; empty: none, but all topics in version 0. */
+    /** Null selects all topics. An empty list selects none, except in version 0, where it selects all topics. */
     topics: structs(
       { topicId: uuid({ versions: '10+', default: zeroUuid }), name: string({ nullable: '10+' }) },
       { nullable: '1+' },

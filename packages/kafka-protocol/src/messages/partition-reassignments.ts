@@ -42,7 +42,7 @@ export const listPartitionReassignments = defineApi({
   flexible: '0+',
   request: {
     timeoutMs: int32({ default: 60_000 }),
-    /** Null: all. */
+    /** Null selects all topics. */
     topics: structs({ name: string(), partitionIndexes: array(int32()) }, { nullable: '0+', default: null }),
   },
   response: {

@@ -28,7 +28,7 @@ const changedTasks = {
 const topicPartitions = structs({ topic: string(), partitions: array(int32()) });
 const internalTopics = structs({
   name: string(),
-  /** 0: the coordinator derives the number. */
+  /** If 0, the coordinator derives the number of partitions. */
   partitions: int32(),
   /** 0 selects the broker default. */
   replicationFactor: int16(),

@@ -24,11 +24,11 @@ test.each([
   [`${module} required username="alice;`, 'an open quote'],
   [`${module} required username=;`, 'no value'],
   [`${module} required; ${module} required;`, 'two modules'],
-])('refuses %s: %s', (text) => {
+])('rejects %s: %s', (text) => {
   expect(parseJaas(text)).toBeUndefined();
 });
 
-test('any password can be written in quotes, and no text takes long', () => {
+test('any password can be quoted, and no input is slow to parse', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 40 }), fc.string({ maxLength: 100 }), (password, text) => {
       const quoted = password.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r');

@@ -1,4 +1,4 @@
-/** Steps of 1/16 of a power of two: percentiles are within 5 %. */
+/** Buckets are 1/16 of a power of two wide, so percentiles are accurate to within 5 %. */
 const stepsPerDoubling = 16;
 /** The upper bound of the first bucket, which is reported as 0. The last bucket ends 40 doublings higher. */
 const smallest = 2 ** -14;

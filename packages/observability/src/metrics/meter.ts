@@ -10,7 +10,7 @@ export class Meter {
   #counted = 0;
   #tickedMs: number | undefined;
 
-  /** Everything that this meter counts is also counted in `total`. */
+  /** Every event that this meter counts is also counted in `total`. */
   constructor(total?: Meter) {
     this.#total = total;
   }
