@@ -6,8 +6,8 @@
  * - `DiskFile.sync` makes the content and size of that file durable, and nothing else;
  * - a created, renamed or removed name is durable after `syncDirectory` of its directory;
  * - after a power loss each unsynced write may be complete, missing or torn, in any combination;
- * - a failed sync is permanent: the kernel may have dropped the dirty pages (ATC '20), so the caller must not retry it and
- *   treat the data as safe.
+ * - a failed sync is permanent: the kernel may have dropped the dirty pages (ATC '20), so the caller must not
+ *   retry it and treat the data as safe.
  */
 export interface Disk {
   /** Opens a file for reading and writing. Fails with `not-found` if it is missing and `create` is not set. */
