@@ -15,7 +15,9 @@ export default defineConfig(({ mode }) => ({
     isolate: false,
     // By default, vitest leaves one processor idle.
     maxWorkers: '100%',
-    setupFiles: ['scripts/test-seed.ts'],
+    // Node loads the TypeScript sources itself, as it does in production. This takes a third less CPU time than Vite.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ['scripts/test-seed.ts', 'scripts/test-compile-cache.ts'],
     reporters: ['default', ...Object.keys(outputFile)],
     outputFile,
   },

@@ -80,7 +80,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     packages: ['config', 'observability', 'kafka-protocol'],
     within: ['metadata', 'log/log-config.ts'],
   },
-  // Counts what the layers above do.
+  // Counts the traffic of the layers above.
   'services/broker/src/observability/traffic': { packages: ['observability', 'kafka-protocol'] },
   'services/broker/src/replication/core': { packages: ['runtime'], within: ['metadata'] },
   'services/broker/src/replication': {

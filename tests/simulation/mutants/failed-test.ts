@@ -30,8 +30,8 @@ async function firstFailure(
 ): Promise<JsonAssertionResult | undefined> {
   const directory = mkdtempSync(join(tmpdir(), 'naru-mutant-'));
   const report = join(directory, 'report.json');
-  const config = join(mutant === undefined ? root : import.meta.dirname, 'vitest.config.ts');
-  const argv = [vitest, 'run', file, '--config', config, '--root', root, '--bail', '1'];
+  const argv = [vitest, 'run', file, '--bail', '1'];
+  if (mutant !== undefined) argv.push(`--execArgv=--import=${new URL('preload.ts', import.meta.url)}`);
   const env = { ...process.env, NARU_MUTANT: mutant, NARU_TEST_REPORT: report };
   try {
     await once(spawn(process.execPath, argv, { cwd: root, env, signal, stdio: 'ignore' }), 'close');

@@ -8,7 +8,7 @@ export interface Mutant extends WrongLine {
   readonly guard: string;
   /** Seeds with this weather are tried first. */
   readonly weather?: Weather;
-  /** Only seeds whose brokers decide by ACLs can find it. */
+  /** Only seeds with authorization enabled can find it. */
   readonly needsAccess?: true;
   /** Only seeds with transactions can find it. */
   readonly needsTransactions?: true;

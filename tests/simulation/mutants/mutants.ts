@@ -37,9 +37,8 @@ export const mutants: readonly Mutant[] = [
     guard: 'row 2 (KIP-101): L5, L7',
     known: { seed: 4, taken: 4 },
   },
-  // A follower that keeps a batch of an epoch that its leader does not have learns so with every fetch, by the epoch of
-  // its last batch, and receives no records until it truncates (KIP-595). It does no harm, but never joins the ISR
-  // again.
+  // The leader detects a follower's batch of an unknown epoch in every fetch, and sends no records until the follower
+  // truncates (KIP-595). The follower does no harm, but never joins the ISR again.
   {
     name: 'cut-to-the-answer-alone',
     file: reconciliation,
@@ -156,8 +155,8 @@ export const mutants: readonly Mutant[] = [
     guard: 'row 7: R1',
     known: { seed: 8, taken: 8 },
   },
-  // A replica that is elected with a damaged log knows it, and neither leads nor follows: nothing is lost, but the
-  // partition makes no progress.
+  // A replica that is elected with a damaged log detects the damage, and neither leads nor follows. Nothing is lost,
+  // but the partition makes no progress.
   {
     name: 'elect-a-damaged-replica',
     file: decision,

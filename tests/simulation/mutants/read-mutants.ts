@@ -5,7 +5,7 @@ const confirmation = 'services/broker/src/replication/leader-confirmation.ts';
 const sync = 'services/broker/src/replication/metadata-sync.ts';
 const replaced = { guard: 'row 65: C14', test: 'tests/simulation/replication/replaced-leaders.test.ts' };
 
-/** Wrong rules with which a replaced leader answers reads. */
+/** Wrong rules with which a replaced leader serves reads. */
 export const readMutants: readonly Mutant[] = [
   {
     name: 'tell-the-end-without-confirmation',

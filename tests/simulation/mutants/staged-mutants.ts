@@ -20,7 +20,7 @@ const tests = {
   lateRequests: 'tests/simulation/kafka-wire/late-transactions.test.ts',
 };
 
-/** Wrong rules of transactions that a test finds, which stages their order of events. */
+/** Wrong rules of transactions, each of which is found by a test that stages the necessary order of events. */
 export const stagedMutants: readonly Mutant[] = [
   // The first records of a transaction.
   {

@@ -11,7 +11,7 @@ const tests = {
   idempotence: `${client}producer/idempotence.test.ts`,
 };
 
-/** Wrong rules about whom a node trusts, and about what the SDK may skip or repeat. */
+/** Wrong rules about the peers that a node trusts, and about the records that the SDK may skip or repeat. */
 export const trustMutants: readonly Mutant[] = [
   {
     name: 'trust-the-cas-of-the-keystore',

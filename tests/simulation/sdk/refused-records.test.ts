@@ -2,7 +2,7 @@
 import { InvalidRecordError, type Producer, TransactionAbortableError } from '@naru/client';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ProduceLane } from '../../../services/client/src/producer/produce-lane.ts';
-import * as refusals from '../../../services/client/src/producer/refusals.ts';
+import { ResponseHandler } from '../../../services/client/src/producer/response-handler.ts';
 import { numbers, type Stage, valuesOf } from '../../conformance/on-kafka/stage.ts';
 import { sdkProtocols, withSdk } from './sdk-stage.ts';
 
@@ -31,13 +31,26 @@ function send(producer: Pick<Producer, 'send'>, bad: readonly number[]): Promise
   return Promise.all(sends);
 }
 
+/** Makes every response look like one of a broker that does not name the invalid records. */
+function removeRecordErrors(): void {
+  const { onResponse } = ResponseHandler.prototype;
+  vi.spyOn(ResponseHandler.prototype, 'onResponse').mockImplementation(function (
+    this: ResponseHandler,
+    request,
+    response,
+  ) {
+    const partitions = response.partitions.map((result) => ({ ...result, badRecords: undefined }));
+    onResponse.call(this, request, { ...response, partitions });
+  });
+}
+
 afterEach(() => void vi.restoreAllMocks());
 
 const cases = sdkProtocols.flatMap((protocol) => [true, false].map((isNamed) => ({ protocol, isNamed })));
 
 describe.each(cases)('$protocol, the response names the records: $isNamed', ({ protocol, isNamed }) => {
   const play: typeof withSdk = (...parameters) => {
-    if (!isNamed) vi.spyOn(refusals, 'invalidRecordsOf').mockReturnValue(new Map());
+    if (!isNamed) removeRecordErrors();
     return withSdk(...parameters);
   };
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork, type Serializable } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** Where Node keeps compiled modules. A process that finds them starts in half the time. */
+/** The directory of Node's compile cache, which halves the start time of a worker. */
 export const compiledPath = fileURLToPath(new URL('../../../node_modules/.cache/simulation', import.meta.url));
 
 export interface PoolOptions<Task, Report> {
@@ -14,7 +14,7 @@ export interface PoolOptions<Task, Report> {
   readonly env?: Readonly<Record<string, string>>;
   /** Returns undefined when there are no more tasks. */
   readonly nextTask: () => Task | undefined;
-  /** When aborted, the processes end, and their current tasks do not count. */
+  /** When this signal aborts, the processes exit and their current tasks are not counted. */
   readonly signal?: AbortSignal;
   /** Returns false to stop. */
   readonly onReport: (report: Report) => boolean;

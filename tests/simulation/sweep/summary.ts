@@ -53,7 +53,7 @@ export class Summary {
     return this.#reports.length;
   }
 
-  /** Why the sweep as a whole proves too little; undefined if it proves enough. */
+  /** Returns the reason why the sweep exercised too little of the system, or undefined if it exercised enough. */
   get vacuity(): string | undefined {
     const vacuous = this.#reports.filter((report) => report.violation === undefined && isVacuous(report));
     const tolerated = this.seeds < sweepMin ? this.seeds - 1 : vacuousShareMax * this.seeds;
