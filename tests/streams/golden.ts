@@ -46,12 +46,12 @@ const artifacts = ['org.apache.kafka:kafka-streams-test-utils', 'org.slf4j:slf4j
 const jars = await mavenClassPath(`streams-${version}`, [`${artifacts[0]}:${version}`, `${artifacts[1]}:1.7.36`]);
 const temporary = await mkdtemp(join(tmpdir(), 'naru-golden-'));
 try {
-  const [classes, answers] = [join(temporary, 'classes'), join(temporary, 'answers')];
+  const [classes, outputs] = [join(temporary, 'classes'), join(temporary, 'outputs')];
   await java('javac', ['-J-XX:TieredStopAtLevel=1', '-nowarn', '-d', classes, '-cp', jars, ...sources]);
-  await cp(golden, answers, { recursive: true });
-  if (values.random !== undefined) await drawRuns(join(answers, 'random'), Number(values.random));
-  await repeatWithCache(answers);
-  const names = (await filesIn(answers)).filter((name) => only.test(name));
+  await cp(golden, outputs, { recursive: true });
+  if (values.random !== undefined) await drawRuns(join(outputs, 'random'), Number(values.random));
+  await repeatWithCache(outputs);
+  const names = (await filesIn(outputs)).filter((name) => only.test(name));
   // For a short run the optimising compiler costs more than it saves.
   const options = [
     '-Xmx400m',
@@ -61,13 +61,13 @@ try {
     '-cp',
     `${classes}:${jars}`,
   ];
-  await java('java', [...options, 'Oracle', ...names.map((name) => join(answers, name))]);
+  await java('java', [...options, 'Oracle', ...names.map((name) => join(outputs, name))]);
   const read = (folder: string, name: string): Promise<string> => readFile(join(folder, name), 'utf8');
   for (const name of names) {
-    if (existsSync(join(golden, name)) && (await read(golden, name)) === (await read(answers, name))) continue;
+    if (existsSync(join(golden, name)) && (await read(golden, name)) === (await read(outputs, name))) continue;
     console.log(`${values.check ? 'differs' : 'written'}: ${name}`);
     if (values.check) process.exitCode = 1;
-    else await cp(join(answers, name), join(golden, name));
+    else await cp(join(outputs, name), join(golden, name));
   }
 } finally {
   await rm(temporary, { recursive: true, force: true });

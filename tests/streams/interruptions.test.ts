@@ -80,7 +80,7 @@ test('records that wait in an outer join are emitted although Java commits no ti
 
 // With at-least-once processing, the changelog is ahead of the offsets after a crash.
 test.each(['tumbling-count', 'sliding-aggregate', 'session-count'])(
-  '%s: repeated records do not replace the results of forgotten windows by smaller ones',
+  '%s: repeated records do not replace the results of expired windows by smaller ones',
   (name) => {
     using task = new InterruptedTask(topologyNamed(name), false);
     const at = (time: number): Input => ({ source: 0, key: 'a', value: '1', time });

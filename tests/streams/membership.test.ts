@@ -279,7 +279,7 @@ describe('a static member', () => {
 
 test('settings that cannot work are rejected by name', async () => {
   const group = await TestGroup.start();
-  const refused = {
+  const invalid = {
     applicationServer: { endpoint: 'host:80/path' },
     maxWarmupReplicas: { maxWarmupReplicas: 0 },
     acceptableRecoveryLag: { acceptableRecoveryLag: Number.NaN },
@@ -287,7 +287,7 @@ test('settings that cannot work are rejected by name', async () => {
     instanceId: { groupProtocol: 'streams', consumer: { groupInstanceId: 'a' } },
     numStandbyReplicas: { groupProtocol: 'streams', numStandbyReplicas: 1 },
   } as const;
-  for (const [name, options] of Object.entries(refused))
+  for (const [name, options] of Object.entries(invalid))
     expect(() => group.join(name, options)).toThrow(
       expect.objectContaining({ name: ConfigError.name, message: expect.stringContaining(name) }),
     );

@@ -19,14 +19,14 @@ export class TaskHandover {
 
   lose(): Promise<void> {
     this.#active.clear();
-    return this.#tell(() => this.#options.listener.onLost());
+    return this.#notify(() => this.#options.listener.onLost());
   }
 
   async assign(assignment: TaskAssignment): Promise<void> {
     const changed = [...this.#active].filter(([id, had]) => !areSamePartitions(had, assignment.active.get(id) ?? []));
     if (changed.length > 0) await this.#revoke(changed.map(([id]) => id));
     this.#active = new Map(assignment.active);
-    await this.#tell(() => this.#options.listener.onAssigned(assignment));
+    await this.#notify(() => this.#options.listener.onAssigned(assignment));
   }
 
   /** Reports an error, which is the last notification that the thread receives. */
@@ -43,10 +43,10 @@ export class TaskHandover {
   #revoke(taskIds: readonly string[]): Promise<void> {
     const open = taskIds.filter((id) => this.#active.has(id));
     for (const id of open) this.#active.delete(id);
-    return this.#tell(() => this.#options.listener.onRevoked(open));
+    return this.#notify(() => this.#options.listener.onRevoked(open));
   }
 
-  async #tell(call: () => void | Promise<void>): Promise<void> {
+  async #notify(call: () => void | Promise<void>): Promise<void> {
     try {
       if (!this.#hasEnded) await call();
     } catch (error) {

@@ -32,21 +32,21 @@ async function serve({ module, settings, thread, directory }: ThreadStart, loade
         directory: new StateDirectory(directory),
         runtime: createClientRuntime(),
         logger: { debug: logAs('debug'), info: logAs('info'), warn: logAs('warn'), error: logAs('error') },
-        onStatus: (status) => tell({ kind: 'status', status }),
-        onRestore: (progress) => tell({ kind: 'restore', progress }),
+        onStatus: (status) => post({ kind: 'status', status }),
+        onRestore: (progress) => post({ kind: 'restore', progress }),
       });
-      tell({ kind: 'result', id, result: await Reflect.apply(worker[method], worker, argv) });
+      post({ kind: 'result', id, result: await Reflect.apply(worker[method], worker, argv) });
     } catch (error) {
-      tell({ kind: 'error', id, error: packError(error) });
+      post({ kind: 'error', id, error: packError(error) });
     }
   });
 }
 
 function logAs(level: keyof ClientLogger): ClientLogger['info'] {
   return ({ err, ...fields }: { readonly err?: unknown }, message) =>
-    tell({ kind: 'log', level, fields, err: err === undefined ? undefined : packError(err), message });
+    post({ kind: 'log', level, fields, err: err === undefined ? undefined : packError(err), message });
 }
 
-function tell(message: ThreadMessage): void {
+function post(message: ThreadMessage): void {
   parentPort?.postMessage(message);
 }

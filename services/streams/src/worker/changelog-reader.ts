@@ -149,9 +149,9 @@ export class ChangelogReader {
   }
 
   async #poll(): Promise<void> {
-    const behind = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
+    const lagging = [...this.#restorations.keys()].filter(({ isCaughtUp }) => !isCaughtUp);
     let reading: Reading | undefined;
-    for (const record of await this.#consumer.poll(behind.length > 0 ? pollMs.restoring : pollMs.following)) {
+    for (const record of await this.#consumer.poll(lagging.length > 0 ? pollMs.restoring : pollMs.following)) {
       if (reading?.changelog.topic !== record.topic || reading.changelog.partition !== record.partition)
         reading = this.#readings.get(keyOf(record));
       reading?.restoration.apply(reading.changelog, record);
@@ -163,7 +163,7 @@ export class ChangelogReader {
       this.#report(one);
     }
     this.#maintain();
-    if (behind.some(({ isCaughtUp }) => isCaughtUp)) this.#listener.wake();
+    if (lagging.some(({ isCaughtUp }) => isCaughtUp)) this.#listener.wake();
   }
 
   #maintain(): void {
