@@ -188,7 +188,7 @@ test('every broker reports the restart of another broker as one story', async ()
   };
   await expect
     .poll(titles, { timeout: 20_000 })
-    .toContainEqual(expect.stringMatching(/^Broker 2 restarted, away for /));
+    .toContainEqual(expect.stringMatching(/^Broker 2 restarted, offline for /));
   expect((await titles()).filter((title) => title.includes('Broker 2'))).toHaveLength(2);
 });
 

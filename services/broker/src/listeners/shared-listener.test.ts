@@ -190,7 +190,9 @@ test('when the queue of new connections is too long, further connections are clo
   world.serve({ all: 1 });
   const { closed } = await rush(world, 2);
   expect(closed).toBe(28);
-  expect(world.log[0]?.reason).toBe('max.connection.creation.rate (1) is exceeded');
+  expect(world.log[0]?.reason).toBe(
+    'max.connection.creation.rate (1) is exceeded, and too many connections are already waiting',
+  );
   expect(world.listeners.quota.count).toBe(60 - closed + 1);
 });
 

@@ -29,7 +29,8 @@ export interface ClusterView {
    */
   readonly stopping: ReadonlySet<number>;
   /**
-   * Brokers that are not registered now and are expected to return. They may be assigned replicas (`absent-brokers.ts`).
+   * Brokers that are not registered now and are expected to return. They may be assigned replicas
+   * (`absent-brokers.ts`).
    */
   readonly away: readonly number[];
   readonly settingsOf: (topic: TopicImage) => PartitionSettings;

@@ -118,7 +118,7 @@ export class BrokerOutage implements EntrySource {
       return `${name} has been offline for ${durationText(nowMs - this.#awaySinceMs)}`;
     if (this.#restarts > 1) return `${name} restarted ${this.#restarts} times`;
     if (this.#restarts === 1) {
-      const away = this.#awayMs === 0 ? '' : `, away for ${durationText(this.#awayMs)}`;
+      const away = this.#awayMs === 0 ? '' : `, offline for ${durationText(this.#awayMs)}`;
       return `${name} restarted${away}`;
     }
     if (this.#isStart && this.#lapses === 0) return `${name} started`;

@@ -71,7 +71,7 @@ test('the restart of a broker with a hundred partitions is one entry', () => {
   );
   expect(entries).toEqual([
     [
-      'Broker 1 restarted, away for 2.0 s',
+      'Broker 1 restarted, offline for 2.0 s',
       'it began to stop',
       'it left the ISR of 100 partitions',
       'other brokers lead 100 partitions',
