@@ -1,5 +1,7 @@
 /** A process that generates load with raw frames of Kafka's protocol and sends the result to its parent. */
+
 import { fork } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { apis, Reader } from '@naru/kafka-protocol';
 import { BatchBuilder } from '@naru/record';
@@ -100,8 +102,6 @@ function requireAppended(frame: Uint8Array): void {
   const code = apis.produce.response.decode(reader, produceVersion).topics[0]?.partitions[0]?.errorCode;
   if (code !== 0) throw new Error(`produce failed with error ${code}`);
 }
-
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function rateOf(seconds: number, count: () => { requests: number; bytes: number }): Promise<Rate> {
   await sleep(warmUpMs);

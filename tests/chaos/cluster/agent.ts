@@ -69,3 +69,17 @@ export class Agent {
     clearTimeout(killer);
   }
 }
+
+/** Serves the requests of an `Agent` in its child process. After a disconnect, it runs `close` and exits. */
+export function serveRequests<Request extends { readonly id: number }>(
+  handle: (request: Request) => Promise<unknown>,
+  close?: () => Promise<void> | undefined,
+): void {
+  process.on('message', (request: Request) => {
+    handle(request).then(
+      (value) => process.send?.({ id: request.id, ok: true, value }),
+      (error: Error) => process.send?.({ id: request.id, ok: false, message: `${error.name}: ${error.message}` }),
+    );
+  });
+  process.on('disconnect', () => void Promise.resolve(close?.()).finally(() => process.exit(0)));
+}

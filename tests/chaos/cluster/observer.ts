@@ -3,6 +3,7 @@
  * coordinators' tree and reports every change of leaders, ISRs and the controller. It also creates the topic and
  * requests the coordinators' roles.
  */
+
 import { connect, type Socket } from 'node:net';
 import { Client, type NewTopic, orThrow } from '@naru/client';
 import {
@@ -16,6 +17,7 @@ import {
   type Znode,
 } from '@naru/coordinator-client';
 import { createNodeRuntime } from '@naru/runtime/node';
+import { serveRequests } from './agent.ts';
 import { monotonicMs } from './monotonic.ts';
 
 export interface PartitionChange {
@@ -62,10 +64,7 @@ export type ObserverRequest =
   /** Responds with the number of the coordinators' leader, 0 if there is none. */
   | { readonly id: number; readonly command: 'coordinator-leader'; readonly coordinators: readonly string[] };
 
-export type ObserverMessage =
-  | { readonly id: number; readonly ok: true; readonly value: number }
-  | { readonly id: number; readonly ok: false; readonly message: string }
-  | { readonly changes: readonly ClusterChange[] };
+export type ObserverMessage = { readonly changes: readonly ClusterChange[] };
 
 const runtime = createNodeRuntime();
 const idleConnections: Socket[] = [];
@@ -192,10 +191,4 @@ async function handle(request: ObserverRequest): Promise<number> {
   }
 }
 
-process.on('message', (request: ObserverRequest) => {
-  handle(request).then(
-    (value) => process.send?.({ id: request.id, ok: true, value } satisfies ObserverMessage),
-    (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message } satisfies ObserverMessage),
-  );
-});
-process.on('disconnect', () => process.exit(0));
+serveRequests(handle);

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, existsSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { lastLine } from '../../harness/processes.ts';
 
 /**
  * The path of the library to preload. It is undefined if this host cannot use the library, and `refused` gives the
@@ -27,10 +28,6 @@ export function compileShim(directory: string): Shim {
   const tried = spawnSync(process.execPath, ['--version'], { encoding: 'utf8', env: { LD_PRELOAD: library } });
   if (tried.status === 0 && tried.stderr === '') return { library, refused: '' };
   return { library: undefined, refused: `it cannot be preloaded: ${lastLine(tried.stderr)}` };
-}
-
-function lastLine(text: string): string {
-  return text.trim().split('\n').at(-1) ?? '';
 }
 
 /**

@@ -2,8 +2,10 @@
  * The clients of one run, as a separate process that is controlled over the IPC channel. It writes the history to a
  * file, line by line.
  */
+
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { Client } from '@naru/client';
+import { serveRequests } from '../cluster/agent.ts';
 import { delay, monotonicMs } from '../cluster/monotonic.ts';
 import { JavaClient } from './clients/java-client.ts';
 import { KafkaJsClient } from './clients/kafkajs-client.ts';
@@ -41,10 +43,6 @@ export type TrafficRequest =
    */
   | { readonly id: number; readonly command: 'group-catch-up'; readonly timeoutMs: number }
   | { readonly id: number; readonly command: 'acked' };
-
-export type TrafficResponse =
-  | { readonly id: number; readonly ok: true; readonly value: number }
-  | { readonly id: number; readonly ok: false; readonly message: string };
 
 const tickMs = 10;
 /** Largest number of sends of one producer in flight, so that a slow cluster is not flooded. */
@@ -301,12 +299,4 @@ async function handle(request: TrafficRequest): Promise<number> {
   }
 }
 
-process.on('message', (request: TrafficRequest) => {
-  handle(request).then(
-    (value) => process.send?.({ id: request.id, ok: true, value } satisfies TrafficResponse),
-    (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message } satisfies TrafficResponse),
-  );
-});
-process.on('disconnect', () => {
-  void (traffic?.close() ?? Promise.resolve()).finally(() => process.exit(0));
-});
+serveRequests(handle, () => traffic?.close());

@@ -3,8 +3,10 @@
  * logs them to its file, and commits. The file therefore contains every committed record, even if the process is killed
  * (G6).
  */
+
 import { openSync, writeSync } from 'node:fs';
 import { Client, type Consumer, type TopicPartition } from '@naru/client';
+import { serveRequests } from '../../cluster/agent.ts';
 import { delay, monotonicMs } from '../../cluster/monotonic.ts';
 import type { MemberEvent } from './group-history.ts';
 
@@ -155,10 +157,4 @@ async function handle(request: MemberRequest): Promise<number> {
   return 0;
 }
 
-process.on('message', (request: MemberRequest) => {
-  handle(request).then(
-    () => process.send?.({ id: request.id, ok: true, value: 0 }),
-    (error: Error) => process.send?.({ id: request.id, ok: false, message: error.message }),
-  );
-});
-process.on('disconnect', () => process.exit(0));
+serveRequests(handle);

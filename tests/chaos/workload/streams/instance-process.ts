@@ -1,5 +1,7 @@
 /** One instance of the application, as a process that is controlled over the IPC channel. */
+
 import { Streams, StreamsBuilder, type StreamsOptions, serdes, type Topology, windows } from '@naru/streams';
+import { serveRequests } from '../../cluster/agent.ts';
 import { decodeValue } from '../value.ts';
 import { amountOf, keysOf, streamsTopics, windowKey, windowMs } from './streams-history.ts';
 
@@ -65,13 +67,9 @@ async function handle(request: InstanceRequest): Promise<void> {
   await application.ended();
 }
 
-process.on('message', (request: InstanceRequest) => {
-  handle(request).then(
-    () => process.send?.({ id: request.id, ok: true }),
-    (error: Error) => {
-      log(error);
-      process.send?.({ id: request.id, ok: false, message: `${error.name}: ${error.message}` });
-    },
-  );
-});
-process.on('disconnect', () => process.exit(0));
+serveRequests((request: InstanceRequest) =>
+  handle(request).catch((error: Error) => {
+    log(error);
+    throw error;
+  }),
+);

@@ -1,6 +1,8 @@
 /** Reads the input and the output of the application after the producers have stopped. */
+
 import { writeFileSync } from 'node:fs';
 import { Client, type ConsumerRecord, type TopicPartition } from '@naru/client';
+import { serveRequests } from '../../cluster/agent.ts';
 import { decodeValue } from '../value.ts';
 import { applicationId, keysOf, type StreamsRecords, streamsTopics, type Update } from './streams-history.ts';
 
@@ -104,11 +106,7 @@ function sum(numbers: readonly number[]): number {
 
 let reader: Reader | undefined;
 
-process.on('message', ({ id, command, options }: ReaderRequest) => {
+serveRequests(({ command, options }: ReaderRequest) => {
   reader ??= new Reader(options);
-  (command === 'catch-up' ? reader.catchUp() : reader.finish()).then(
-    () => process.send?.({ id, ok: true }),
-    (error: Error) => process.send?.({ id, ok: false, message: error.message }),
-  );
+  return command === 'catch-up' ? reader.catchUp() : reader.finish();
 });
-process.on('disconnect', () => process.exit(0));

@@ -2,8 +2,10 @@
  * One process of the transactional workload, which runs writers, the copier or the readers. It writes each event to a
  * file before the next step, so that SIGKILL loses no event.
  */
+
 import { openSync, writeSync } from 'node:fs';
 import { Client } from '@naru/client';
+import { serveRequests } from '../../cluster/agent.ts';
 import { Copier, type CopierOptions } from './copier.ts';
 import { Readers, type ReadersOptions } from './readers.ts';
 import { Writer, type WriterOptions } from './writer.ts';
@@ -63,10 +65,4 @@ async function handle(request: ProcessRequest): Promise<void> {
   }
 }
 
-process.on('message', (request: ProcessRequest) => {
-  handle(request).then(
-    () => process.send?.({ id: request.id, ok: true, value: 0 }),
-    (error: Error) => process.send?.({ id: request.id, ok: false, message: `${error.name}: ${error.message}` }),
-  );
-});
-process.on('disconnect', () => process.exit(0));
+serveRequests(handle);

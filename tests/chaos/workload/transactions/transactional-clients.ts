@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitUntil } from '../../../harness/wait.ts';
 import { Agent } from '../../cluster/agent.ts';
 import { delay } from '../../cluster/monotonic.ts';
 import type { Dice } from '../../cluster/power-loss.ts';
@@ -100,8 +101,7 @@ export class TransactionalClients {
 
   /** Gives a slow machine more time for its transactions, up to a limit. */
   async continueUntil(isEnough: (history: TransactionsHistory) => boolean): Promise<void> {
-    const deadline = performance.now() + commitTimeoutMs;
-    while (!isEnough(this.history) && performance.now() < deadline) await delay(250);
+    await waitUntil(() => isEnough(this.history), commitTimeoutMs, 250);
   }
 
   /** Ends all transactions, waits until every record is read and copied, and reads everything again. */
