@@ -1,4 +1,7 @@
-import { RpcError } from '@naru/rpc';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { createRpcWith, RpcError } from '@naru/rpc';
+import { createNodeRuntime } from '@naru/runtime/node';
 import { expect, test } from 'vitest';
 import { CoordinatorReach, reasonOf } from './reach.ts';
 
@@ -30,9 +33,19 @@ test('coordinators that respond without a leader lack a majority', () => {
   );
 });
 
-test.each([
-  [new RpcError('unimplemented', 'unknown method'), 'it is not a coordinator'],
-  [new RpcError('unavailable', 'cannot connect to a:1: Protocol error'), 'does not use the protocol'],
-])('another server responds: %s', (error, reason) => {
-  expect(reasonOf(error)).toContain(reason);
+test('a gRPC server without the service is not a coordinator', () => {
+  expect(reasonOf(new RpcError('unimplemented', 'unknown method'))).toBe('it is not a coordinator');
+});
+
+test.each(['grpc-js', 'built-in'] as const)('%s recognizes a server that uses another protocol', async (transport) => {
+  await using server = createServer((socket) =>
+    socket
+      .on('error', () => {})
+      .resume()
+      .end('This is not HTTP/2.\n'),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const reason = await createRpcWith(transport, createNodeRuntime()).connect(address).then(String, reasonOf);
+  expect(reason).toContain('may be ZooKeeper');
 });

@@ -54,8 +54,8 @@ function detailsOf(attempts: readonly (readonly [server: string, Attempt])[]): s
 /** Returns the reason without the address, which the message already contains. */
 export function reasonOf(error: Error): string {
   if (error instanceof RpcError && error.code === 'unimplemented') return 'it is not a coordinator';
-  if (/Protocol error|before the server spoke/.test(error.message)) {
-    return 'it does not use the protocol of a Naru coordinator (is it ZooKeeper?)';
+  if (/Protocol error|does not speak HTTP\/2/.test(error.message)) {
+    return 'it does not use the protocol of a Naru coordinator; it may be ZooKeeper, or it may expect TLS';
   }
   return error.message.replace(/^cannot connect to \S+: /, '').replace(/ \(E[A-Z_]+\)$/, '');
 }

@@ -61,7 +61,7 @@ test('a fixed number of partitions must be that of the joined topic', () => {
   expect(planned(builder, { in: 9, rows: 4 })).toMatchObject({ 'app-four-repartition': 4 });
   expect(() => planned(builder, { in: 9, rows: 3 })).toThrow(
     'Invalid topology: stream-thread [client] Number of partitions [4] of repartition topic [app-four-repartition] ' +
-      "doesn't match number of partitions [3] of the source topic.\nLeave out",
+      "doesn't match number of partitions [3] of the source topic.\nRemove the option",
   );
 });
 
