@@ -11,7 +11,7 @@ export const fuzzMutants: readonly FuzzMutant[] = [
     name: 'announced-memory',
     target: 'grpc-messages',
     file: 'packages/rpc/src/wire/message-framing.ts',
-    line: 'this.#message = Buffer.allocUnsafeSlow(Math.min(length, bufferBytesAtOnce));',
+    line: 'this.#message = Buffer.allocUnsafeSlow(Math.min(length, preallocatedBytesMax));',
     wrong: 'this.#message = Buffer.allocUnsafeSlow(length);',
   },
   {

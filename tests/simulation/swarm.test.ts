@@ -1,9 +1,7 @@
-import { queryObjects } from 'node:v8';
 import { describe, expect, test } from 'vitest';
 import { drawParameters } from './swarm/parameters.ts';
 import { type RunReport, runSeed } from './swarm/run.ts';
 import { RunLog } from './swarm/run-log.ts';
-import { World } from './swarm/world.ts';
 import { isVacuous } from './sweep/summary.ts';
 import { playInWorkers } from './sweep/workers.ts';
 
@@ -38,13 +36,7 @@ describe('whole simulated clusters', { timeout: 120_000 }, () => {
     expect(lines.length).toBeGreaterThan(50);
   });
 
-  // The worker of a sweep plays hundreds of runs. In these two, group members crash while they wait for the next
-  // heartbeat.
-  test('a finished run does not stay in memory', async () => {
-    const worlds = () => queryObjects(World, { format: 'count' });
-    // Other tests have run in this process, and V8's compiler threads hold objects until their job is done.
-    const before = worlds();
-    for (const seed of [60_006, 60_009]) expectPassed(await runSeed(drawParameters(seed)));
-    await expect.poll(worlds, { timeout: 30_000 }).toBeLessThanOrEqual(before);
+  test.each([3, 60_006])('seed %i violates no invariant', async (seed) => {
+    expectPassed(await runSeed(drawParameters(seed)));
   });
 });

@@ -23,17 +23,17 @@ import { initProducerId } from './init-producer-id.ts';
 import { listConfigResources } from './list-config-resources.ts';
 import { listOffsets } from './list-offsets.ts';
 import { alterReplicaLogDirs, describeLogDirs } from './log-dirs.ts';
+import { metadata } from './metadata.ts';
+import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts';
+import { alterPartitionReassignments, listPartitionReassignments } from './partition-reassignments.ts';
+import { produce } from './produce.ts';
 import {
   alterUserScramCredentials,
   describeDelegationToken,
   describeUserScramCredentials,
   saslAuthenticate,
   saslHandshake,
-} from './logins.ts';
-import { metadata } from './metadata.ts';
-import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts';
-import { alterPartitionReassignments, listPartitionReassignments } from './partition-reassignments.ts';
-import { produce } from './produce.ts';
+} from './sasl.ts';
 import { streamsGroupDescribe, streamsGroupHeartbeat } from './streams-group.ts';
 import { describeTransactions, listTransactions, writeTxnMarkers } from './transaction-administration.ts';
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from './transactions.ts';
