@@ -9,6 +9,7 @@ import { limitFigures, type MachineLimits, measureMachine } from './limits/machi
 import { type Figure, formatTable } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
+import { benchBesideKafka } from './workloads/beside-kafka.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
 import { benchFailover } from './workloads/failover.ts';
@@ -48,6 +49,7 @@ const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure
   failover: benchFailover,
   groups: benchGroups,
   kafka: benchKafka,
+  'beside-kafka': benchBesideKafka,
   partitions: benchPartitions,
   metrics: benchMetrics,
   scrub: benchScrub,

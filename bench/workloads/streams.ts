@@ -2,10 +2,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { Unavailable } from '../../tests/harness/installed.ts';
-import { KafkaRelease } from '../../tests/harness/kafka-release.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { run } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
+import { release } from '../kafka/apache-cluster.ts';
 import type { Figure } from '../report.ts';
 import type { Load, Measured } from '../streams/load.ts';
 import { type InputRecord, restoredTopic, type StreamsWorkload, streamsWorkloads } from '../streams/workloads.ts';
@@ -27,7 +27,6 @@ interface Side {
 }
 
 const sources = join(import.meta.dirname, '..', 'streams');
-const release = new KafkaRelease('4.3.0');
 const warmUpMs = 6_000;
 const timeoutMs = 1_800_000;
 /** This benchmark measures the applications, so the broker does not wait for its disk. */

@@ -1,10 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ApacheKafka } from '../../tests/harness/apache-kafka.ts';
 import { Unavailable } from '../../tests/harness/installed.ts';
-import { KafkaRelease } from '../../tests/harness/kafka-release.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { run } from '../../tests/harness/processes.ts';
+import { type Cluster, release, startApacheCluster } from '../kafka/apache-cluster.ts';
 import type { Figure } from '../report.ts';
 
 /** The output of `TransactionLoad.java`. */
@@ -17,13 +16,8 @@ interface Measured {
   readonly share: number;
 }
 
-type Cluster = AsyncDisposable & { readonly bootstrapServers: string };
-
-const release = new KafkaRelease('4.3.0');
 const source = join(import.meta.dirname, '..', 'kafka', 'TransactionLoad.java');
 const timeoutMs = 600_000;
-/** The heap size and garbage collector of Kafka's start script. */
-const javaOptions = ['-Xms1G', '-Xmx1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'];
 
 const rows: readonly (readonly [name: string, unit: string, value: (measured: Measured) => number])[] = [
   ['transactions of one record, one producer', '/s', ({ single }) => single],
@@ -48,9 +42,7 @@ export async function benchTransactionsBesideKafka(): Promise<Figure[]> {
   }
   try {
     const naru = await measure(() => startLocalCluster(), classes);
-    const classPath = await release.classPath();
-    // With its defaults, Kafka acknowledges records once they are in the page cache of the replicas.
-    const kafka = await measure(() => ApacheKafka.start({ classPath, javaOptions, nodes: 3 }), classes);
+    const kafka = await measure(startApacheCluster, classes);
     return rows.map(([name, unit, value]) => {
       const limit = { name: `Kafka ${release.version}`, value: value(kafka) };
       return { name: `Java's client: ${name}`, value: value(naru), unit, limit };
