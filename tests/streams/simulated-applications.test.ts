@@ -256,7 +256,7 @@ describe('errors', () => {
   test('a missing output topic is named with its operator', async () => {
     const world = await World.start(['in']);
     const instance = await world.run(counting, { producer: { maxBlockMs: 500 } });
-    expect(instance.warnings).toEqual([expect.stringContaining('cannot find: results out')]);
+    expect(instance.warnings).toEqual([expect.stringContaining('was not found: results out')]);
     await world.write('in', a);
     expect(String(instance.failure)).toMatch(/results: .*out/);
   });
