@@ -117,4 +117,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 1, showed: 'a replaced coordinator had an earlier state than the log (the check of T19 was too strict)' },
   { seed: 190, showed: 'a coordinator sent markers for a decision that a resurrected record had completed (T11)' },
   { seed: 452, showed: 'a segment that was closed at the recovery point kept the indexes of a clean shutdown (L8)' },
+  { seed: 977, showed: 'a corrupt leader epoch was accepted at the second restart, and won an election (liveness)' },
 ];

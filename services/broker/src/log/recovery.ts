@@ -147,7 +147,7 @@ async function recoverSegments(
     abortMark,
     // A cleaned segment was synced before it replaced others.
     damageMark: isSwapDamaged || lostStart !== undefined ? 'synced-part' : damageMark,
-    markedDamage: lostStart ?? (damageMark === 'synced-part' ? await readMarkedDamage(disk, directory) : undefined),
+    markedDamage: lostStart ?? (damageMark === 'none' ? undefined : await readMarkedDamage(disk, directory)),
     isLogStartMarked: logStartMark.offset !== undefined,
     startsAt: lostStart?.offset ?? logStartOf(startSources),
   };
@@ -177,7 +177,7 @@ interface RecoveryInput extends RecoveryOptions {
    * If the marker file exists, the log was known to be damaged. Recovery then checks every batch and truncates nothing.
    */
   readonly damageMark: DamageMark;
-  /** The damage in the synced part that the marker describes. */
+  /** The damage that the marker describes. */
   readonly markedDamage: LogDamage | undefined;
   /** See `logStartOf`. */
   readonly startsAt: number;
@@ -258,7 +258,7 @@ class Recovery {
    */
   #keepMarkedDamage(logEndOffset: number): void {
     const marked = this.#options.markedDamage;
-    if (marked === undefined) return;
+    if (marked === undefined || marked.beyondRecoveryPoint) return;
     if (this.#damage === undefined && logEndOffset <= marked.offset) this.#damage = { ...marked, offset: logEndOffset };
     else if (this.#damage?.offset === marked.offset) this.#damage = marked;
   }
