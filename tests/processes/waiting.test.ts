@@ -28,7 +28,7 @@ const soon = { timeout: 15_000, interval: 200 };
 describe('a broker without a coordinator', () => {
   test.each([
     ['nothing listens', undefined, 'connection refused; retrying'],
-    ['another server responds', 'HTTP/1.1 400 Bad Request\r\n\r\n', 'another protocol'],
+    ['another server responds', 'HTTP/1.1 400 Bad Request\r\n\r\n', 'does not use the protocol of a Naru coordinator'],
   ])('reports what it waits for, also on the metrics port: %s', async (_, greeting, reason) => {
     const server = createServer((socket) => {
       socket.on('error', () => {});
