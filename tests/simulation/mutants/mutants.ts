@@ -27,7 +27,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
-    known: { seed: 1, taken: 11 },
+    known: { seed: 2, taken: 1 },
   },
   {
     name: 'compare-offsets-without-epochs',

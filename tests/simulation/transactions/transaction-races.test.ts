@@ -65,7 +65,7 @@ test('a new coordinator writes the markers of the transaction before the open on
   expect(stage.replica(topic, stage.one).lastStableOffset).toBe(2);
 });
 
-test('a new coordinator writes no marker for a decision that is not replicated', async () => {
+test('a new coordinator neither reports nor writes a decision that is not replicated', async () => {
   const stage = await TransactionStage.start();
   const { controller, one, other, producer } = stage;
   const { sim } = stage.cluster;
@@ -80,6 +80,8 @@ test('a new coordinator writes no marker for a decision that is not replicated',
   await stage.move(states, [other, one, controller]);
   expect(await sim.complete(ended), 'the end is unknown').toMatchObject({ errorCode: errorCodes.NOT_COORDINATOR });
   expect(stage.replica(topic, other).log.logEndOffset, 'only the record').toBe(1);
+  const described = stage.cluster.broker(other).transactions.describe(transactionalId);
+  expect(described).toMatchObject({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
   sim.network.healAll();
   await sim.runFor(1_000);
   expect(stage.replica(topic, other).lastStableOffset).toBe(2);
