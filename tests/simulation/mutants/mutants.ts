@@ -77,7 +77,7 @@ export const mutants: readonly Mutant[] = [
     line: 'progress.replicatedOffset >= this.leadership.epochStartOffset',
     wrong: 'true',
     guard: 'row 11: R2',
-    known: { seed: 10, taken: 10 },
+    known: { seed: 27, taken: 26 },
   },
   {
     name: 'admit-below-the-high-watermark',
@@ -164,7 +164,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'return view.image.brokers.get(brokerId)?.damaged.get(replicaKey(topic.id, -1));',
     guard: 'row 57: C11, by liveness',
     weather: 'damage',
-    known: { seed: 45, taken: 10 },
+    known: { seed: 114, taken: 14 },
   },
   {
     name: 'put-a-damaged-log-aside-while-an-isr-names-it',
@@ -308,7 +308,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'if (metadata.classic === null) return undefined;',
     guard: 'row 49 (KIP-848): G4',
     protocol: 'consumer',
-    known: { seed: 28, taken: 13 },
+    known: { seed: 144, taken: 28 },
   },
   {
     name: 'tell-a-member-epoch-that-is-not-replicated',
@@ -324,8 +324,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return holding !== undefined && holding === holdings[index];',
     wrong: 'return holding !== undefined;',
     guard: 'row 49 (KIP-848): G4',
-    protocol: 'mixed',
-    known: { seed: 8019, taken: 32 },
+    test: 'services/client/src/consumer/groups/offset-commits.test.ts',
   },
   {
     name: 'believe-a-damaged-raft-entry',
