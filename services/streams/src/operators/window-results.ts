@@ -7,7 +7,7 @@ import { CommittedTime } from './committed-time.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable, TableWriter } from './table.ts';
 
-export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly expiredUntil: number };
+export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
 
 /** Defines how the results of windows are computed and forwarded. */
 export interface WindowRules<K, V, A> {
@@ -28,7 +28,7 @@ export class WindowResults<K, V, A> {
    * With at-least-once processing, a crash leaves the store ahead of the records that are reprocessed. Expired windows
    * must stay closed, or they would restart from an empty aggregate and overwrite their results with smaller ones.
    */
-  readonly #expiredUntil: number;
+  readonly #forgottenUntil: number;
   /** Stores an update, and forwards it unless only final results are emitted. */
   readonly write: TableWriter<Windowed<K>, A>;
 
@@ -39,7 +39,7 @@ export class WindowResults<K, V, A> {
     this.#context = context;
     this.#rules = rules;
     // Each stream of a cogroup has its own stream time, so the shared store is often ahead of one of them.
-    this.#expiredUntil = table.hasSeveralOperators ? -1 : store.expiredUntil;
+    this.#forgottenUntil = table.hasSeveralOperators ? -1 : store.forgottenUntil;
     this.#streamTime = new CommittedTime(context, `${table.name}:time${operator || ''}`);
     // Java uses the same name, so no window is emitted twice when an application switches between the languages.
     this.#closedUntil = new CommittedTime(context, table.name);
@@ -58,7 +58,7 @@ export class WindowResults<K, V, A> {
     grace: number,
     closedIn: (after: number, until: number) => Iterable<KeyedRow<Windowed<K>, A>>,
   ): number {
-    const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#expiredUntil);
+    const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#forgottenUntil);
     if (!this.#rules.emitsFinal) return closeTime;
     if (closeTime > this.#closedUntil.value)
       for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime))

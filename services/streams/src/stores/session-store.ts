@@ -13,7 +13,7 @@ import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 /** A store of session aggregates. The retention of a session is measured from its end. */
 export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
   /** @internal Windows that end at or before this time have expired; -1 if none has. */
-  readonly expiredUntil: number;
+  readonly forgottenUntil: number;
   /** Iterates over the sessions of a key that overlap a time span, earliest first. */
   findSessions(key: K, span: Span): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the sessions of all keys that end in a time span, ordered by their end. */
@@ -62,7 +62,7 @@ class LoggedSessionStore<K, V>
     return this.read(this.rows.all());
   }
 
-  get expiredUntil(): number {
+  get forgottenUntil(): number {
     return this.rows.earliest - 1;
   }
 

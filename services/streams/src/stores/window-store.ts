@@ -11,7 +11,7 @@ import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 /** A store of windowed aggregates. */
 export interface WindowStore<K, V> extends TableStore<Windowed<K>, V> {
   /** @internal Windows that end at or before this time have expired; -1 if none has. */
-  readonly expiredUntil: number;
+  readonly forgottenUntil: number;
   /** Iterates over the windows of a key that start in a time span, latest first if `reverse` is set. */
   fetch(key: K, starts: Span, reverse?: boolean): Iterable<KeyedRow<Windowed<K>, V>>;
   /** Iterates over the windows of all keys that start in a time span, ordered by their start. */
@@ -64,7 +64,7 @@ class LoggedWindowStore<K, V>
     return this.read(this.rows.all());
   }
 
-  get expiredUntil(): number {
+  get forgottenUntil(): number {
     return this.rows.earliest === 0 ? -1 : this.rows.earliest - 1 + this.#size;
   }
 
