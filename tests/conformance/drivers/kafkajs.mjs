@@ -106,6 +106,9 @@ await runCommands(async ({ servers, access }) => {
       const found = new Promise((resolve, reject) => {
         setTimeout(() => reject(new Error('nothing was read')), patienceMs);
         consumer.run({
+          // With automatic commits, KafkaJS seeks by committing the offset and fetching it back. Its fetcher for another
+          // broker can request the offsets before that commit, and the late response then undoes the seek.
+          autoCommit: false,
           eachMessage: async (record) => {
             if (record.partition === partition) resolve(Number(record.message.offset));
           },
