@@ -1,7 +1,7 @@
 /**
  * Writes the generated files: the types in packages/rpc/src/generated from proto/, the reference pages for settings,
- * APIs and metrics, and the Grafana dashboards. With `--check`, it only compares them with the files in the repository,
- * and exits with status 1 if they differ.
+ * APIs and metrics, the Grafana dashboards, and the scripts of bin/. With `--check`, it only compares them with the
+ * files in the repository, and exits with status 1 if they differ.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -11,6 +11,7 @@ import { kafkaApisPage } from './generate/kafka-apis-page.ts';
 import { metricsPage } from './generate/metrics-page.ts';
 import { existingRpcTypes, rpcTypes } from './generate/rpc-types.ts';
 import { settingsPages } from './generate/settings-pages.ts';
+import { existingToolScripts, toolFiles } from './generate/tool-scripts.ts';
 
 const root = join(import.meta.dirname, '..');
 
@@ -24,7 +25,7 @@ function check(files: Files, orphaned: readonly string[]): void {
   });
   if (stale.length === 0 && orphaned.length === 0) return;
   for (const [path] of stale) console.error(`out of date: ${path}`);
-  for (const path of orphaned) console.error(`no proto file: ${path}`);
+  for (const path of orphaned) console.error(`no longer generated: ${path}`);
   console.error('Run `npm run generate` and commit the result.');
   process.exitCode = 1;
 }
@@ -34,7 +35,7 @@ function write(files: Files, orphaned: readonly string[]): void {
   for (const [path, content] of files) {
     const file = join(root, path);
     mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, content);
+    writeFileSync(file, content, { mode: content.startsWith('#!') ? 0o755 : 0o644 });
   }
   for (const path of orphaned) rmSync(join(root, path));
 }
@@ -46,7 +47,8 @@ const files = new Map([
   ['docs/reference/kafka-apis.md', kafkaApisPage()],
   ['docs/reference/metrics.md', await metricsPage()],
   ...dashboardFiles(),
+  ...toolFiles(root),
 ]);
-const orphaned = existingRpcTypes(root).filter((path) => !files.has(path));
+const orphaned = [...existingRpcTypes(root), ...existingToolScripts(root)].filter((path) => !files.has(path));
 if (values.check) check(files, orphaned);
 else write(files, orphaned);

@@ -1,0 +1,129 @@
+import type { Command } from './command.ts';
+
+interface CommandEntry {
+  readonly summary: string;
+  readonly load: () => Promise<{ command: Command }>;
+}
+
+/** Every sub-command. Each is loaded only when it is called, so that `naru topics` starts quickly. */
+export const commands: Readonly<Record<string, CommandEntry>> = {
+  cluster: {
+    summary: 'Start, stop and inspect a cluster on this machine',
+    load: () => import('./commands/cluster.ts'),
+  },
+  doctor: {
+    summary: 'Explain what is misconfigured in a cluster and on this host',
+    load: () => import('./commands/doctor.ts'),
+  },
+  logs: { summary: 'Print the logs of several nodes, merged by time', load: () => import('./commands/logs.ts') },
+  topics: { summary: 'Create, delete, describe, list or alter topics', load: () => import('./commands/topics.ts') },
+  configs: {
+    summary: 'Show and change the settings of topics, brokers and groups',
+    load: () => import('./commands/configs.ts'),
+  },
+  certificates: {
+    summary: 'Create, renew and check the certificates of nodes',
+    load: () => import('./commands/certificates.ts'),
+  },
+  'add-user': {
+    summary: 'Add the first user before any broker is running',
+    load: () => import('./commands/add-user.ts'),
+  },
+  acls: { summary: 'List, add and remove ACLs', load: () => import('./commands/acls.ts') },
+  'console-producer': {
+    summary: 'Send the lines of standard input to a topic',
+    load: () => import('./commands/console-producer.ts'),
+  },
+  'console-consumer': { summary: 'Print the records of a topic', load: () => import('./commands/console-consumer.ts') },
+  'consumer-groups': {
+    summary: 'List, describe and delete consumer groups, reset their offsets',
+    load: () => import('./commands/consumer-groups.ts'),
+  },
+  'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
+  'get-offsets': { summary: 'Print the offsets of partitions', load: () => import('./commands/get-offsets.ts') },
+  'reassign-partitions': {
+    summary: 'Move partitions to other brokers',
+    load: () => import('./commands/reassign-partitions.ts'),
+  },
+  'leader-election': {
+    summary: 'Elect partition leaders: preferred or unclean',
+    load: () => import('./commands/leader-election.ts'),
+  },
+  'delete-records': {
+    summary: 'Delete the records below an offset',
+    load: () => import('./commands/delete-records.ts'),
+  },
+  'kafka-cluster': {
+    summary: 'Print the cluster id or the brokers, unregister a broker',
+    load: () => import('./commands/kafka-cluster.ts'),
+  },
+  transactions: {
+    summary: 'List and describe transactions, find and abort hanging ones',
+    load: () => import('./commands/transactions.ts'),
+  },
+  'log-dirs': {
+    summary: 'Print the partitions in the log directories of brokers',
+    load: () => import('./commands/log-dirs.ts'),
+  },
+  'replica-verification': {
+    summary: 'Check that all replicas of partitions have the same records',
+    load: () => import('./commands/replica-verification.ts'),
+  },
+  'dump-log': {
+    summary: 'Print the contents of segment and index files',
+    load: () => import('./commands/dump-log.ts'),
+  },
+  'producer-perf-test': {
+    summary: 'Measure producer throughput and latency',
+    load: () => import('./commands/producer-perf-test.ts'),
+  },
+  'consumer-perf-test': {
+    summary: 'Measure consumer throughput',
+    load: () => import('./commands/consumer-perf-test.ts'),
+  },
+  'verifiable-producer': {
+    summary: 'Produce increasing numbers and print the result of each as JSON',
+    load: () => import('./commands/verifiable-producer.ts'),
+  },
+  'verifiable-consumer': {
+    summary: 'Consume as a member of a group and print every event as JSON',
+    load: () => import('./commands/verifiable-consumer.ts'),
+  },
+  broker: {
+    summary: 'Run one broker',
+    load: () => import('./commands/servers.ts').then((m) => ({ command: m.brokerCommand })),
+  },
+  coordinator: {
+    summary: 'Run one coordinator',
+    load: () => import('./commands/servers.ts').then((m) => ({ command: m.coordinatorCommand })),
+  },
+};
+
+/**
+ * Maps the name of each of Kafka's tools to the first arguments of `naru`. `npm run generate` writes `bin/NAME` and
+ * `bin/NAME.sh` for each entry, and lists both in package.json.
+ */
+export const tools: Readonly<Record<string, string>> = {
+  'kafka-acls': 'acls',
+  'kafka-cluster': 'kafka-cluster',
+  'kafka-configs': 'configs',
+  'kafka-console-consumer': 'console-consumer',
+  'kafka-console-producer': 'console-producer',
+  'kafka-consumer-groups': 'consumer-groups',
+  'kafka-consumer-perf-test': 'consumer-perf-test',
+  'kafka-delete-records': 'delete-records',
+  'kafka-dump-log': 'dump-log',
+  'kafka-get-offsets': 'get-offsets',
+  'kafka-leader-election': 'leader-election',
+  'kafka-log-dirs': 'log-dirs',
+  'kafka-producer-perf-test': 'producer-perf-test',
+  'kafka-reassign-partitions': 'reassign-partitions',
+  'kafka-replica-verification': 'replica-verification',
+  'kafka-server-start': 'broker start',
+  'kafka-server-stop': 'broker stop',
+  'kafka-streams-groups': 'streams-groups',
+  'kafka-topics': 'topics',
+  'kafka-transactions': 'transactions',
+  'kafka-verifiable-consumer': 'verifiable-consumer',
+  'kafka-verifiable-producer': 'verifiable-producer',
+};
