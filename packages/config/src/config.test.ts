@@ -164,3 +164,20 @@ test('closest finds a similar word and ignores others', () => {
   expect(closest('bootstrap.server', ['bootstrap.servers', 'client.id'])).toBe('bootstrap.servers');
   expect(closest('abcdef', ['uvwxyz'])).toBeUndefined();
 });
+
+test('unsupported items of a list are left out with a remark, unless no item remains', () => {
+  const isUnsupported = (item: string): boolean => item.startsWith('old');
+  const lists = defineConfig({
+    closed: { type: 'list', oneOf: ['a', 'b'], isUnsupported, doc: '' },
+    open: { type: 'list', isUnsupported, doc: '' },
+  });
+  expect(lists.check({ closed: 'old1, a,old2', open: ['x'] })).toEqual({
+    values: { closed: ['a'], open: ['x'] },
+    problems: [],
+    remarks: ["without effect: old1, old2 in 'closed' (not supported; the other entries are used)"],
+  });
+  expect(() => lists.parse({ closed: 'old1' })).toThrow('it must be one or more of a, b');
+  expect(() => lists.parse({ closed: 'a,typo' })).toThrow('it must be one or more of a, b');
+  expect(() => lists.parse({ open: 'old1' })).toThrow('at least one supported entry');
+  expect(lists.parse({ open: '' }).open).toEqual([]);
+});

@@ -1,7 +1,15 @@
 import { ConfigError, joinProblems, ProblemCollector } from './config-error.ts';
 import type { ConfigInput, ConfigValues, Setting, Settings } from './definition.ts';
 import { closest } from './suggestion.ts';
-import { parseSetting } from './values.ts';
+import { parseSetting, remarkOnItems } from './values.ts';
+
+/** The result of `check`. */
+export interface CheckedConfig<T extends Settings> {
+  readonly values: ConfigValues<T>;
+  readonly problems: readonly ConfigError[];
+  /** One line for each list from which unsupported items were left out. */
+  readonly remarks: readonly string[];
+}
 
 /** A table of settings with the functions that read it. */
 export interface ConfigDefinition<T extends Settings> {
@@ -16,7 +24,7 @@ export interface ConfigDefinition<T extends Settings> {
    * Like `parse`, but returns `problems` instead of throwing, for callers that run further checks. An invalid setting
    * receives its default value.
    */
-  check(input: ConfigInput): { readonly values: ConfigValues<T>; readonly problems: readonly ConfigError[] };
+  check(input: ConfigInput): CheckedConfig<T>;
   /** Parses one value; for topic configs, which arrive one at a time. */
   parseValue<Key extends keyof T & string>(key: Key, value: unknown): ConfigValues<T>[Key];
   has(key: string): key is keyof T & string;
@@ -48,10 +56,11 @@ export function defineConfig<const T extends Settings>(
       suggestion === undefined ? ': check its spelling or remove it' : `; did you mean '${names.get(suggestion)}'?`;
     return new ConfigError(key, `unknown configuration key '${key}'${hint}`);
   };
-  const check = (input: ConfigInput): { values: ConfigValues<T>; problems: readonly ConfigError[] } => {
+  const check = (input: ConfigInput): CheckedConfig<T> => {
     const values: Record<string, unknown> = {};
     for (const [key, setting] of Object.entries(settings)) values[key] = setting.default;
     const given = new Set<string>();
+    const remarks: string[] = [];
     const collector = new ProblemCollector();
     for (const [written, value] of Object.entries(input)) {
       if (value === undefined) continue;
@@ -61,9 +70,11 @@ export function defineConfig<const T extends Settings>(
         if (given.has(key)) throw givenTwice(key);
         given.add(key);
         values[key] = parseSetting(key, settings[key] as Setting, value);
+        const remark = remarkOnItems(key, settings[key] as Setting, value);
+        if (remark !== undefined) remarks.push(remark);
       });
     }
-    return { values: values as ConfigValues<T>, problems: collector.problems };
+    return { values: values as ConfigValues<T>, problems: collector.problems, remarks };
   };
   return {
     settings,

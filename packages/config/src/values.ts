@@ -21,7 +21,7 @@ function convert(key: string, setting: Setting, value: unknown): unknown {
     case 'boolean':
       return parseBoolean(key, value);
     case 'list':
-      return parseList(key, setting.oneOf, value);
+      return parseList(key, setting, value);
     case 'int':
     case 'long':
     case 'double':
@@ -51,8 +51,22 @@ function parseBoolean(key: string, value: unknown): boolean {
   throw invalid(key, value, 'true or false');
 }
 
-function parseList(key: string, oneOf: readonly string[] | undefined, value: unknown): readonly string[] {
-  const items = itemsOf(key, value);
+/** Returns the remark on the items of a valid list that `parseSetting` leaves out, if there are any. */
+export function remarkOnItems(key: string, setting: Setting, value: unknown): string | undefined {
+  if (setting.type !== 'list' || setting.isUnsupported === undefined) return undefined;
+  const unsupported = itemsOf(key, value).filter(setting.isUnsupported);
+  if (unsupported.length === 0) return undefined;
+  return `without effect: ${unsupported.join(', ')} in '${key}' (not supported; the other entries are used)`;
+}
+
+function parseList(key: string, setting: Extract<Setting, { type: 'list' }>, value: unknown): readonly string[] {
+  const { oneOf, isUnsupported } = setting;
+  const given = itemsOf(key, value);
+  const items = isUnsupported === undefined ? given : given.filter((item) => !isUnsupported(item));
+  // An empty list often selects the default, which may allow what the operator meant to exclude.
+  if (oneOf === undefined && items.length === 0 && given.length > 0) {
+    throw invalid(key, value, 'a list with at least one supported entry');
+  }
   if (oneOf !== undefined && (items.length === 0 || !items.every((item) => oneOf.includes(item)))) {
     throw invalid(key, value, `one or more of ${oneOf.join(', ')}`);
   }

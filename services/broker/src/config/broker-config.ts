@@ -108,7 +108,7 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
   const { rest, ofListeners: ownSasl } = separateListenerSasl(ofAll);
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
-  const { values: parsed, problems: wrong } = brokerConfigDefinition.check(settings);
+  const { values: parsed, problems: wrong, remarks: listRemarks } = brokerConfigDefinition.check(settings);
   problems.add([...refused, ...wrong]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
   problems.attempt(() => checkDirectory(parsed['log.dirs']));
@@ -145,6 +145,7 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
     isTransactionsFactorGiven: brokerConfigDefinition.isGiven('transaction.state.log.replication.factor', settings),
     remarks: [
       ...remarks,
+      ...listRemarks,
       ...limitRemarks,
       ...clientAuthRemarks(parsed, ofListeners, listening?.bound ?? []),
       ...accessRemarks(access, (key) => settings[key] !== undefined),
