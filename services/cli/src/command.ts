@@ -10,6 +10,8 @@ export interface Command<T extends Flags = Flags> {
   /** The command parses its arguments itself, including `--help`. */
   readonly isPassedThrough?: boolean;
   readonly positionalMax?: number;
+  /** The words that select what the command does, for shell completion. */
+  readonly actions?: readonly string[];
   /** Returns the exit status. A thrown error is printed as one line and results in status 1. */
   run(argv: readonly string[]): Promise<number>;
 }
@@ -17,4 +19,15 @@ export interface Command<T extends Flags = Flags> {
 /** An expected failure. Its message is printed without a stack. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
+}
+
+/** Thrown by a command that stands for another one. `argv` are the arguments of `naru` to run instead. */
+export class Redirection extends Error {
+  override readonly name = 'Redirection';
+  readonly argv: readonly string[];
+
+  constructor(argv: readonly string[]) {
+    super(`run naru ${argv[0]} instead`);
+    this.argv = argv;
+  }
 }

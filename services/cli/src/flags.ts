@@ -16,6 +16,14 @@ export interface Flag {
   readonly doc: string;
   readonly default?: string;
   readonly required?: boolean;
+  /**
+   * Marks a flag that exists only so that Kafka's command lines can be used. An abbreviation selects such a flag only
+   * if it matches no other flag.
+   * - `former`: works like any other flag;
+   * - `ignored`: has no effect, and `doc` is printed as the reason;
+   * - `rejected`: is an error, and `doc` names the replacement.
+   */
+  readonly compatibility?: 'former' | 'ignored' | 'rejected';
 }
 
 export type Flags = Readonly<Record<string, Flag>>;
@@ -35,54 +43,59 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
+/** The command has no flag with this name or a similar one. */
+export class UnknownFlagError extends UsageError {
+  readonly flag: string;
+
+  constructor(flag: string, written: string) {
+    super(`unknown flag ${written}`);
+    this.flag = flag;
+  }
+}
+
+/** The command line asks for the help or the version, so the command must not run. */
+export class InformationRequest extends UsageError {
+  readonly subject: 'help' | 'version';
+
+  constructor(subject: 'help' | 'version') {
+    super(`--${subject} cannot be combined with other flags`);
+    this.subject = subject;
+  }
+}
+
 export interface ParsedFlags<T extends Flags> {
   readonly values: FlagValues<T>;
   readonly positional: readonly string[];
 }
 
-/** Parses flags. Names may be abbreviated if that is unambiguous, as in Kafka's own parser (jopt-simple). */
+/** Prints a line about an argument that is accepted but probably does not do what the user expects. */
+export function remark(line: string): void {
+  process.stderr.write(`${line}\n`);
+}
+
+/**
+ * Parses flags as Kafka's parser (jopt-simple) does: a name follows one or two dashes, and may be abbreviated if that
+ * is unambiguous.
+ */
 export function parseFlags<const T extends Flags>(
   flags: T,
   argv: readonly string[],
   positionalMax = 0,
 ): ParsedFlags<T> {
+  const { uses, positional } = readArguments(flags, argv, positionalMax);
   const values: Record<string, unknown> = {};
-  const positional: string[] = [];
-  for (let i = 0; i < argv.length; i++) {
-    const word = argv[i] as string;
-    if (!word.startsWith('--')) {
-      positional.push(word);
-      continue;
+  for (const { name, words } of uses) {
+    const { kind, compatibility, doc } = flags[name] as Flag;
+    const reason = `${doc.charAt(0).toLowerCase()}${doc.slice(1)}`;
+    if (compatibility === 'rejected') throw new UsageError(`--${name}: ${reason}`);
+    if (compatibility === 'ignored') remark(`--${name} has no effect: ${reason.replace(/^no effect: /, '')}`);
+    if (kind === 'switch') values[name] = true;
+    else if (kind === 'list' || kind === 'words') values[name] = [...((values[name] as string[]) ?? []), ...words];
+    else {
+      if ((values[name] ?? words[0]) !== words[0]) remark(`--${name} is repeated; only its last value is used`);
+      values[name] = words[0];
     }
-    const equals = word.indexOf('=');
-    const name = resolveName(flags, equals === -1 ? word.slice(2) : word.slice(2, equals));
-    const flag = flags[name] as Flag;
-    const inline = equals === -1 ? undefined : word.slice(equals + 1);
-    if (flag.kind === 'switch') {
-      if (inline !== undefined) throw new UsageError(`--${name} takes no value`);
-      values[name] = true;
-      continue;
-    }
-    if (flag.kind === 'optional') {
-      const next = argv[i + 1];
-      if (inline !== undefined || next === undefined || isFlagWord(next)) values[name] = inline ?? '';
-      else values[name] = argv[++i];
-      continue;
-    }
-    const first = inline ?? argv[++i];
-    if (first === undefined || (inline === undefined && isFlagWord(first)))
-      throw new UsageError(`--${name} needs a value`);
-    if (flag.kind === 'value') {
-      values[name] = first;
-      continue;
-    }
-    const list = (values[name] as string[] | undefined) ?? [];
-    list.push(first);
-    while (flag.kind === 'words' && i + 1 < argv.length && !isFlagWord(argv[i + 1] as string))
-      list.push(argv[++i] as string);
-    values[name] = list;
   }
-  if (positional.length > positionalMax) throw new UsageError(`unexpected argument '${positional[positionalMax]}'`);
   for (const [name, flag] of Object.entries(flags)) {
     if (values[name] !== undefined) continue;
     if (flag.required) throw new UsageError(`missing required flag --${name}`);
@@ -91,20 +104,112 @@ export function parseFlags<const T extends Flags>(
   return { values: values as FlagValues<T>, positional };
 }
 
-/** A single dash does not start a flag: it may be a negative number (`--time -1`). */
-function isFlagWord(word: string): boolean {
-  return word.startsWith('--');
+/** Returns the flags in their order as `--name` or `--name=value`, with their full names. */
+export function canonicalArguments(flags: Flags, argv: readonly string[]): string[] {
+  return readArguments(flags, argv, 0).uses.flatMap(({ name, words }) =>
+    words.length === 0 ? [`--${name}`] : words.map((word) => `--${name}=${word}`),
+  );
 }
 
-function resolveName(flags: Flags, written: string): string {
-  if (Object.hasOwn(flags, written)) return written;
-  const candidates = Object.keys(flags).filter((name) => name.startsWith(written));
-  if (written !== '' && candidates.length === 1) return candidates[0] as string;
-  if (written !== '' && candidates.length > 1) {
-    throw new UsageError(`--${written} is ambiguous: ${candidates.map((name) => `--${name}`).join(', ')}`);
+/** One occurrence of a flag on the command line. */
+interface FlagUse {
+  readonly name: string;
+  /** The name as it was typed, without dashes. */
+  readonly written: string;
+  readonly words: readonly string[];
+}
+
+/** Web pages often replace two hyphens with a typographic dash. A dash before a digit starts a negative number. */
+const flagWord = /^(--(?=.)|-(?=[a-z])|[–—]-?(?=[a-z]))([^=]*)(?:=(.*))?$/is;
+
+function readArguments(flags: Flags, argv: readonly string[], positionalMax: number) {
+  const rest = [...argv];
+  const uses: FlagUse[] = [];
+  const positional: string[] = [];
+  let previous: FlagUse | undefined;
+  let areFlagsEnded = false;
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const [, dashes, written = '', inline] = (areFlagsEnded ? null : flagWord.exec(word)) ?? [];
+    if (dashes !== undefined) {
+      const name = resolveName(flags, written, `${dashes}${written}`);
+      previous = { name, written, words: takeWords(name, flags[name] as Flag, inline, rest) };
+      uses.push(previous);
+    } else if (word === '--' && !areFlagsEnded) areFlagsEnded = true;
+    else if (positional.length < positionalMax) {
+      positional.push(word);
+      previous = undefined;
+    } else {
+      const hint = areFlagsEnded ? "remove the space after '--'" : hintAfter(flags, previous, word);
+      throw new UsageError(`unexpected argument '${word}'${hint === undefined ? '' : `; ${hint}`}`);
+    }
   }
-  const suggestion = closest(written, Object.keys(flags));
-  throw new UsageError(`unknown flag --${written}${suggestion === undefined ? '' : `; did you mean --${suggestion}?`}`);
+  return { uses, positional };
+}
+
+/** Removes the values of a flag from the front of `rest`, and returns them. */
+function takeWords(name: string, flag: Flag, inline: string | undefined, rest: string[]): string[] {
+  const hasWord = (): boolean => rest[0] !== undefined && rest[0] !== '--' && !flagWord.test(rest[0]);
+  if (flag.kind === 'switch') {
+    // Kafka ignores a value here, so `false` would enable the switch.
+    if ((inline ?? 'true') !== 'true') throw new UsageError(`--${name} takes no value`);
+    if (rest[0] === 'true') rest.shift();
+    return [];
+  }
+  if (flag.kind === 'optional') return [inline ?? (hasWord() ? (rest.shift() as string) : '')];
+  // A required value may start with one dash, as a name or a password may.
+  if (inline === undefined && (rest[0] ?? '--').startsWith('--')) throw new UsageError(`--${name} needs a value`);
+  const words = [inline ?? (rest.shift() as string)];
+  if (flag.kind === 'words') while (hasWord()) words.push(rest.shift() as string);
+  if (!flag.value?.startsWith('host:port')) return words;
+  while (hasWord() && /^,?[^\s=]*:\d+(?:[,/]\S*)?$/.test(rest[0] as string)) words.push(rest.shift() as string);
+  if (words.length === 1) return words;
+  const list = words.join(',').replace(/,+/g, ',');
+  remark(`--${name} takes one argument; separate the addresses with commas and without spaces: ${list}`);
+  return [list];
+}
+
+/** Explains a word that follows the flag `previous` and belongs to no flag. */
+function hintAfter(flags: Flags, previous: FlagUse | undefined, word: string): string | undefined {
+  if (Object.hasOwn(flags, word)) return `did you mean --${word}?`;
+  if (word.trim() === '' || word === '\\') return 'a backslash continues a line only if no space follows it';
+  if (word === '^' || word === '`') return 'in this shell, a backslash continues a line';
+  if (previous === undefined) return undefined;
+  const { name, written, words } = previous;
+  const { kind } = flags[name] as Flag;
+  if (words[0]?.endsWith(',')) return `remove the space after the comma in the value of --${name}`;
+  if (kind === 'list') return `repeat --${name} before each value`;
+  if (kind !== 'switch') return `--${name} takes one value`;
+  const withValue = Object.keys(flags).filter((other) => flags[other]?.kind !== 'switch');
+  const suggestion = written === name ? undefined : closest(written, withValue);
+  if (suggestion === undefined) return `--${name} takes no value`;
+  return `--${written} is short for --${name}, which takes no value; did you mean --${suggestion}?`;
+}
+
+/** Names that other programs use for a flag, and that are too different from it for a spelling suggestion. */
+const synonyms: Readonly<Record<string, string>> = {
+  'broker-list': 'bootstrap-server',
+  brokers: 'bootstrap-server',
+  'group-id': 'group',
+  'producer.config': 'command-config',
+  'consumer.config': 'command-config',
+};
+
+function resolveName(flags: Flags, written: string, typed: string): string {
+  if (Object.hasOwn(flags, written)) return written;
+  if (written === 'h') throw new InformationRequest('help');
+  const names = Object.keys(flags);
+  const matching = written === '' ? [] : names.filter((name) => name.startsWith(written));
+  const current = matching.filter((name) => flags[name]?.compatibility === undefined);
+  const candidates = current.length > 0 ? current : matching;
+  if (candidates.length === 1) return candidates[0] as string;
+  if (candidates.length > 1) {
+    throw new UsageError(`${typed} is ambiguous: ${candidates.map((name) => `--${name}`).join(', ')}`);
+  }
+  const subject = (['help', 'version'] as const).find((name) => written !== '' && name.startsWith(written));
+  if (subject !== undefined) throw new InformationRequest(subject);
+  const suggestion = names.find((name) => name === synonyms[written]) ?? closest(written, names);
+  if (suggestion === undefined) throw new UnknownFlagError(written, typed);
+  throw new UsageError(`unknown flag ${typed}; did you mean --${suggestion}?`);
 }
 
 /**

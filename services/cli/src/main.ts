@@ -1,55 +1,71 @@
 import { closest } from '@naru/config';
 import { fullVersion } from '@naru/observability/version';
-import { CommandError } from './command.ts';
-import { commands } from './command-table.ts';
-import { formatHelp, UsageError } from './flags.ts';
+import { type Command, CommandError, Redirection } from './command.ts';
+import { commands, tools } from './command-table.ts';
+import { formatHelp, InformationRequest, UnknownFlagError, UsageError } from './flags.ts';
 
 /** The reader of the output has closed the pipe. */
 let isOutputClosed = false;
 
 async function main(argv: readonly string[]): Promise<number> {
-  const [name, ...rest] = argv;
-  if (name === undefined) {
+  const [typed, ...rest] = argv;
+  if (typed === undefined) {
     process.stderr.write(overview());
     return 1;
   }
-  if (name === '--help' || name === 'help') {
-    process.stdout.write(overview());
-    return 0;
+  if (['help', '--help', '-help', '-h'].includes(typed)) {
+    if (rest[0] === undefined || rest[0].startsWith('-')) return print(overview());
+    return main([...rest, '--help']);
   }
-  if (name === '--version') {
-    process.stdout.write(`${fullVersion}\n`);
-    return 0;
-  }
+  if (['version', '--version', '-version'].includes(typed)) return print(`${fullVersion}\n`);
+  const tool = typed.replace(/\.sh$/, '');
+  const [name = '', ...action] = Object.hasOwn(tools, tool) ? (tools[tool] as string).split(' ') : [typed];
   const entry = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (entry === undefined) {
-    const suggestion = closest(name, Object.keys(commands));
+    const suggestion = closest(tool, [...Object.keys(commands), ...Object.keys(tools)]);
     return fail(
       `unknown command '${name}'${suggestion === undefined ? '' : `; did you mean '${suggestion}'?`} (naru --help lists the commands)`,
     );
   }
-  const { command } = await entry.load();
-  if (rest.includes('--help') && !command.isPassedThrough) {
-    process.stdout.write(formatHelp(command.usage, command.summary, command.flags));
-    return 0;
-  }
-  if (rest.includes('--version')) {
-    process.stdout.write(`${fullVersion}\n`);
-    return 0;
-  }
+  return run(name, (await entry.load()).command, [...action, ...rest]);
+}
+
+async function run(name: string, command: Command, argv: readonly string[]): Promise<number> {
+  const help = (): number => print(formatHelp(command.usage, command.summary, command.flags));
+  if (argv.includes('--help') && !command.isPassedThrough) return help();
+  if (argv.includes('--version')) return print(`${fullVersion}\n`);
   try {
-    return await command.run(rest);
+    return await command.run(argv);
   } catch (error) {
     if (isOutputClosed) return 0;
-    if (error instanceof UsageError) return fail(`${error.message} (naru ${name} --help shows the flags)`);
-    return fail(oneLine(error));
+    if (error instanceof Redirection) return main(error.argv);
+    if (error instanceof InformationRequest) return error.subject === 'help' ? help() : print(`${fullVersion}\n`);
+    if (!(error instanceof UsageError)) return fail(oneLine(error));
+    const owners = error instanceof UnknownFlagError ? await toolsWithFlag(error.flag) : [];
+    const hint = owners.length === 0 || owners.length > 2 ? '' : `; it is a flag of ${owners.join(' and ')}`;
+    return fail(`${error.message}${hint} (naru ${name} --help shows the flags)`);
   }
+}
+
+/** Finds the intended tool of a command line that was copied with the name of another tool. */
+async function toolsWithFlag(flag: string): Promise<string[]> {
+  const owners: string[] = [];
+  for (const [tool, name] of Object.entries(tools)) {
+    const flags = (await commands[name]?.load())?.command.flags ?? {};
+    if (Object.hasOwn(flags, flag) && flags[flag]?.compatibility === undefined) owners.push(`${tool}.sh`);
+  }
+  return owners;
+}
+
+function print(text: string): number {
+  process.stdout.write(text);
+  return 0;
 }
 
 function overview(): string {
   const width = Math.max(...Object.keys(commands).map((name) => name.length)) + 2;
   const rows = Object.entries(commands).map(([name, { summary }]) => `  ${name.padEnd(width)}${summary}`);
-  return `Naru: a replicated commit log with Kafka's semantics.\n\nUsage: naru <command> [flags]\n\n${rows.join('\n')}\n\nnaru <command> --help shows the flags of a command.\n`;
+  return `Naru: a replicated commit log with Kafka's semantics.\n\nUsage: naru <command> [flags]\n\n${rows.join('\n')}\n\nnaru help <command> shows the flags of a command.\n`;
 }
 
 /** The message to print for an error. With NARU_DEBUG set it includes the stack. */
