@@ -4,6 +4,7 @@ import { lz4FrameContentBytes, lz4InJavaScript } from './lz4-frame.ts';
 import { optionalModule } from './native-module.ts';
 import { snappyInJavaScript } from './snappy-block.ts';
 import { compressXerial, type SnappyBlocks, uncompressSnappy } from './snappy-framing.ts';
+import { zlibOutput } from './zlib-output.ts';
 import { decompressZstd } from './zstd-decoder.ts';
 
 /** Kafka's names, in the order of their numbers in a batch's attributes. */
@@ -73,7 +74,7 @@ export function decompress(
 function decompressWith(compression: Exclude<Compression, 'none'>, bytes: Uint8Array, maxBytes: number): Uint8Array {
   switch (compression) {
     case 'gzip':
-      return zlib.gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
+      return zlib.gunzipSync(bytes, zlibOutput(gzipContentBytes(bytes), maxBytes));
     case 'snappy':
       return uncompressSnappy(snappyBlocks(), bytes, maxBytes);
     case 'lz4':
@@ -81,6 +82,16 @@ function decompressWith(compression: Exclude<Compression, 'none'>, bytes: Uint8A
     case 'zstd':
       return decompressZstd(bytes, maxBytes);
   }
+}
+
+/** Deflate cannot compress by more than this factor. */
+const deflateRatioMax = 1_032;
+
+/** The size that the trailer of a gzip member declares. */
+function gzipContentBytes(bytes: Uint8Array): number {
+  if (bytes.length < 4) return 0;
+  const declared = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(bytes.length - 4, true);
+  return Math.min(declared, deflateRatioMax * bytes.length);
 }
 
 interface Lz4Frames {

@@ -1,6 +1,7 @@
 import zlib from 'node:zlib';
 import { Decompress } from 'fzstd';
 import { RecordError } from './errors.ts';
+import { zlibOutput } from './zlib-output.ts';
 import { type ZstdFrame, zstdFramesOf } from './zstd-frames.ts';
 
 /** The default limit of zstd's own decoder. */
@@ -29,16 +30,16 @@ export function decompressZstd(bytes: Uint8Array, maxBytes: number): Uint8Array 
 }
 
 function decompressFrame(frame: ZstdFrame, maxBytes: number): Uint8Array {
+  if (frame.contentBytes > maxBytes) throw tooLarge(maxBytes);
   if (typeof zlib.zstdDecompressSync !== 'function') return decompressInJavaScript(frame, maxBytes);
-  return zlib.zstdDecompressSync(frame.bytes, { maxOutputLength: Math.max(1, maxBytes) });
+  return zlib.zstdDecompressSync(frame.bytes, zlibOutput(frame.contentBytes, maxBytes));
 }
 
 /**
  * For versions of Node without zstd (before 22.15). The window is checked first because this decoder would allocate any
  * window that a frame asks for, up to 2 GB. It does not verify checksums: the CRC of the batch covers the content.
  */
-function decompressInJavaScript({ bytes, contentBytes, windowBytes }: ZstdFrame, maxBytes: number): Uint8Array {
-  if (contentBytes > maxBytes) throw tooLarge(maxBytes);
+function decompressInJavaScript({ bytes, windowBytes }: ZstdFrame, maxBytes: number): Uint8Array {
   if (windowBytes > windowBytesMax) throw new RecordError('corrupt', 'zstd content requires too large a window');
   const chunks: Uint8Array[] = [];
   let size = 0;
