@@ -39,7 +39,8 @@ function startProbe(address: Address): AsyncDisposable & { takeLongestMs(): numb
 type Case = readonly [name: string, send: () => Promise<unknown>];
 
 function recordCases(requests: ExpensiveRequests): Case[] {
-  const bomb = zerosBatch(120 * mebibyte);
+  // A zstd frame that declares this size would be rejected without any work.
+  const bomb = zerosBatch(120 * mebibyte, 1, 'gzip');
   const largest = zerosBatch(16 * mebibyte - 1_024, 1, 'gzip');
   const many = zerosBatch(0, 210_000);
   const small = zerosBatch(0, 1, 'none');
@@ -105,6 +106,7 @@ function listCases(requests: ExpensiveRequests): Case[] {
         await Promise.all(range(300).map(async () => void (await channel.call(brokerMethods.metadata, allTopics))));
       },
     ],
+    ['HTTP, metrics of 1,000 topics', () => requests.metric('naru_unread_response_bytes')],
     [
       '30 connections × 50 fetches, never read',
       async () => {
@@ -115,12 +117,21 @@ function listCases(requests: ExpensiveRequests): Case[] {
   ];
 }
 
+function manyTopicsCase(client: Client): Case {
+  const topics = range(topicsCount).map((i) => ({ name: `name-${i}`, partitions: 1 }));
+  return ['CreateTopics, 1,000 topics', () => client.admin().createTopics(topics, { timeoutMs: 120_000 }).orThrow()];
+}
+
+function deletionCase(client: Client): Case {
+  const names = range(topicsCount).map((i) => `name-${i}`);
+  return ['DeleteTopics, 1,000 topics', () => client.admin().deleteTopics(names, { timeoutMs: 120_000 }).orThrow()];
+}
+
 async function createTopics(client: Client): Promise<void> {
   const topics = [
     { name: 'compacted', partitions: 20, configs: { 'cleanup.policy': 'compact' } },
     { name: 'plain', partitions: 1 },
     { name: 'large', partitions: 2 },
-    ...range(topicsCount).map((i) => ({ name: `name-${i}`, partitions: 1 })),
   ];
   await client.admin().createTopics(topics, { timeoutMs: 120_000 }).orThrow();
   const producer = client.producer();
@@ -137,7 +148,9 @@ export async function benchRequests(): Promise<Figure[]> {
   await using probe = startProbe(requests.address);
   const residentMiB = async (): Promise<number> => (await requests.metric('process_resident_memory_bytes')) / mebibyte;
   const figures: Figure[] = [];
-  for (const [name, send] of [...recordCases(requests), ...listCases(requests)]) {
+  let unreadMiB = 0;
+  const cases = [manyTopicsCase(client), ...recordCases(requests), ...listCases(requests), deletionCase(client)];
+  for (const [name, send] of cases) {
     const beforeMiB = await residentMiB();
     await sleep(200);
     probe.takeLongestMs();
@@ -147,12 +160,12 @@ export async function benchRequests(): Promise<Figure[]> {
     const grownMiB = Math.round((await residentMiB()) - beforeMiB);
     const note = `resident memory ${grownMiB < 0 ? '' : '+'}${grownMiB} MiB`;
     figures.push({ name: `longest block: ${name}`, value, unit: 'ms', aim: { value: 100, bound: 'at most' }, note });
+    unreadMiB = Math.max(unreadMiB, (await requests.metric('naru_unread_response_bytes')) / mebibyte);
   }
-  const unreadMiB = (await requests.metric('naru_unread_response_bytes')) / mebibyte;
   return [
     ...figures,
     {
-      name: 'unread responses of those connections',
+      name: 'unread responses of the 30 connections',
       value: unreadMiB,
       unit: 'MiB',
       aim: { value: 256, bound: 'at most' },

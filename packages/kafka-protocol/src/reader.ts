@@ -115,6 +115,11 @@ export class Reader {
     return count;
   }
 
+  /** The number of array elements that have been read. */
+  get elementsCount(): number {
+    return this.#elementsMax - this.#elementsLeft;
+  }
+
   skip(length: number): void {
     this.#take(length);
   }

@@ -90,8 +90,8 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'serve-all-requests-in-one-turn',
     file: `${requests}limits/request-scheduler.ts`,
-    line: 'return this.#spentMs >= turnMsMax;',
-    wrong: 'return false;',
+    line: 'if (this.#spentMs >= turnMsMax) return true;',
+    wrong: 'if (this.#spentMs >= 0) return false;',
     guard,
     test: tests.fronts,
   },

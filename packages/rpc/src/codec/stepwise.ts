@@ -27,15 +27,18 @@ export function* encodeInSteps<Message extends object>(
   if (elements.length < 2) return new EncodedMessage(codec.encode(message));
   const empty = codec.decode(new Uint8Array(0));
   const chunks = [...codec.encode({ ...message, [name]: [] })];
+  const step: Uint8Array[] = [];
   let bytes = 0;
   for (const element of elements) {
     for (const chunk of codec.encode({ ...empty, [name]: [element] })) {
-      chunks.push(chunk);
+      step.push(chunk);
       bytes += chunk.length;
     }
     if (bytes < stepBytes) continue;
+    // Small chunks are joined here, because the transport would otherwise copy all of them in one step.
+    chunks.push(Buffer.concat(step.splice(0), bytes));
     bytes = 0;
     yield;
   }
-  return new EncodedMessage(chunks);
+  return new EncodedMessage([...chunks, ...step]);
 }

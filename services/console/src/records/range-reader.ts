@@ -111,7 +111,8 @@ export async function pollReadable(
   timeoutMs: number,
   { budget, timers, signal, onUnreadable }: Omit<ReadOptions, 'topic' | 'onRecord'>,
 ): Promise<ConsumerRecord[]> {
-  await new Promise<void>((resolve) => timers.nextTurn(resolve));
+  // The previous poll may have run while the network was being read. One turn would then end before the next read.
+  await new Promise<void>((resolve) => timers.nextTurn(() => timers.nextTurn(resolve)));
   const decodeLimits = { ...pollLimits, onDecompressed: (bytes: number) => budget.takeDecompressed(bytes) };
   try {
     return await consumer.poll(timeoutMs, { signal, decodeLimits });

@@ -33,6 +33,8 @@ const outstandingBytesMax = 32 * 1024 * 1024;
 const unreservedBytesMax = 65_536;
 /** Responses up to this total size are copied into one buffer. */
 const joinedBytesMax = 16_384;
+/** A request with more list elements is decoded in one turn of the event loop and handled in another. */
+const oneTurnElementsMax = 5_000;
 /** Memory of a request in addition to its bytes. */
 const requestOverheadBytes = 512;
 
@@ -71,6 +73,11 @@ interface Slot {
   cancel: (() => void) | undefined;
 }
 
+interface DecodedRequest {
+  readonly clientId: string;
+  readonly request: object;
+}
+
 type Hold = 'budget' | 'congested' | 'memory' | 'order' | 'outstanding' | 'quota' | 'turn';
 
 /**
@@ -94,6 +101,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   readonly #quotaHold: Pausable = { pause: () => this.#hold('quota'), resume: () => this.#release('quota') };
   /** A fully received request that waits until all earlier requests have completed. */
   #next: Uint8Array | undefined;
+  /** The request in `#next`, if it has been decoded already. */
+  #nextDecoded: (DecodedRequest & { readonly decodeMs: number }) | undefined;
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
   #receivedMs: number | undefined;
   #outstandingBytes = 0;
@@ -269,19 +278,23 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (runsAlone) this.#flush();
     const hold = runsAlone && this.#slots.length > 0 ? 'order' : this.#needsTurn(api) ? 'turn' : undefined;
     if (hold !== undefined) {
-      this.#next = frame;
-      this.#receivedMs ??= this.#options.nowMs();
-      this.#hold(hold);
-      if (hold === 'turn') this.#options.scheduler.later(() => this.#release('turn'));
+      this.#defer(frame, hold);
       return;
     }
     this.#hasSentRequest = true;
     this.#lastActiveMs = this.#options.nowMs();
     this.#receivedMs ??= this.#lastActiveMs;
     const { min, max } = api.versions;
-    if (start.apiVersion >= min && start.apiVersion <= max) this.#serve(api, start, reader, frame.length);
+    if (start.apiVersion >= min && start.apiVersion <= max) this.#decodeAndServe(api, start, reader, frame);
     else if (start.apiKey === apiVersionsKey) this.#rejectApiVersions(api, start);
     else throw new ProtocolError('unsupported', `${api.api.name} version ${start.apiVersion} is not served`);
+  }
+
+  #defer(frame: Uint8Array, hold: 'order' | 'turn'): void {
+    this.#next = frame;
+    this.#receivedMs ??= this.#options.nowMs();
+    this.#hold(hold);
+    if (hold === 'turn') this.#options.scheduler.later(() => this.#release('turn'));
   }
 
   /** Produce requests do not wait here, because their handler spreads its own work over turns. */
@@ -295,7 +308,21 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     return this.#slots.filter((slot) => slot.api === api).length < api.overlappingMax;
   }
 
-  #serve(api: KafkaApi, { apiVersion, correlationId }: RequestStart, reader: Reader, frameBytes: number): void {
+  #decodeAndServe(api: KafkaApi, start: RequestStart, reader: Reader, frame: Uint8Array): void {
+    const earlier = this.#nextDecoded;
+    const decoded = earlier ?? this.#decode(api, start, reader);
+    if (earlier === undefined && reader.elementsCount > oneTurnElementsMax) {
+      this.#nextDecoded = { ...decoded, decodeMs: this.#options.nowMs() - this.#lastActiveMs };
+      this.#options.scheduler.spend(this.#nextDecoded.decodeMs);
+      this.#defer(frame, 'turn');
+      return;
+    }
+    this.#nextDecoded = undefined;
+    // Decoding counts towards the time of the request, and thus towards the client's request quota.
+    this.#serve(api, start, decoded, frame.length, this.#lastActiveMs - (earlier?.decodeMs ?? 0));
+  }
+
+  #decode(api: KafkaApi, { apiVersion }: RequestStart, reader: Reader): DecodedRequest {
     const { flexible, request: message } = api.api;
     const clientId = readClientId(reader, apiVersion >= flexible.min && apiVersion <= flexible.max) ?? '';
     // Bytes after the request are ignored, as in Kafka: librdkafka 2.10 to 2.16 sends three after a Metadata request
@@ -303,7 +330,13 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     const request = message.decode(reader, apiVersion);
     const problem = this.#options.clientLimits?.check(api.api.name, request, 'remove');
     if (problem !== undefined) throw new ProtocolError('too-large', problem);
-    const slot = this.#admit(api, apiVersion, correlationId, frameBytes);
+    return { clientId, request };
+  }
+
+  #serve(api: KafkaApi, start: RequestStart, decoded: DecodedRequest, frameBytes: number, startedMs: number): void {
+    const { apiVersion, correlationId } = start;
+    const { clientId, request } = decoded;
+    const slot = this.#admit(api, apiVersion, correlationId, frameBytes, startedMs);
     const { host, listener, principal, login, connectedMs } = this.#options.session;
     const caller = { host, listener, principal, clientId, login, connectedMs };
     this.#recordArrival(slot, caller);
@@ -324,9 +357,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (!isCompleted) slot.cancel = cancel;
   }
 
-  #admit(api: KafkaApi, version: number, correlationId: number, frameBytes: number): Slot {
+  #admit(api: KafkaApi, version: number, correlationId: number, frameBytes: number, startedMs: number): Slot {
     const costBytes = frameBytes + requestOverheadBytes + api.costBytes;
-    const startedMs = this.#lastActiveMs;
     const start = { version, startedMs, receivedMs: this.#receivedMs ?? startedMs };
     const timer = this.#options.requests.started(api.api.name, start);
     const slot: Slot = {
@@ -352,7 +384,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
 
   /** Responds with version 0, which every client can read. The connection stays open. */
   #rejectApiVersions(api: KafkaApi, { correlationId }: RequestStart): void {
-    const slot = this.#admit(api, 0, correlationId, 0);
+    const slot = this.#admit(api, 0, correlationId, 0, this.#lastActiveMs);
     const response = unsupportedApiVersions(this.#options.registry.values());
     this.#complete(slot, { kind: 'response', response: response as never });
   }

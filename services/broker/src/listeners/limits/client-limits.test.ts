@@ -31,7 +31,7 @@ class World {
   readonly #nextTurn: (() => void)[] = [];
   #busyMs = 0;
 
-  constructor() {
+  constructor(entriesMax = 100) {
     const { timers } = this.#server;
     const clock = { ...this.#server.clock, monotonicMs: () => this.#server.clock.monotonicMs() + this.#busyMs };
     const nextTurn = (callback: () => void) => {
@@ -41,7 +41,7 @@ class World {
     const clientLimits = new ClientLimits({
       scheduler: new RequestScheduler({ clock, timers: { nextTurn } }),
       responses: new ResponseMemory({ bytesMax: 1e9, readTimeoutMs: 1e9, idleMsMax: 1e9 }, { clock, timers }),
-      entriesMax: 100,
+      entriesMax,
       clusterEntries: () => 0,
       onClosed: () => {},
     });
@@ -154,4 +154,17 @@ test('a large gRPC response is encoded in steps, to the same message', () => {
   const { result, steps } = completed(encodeInSteps(codec, response));
   expect(steps).toBeGreaterThanOrEqual(5);
   expect(codec.decode(Buffer.concat(result.chunks))).toEqual(response);
+});
+
+test('row 75: a request with a long list is decoded in one turn and handled in another, in order', async () => {
+  const world = new World(10_000);
+  await world.sim.runFor(50);
+  const peer = await world.sim.complete(KafkaPeer.connect(world.client.network, kafkaAddress));
+  peer.send(apis.metadata, 4, { topics: Array.from({ length: 6_000 }, () => ({ name: 't' })) });
+  peer.send(apis.heartbeat, 0, member);
+  await world.sim.runFor(50);
+  expect(world.served).toEqual([]);
+  await world.turn();
+  expect(world.served).toEqual(['metadata', 'heartbeat']);
+  expect(peer.frames).toHaveLength(2);
 });

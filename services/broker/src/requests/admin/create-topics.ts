@@ -113,6 +113,9 @@ function hasLeaders(image: MetadataImage, topicId: string): boolean {
   });
 }
 
+/** A large request queues its topics in slices, so that it neither blocks the event loop nor delays other changes. */
+const topicsQueuedMax = 500;
+
 /** Runs on the controller. */
 export async function createTopicsAtController(
   controller: Controller,
@@ -141,7 +144,12 @@ export async function createTopicsAtController(
       await asController(controller, (term) => term.createTopic(spec, request.validateOnly)),
     );
   };
-  return { topics: await Promise.all(request.topics.map(create)) };
+  const topics: broker.TopicResult[] = [];
+  for (let from = 0; from < request.topics.length; from += topicsQueuedMax) {
+    const slice = request.topics.slice(from, from + topicsQueuedMax);
+    topics.push(...(await Promise.all(slice.map((topic, i) => create(topic, from + i)))));
+  }
+  return { topics };
 }
 
 const createTopicsCall: ControllerCall<broker.CreateTopicsRequest, broker.CreateTopicsResponse> = {

@@ -15,6 +15,9 @@ export class RequestScheduler {
   readonly #waiting: (() => void)[] = [];
   #spentMs = 0;
   #isScheduled = false;
+  /** When the waiting steps of the current turn began. Undefined if no step has waited. */
+  #resumedMs: number | undefined;
+  #isYielding = false;
 
   constructor({ clock, timers }: { clock: Pick<Clock, 'monotonicMs'>; timers: Pick<Timers, 'nextTurn'> }) {
     this.#clock = clock;
@@ -23,7 +26,9 @@ export class RequestScheduler {
 
   /** True if further steps must be deferred with `later`. */
   get isSpent(): boolean {
-    return this.#spentMs >= turnMsMax;
+    if (this.#spentMs >= turnMsMax) return true;
+    // The elapsed time includes promise continuations and garbage collection, which `spend` does not count.
+    return this.#resumedMs !== undefined && this.#clock.monotonicMs() - this.#resumedMs >= turnMsMax;
   }
 
   /** Counts work that was done. */
@@ -108,8 +113,12 @@ export class RequestScheduler {
 
   readonly #begin = (): void => {
     this.#isScheduled = false;
-    this.#spentMs = 0;
+    // A long step that was started by the network is followed by this callback before the network is read again. The
+    // next turn is therefore left to other work, but never two turns in a row, so that the waiting steps progress.
+    this.#isYielding = !this.#isYielding && this.#spentMs >= 2 * turnMsMax;
+    this.#spentMs = this.#isYielding ? turnMsMax : 0;
+    this.#resumedMs = this.#waiting.length > 0 ? this.#clock.monotonicMs() : undefined;
+    if (this.#isYielding || this.#waiting.length > 0) this.#schedule();
     for (let left = this.#waiting.length; left > 0 && !this.isSpent; left--) this.#waiting.shift()?.();
-    if (this.#waiting.length > 0) this.#schedule();
   };
 }

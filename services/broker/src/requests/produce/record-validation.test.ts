@@ -64,6 +64,15 @@ describe('KIP-467: the response names the invalid records of a batch', () => {
   });
 });
 
+test('row 75: the records of a large batch are checked in several steps', () => {
+  const records = batch(Array.from({ length: 35_000 }, (_, i) => (i === 34_999 ? { key: null } : {})));
+  const config: LogConfig = { ...defaultLogConfig, 'cleanup.policy': ['compact'] };
+  const requested = { topic: 't', topicId: '', partition: 0, records };
+  const steps = [...validateRecords(requested, config, nowMs, new DecodeBudget(1e9))];
+  expect(steps.filter((bytes) => bytes > 0)).toHaveLength(3);
+  expect(check(config, records)?.bad).toEqual([34_999]);
+});
+
 test('check.records: a batch that cannot be decompressed is rejected, and accepted without that setting', () => {
   expect(check({}, brokenInside())).toBeUndefined();
   expect(check({ 'check.records': true }, brokenInside())?.errorCode).toBe(errorCodes.INVALID_RECORD);

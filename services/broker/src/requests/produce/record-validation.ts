@@ -2,6 +2,7 @@ import { errorCodes } from '@naru/kafka-protocol';
 import {
   type BatchHeader,
   DecodeBudget,
+  elementBytes,
   RecordError,
   RecordReader,
   readBatchHeader,
@@ -14,6 +15,9 @@ import { partitionResult } from './pending-produce.ts';
 
 /** Maximum number of invalid records that a response lists. */
 const badRecordsMax = 1_000;
+
+/** The number of records that take a few milliseconds to check. */
+const recordsPerStep = 10_000;
 
 const noTime = { maxTimestampMs: -1 };
 
@@ -114,13 +118,22 @@ function* pacedBadRecords(
   budget: DecodeBudget,
 ): Generator<number, BadRecords> {
   yield 0;
-  const beforeBytes = budget.spentBytes;
-  const bad = badRecords(batch, firstIndex, check, budget);
-  yield budget.spentBytes - beforeBytes;
-  return bad;
+  const checking = badRecords(batch, firstIndex, check, budget);
+  for (;;) {
+    const beforeBytes = budget.spentBytes;
+    const step = checking.next();
+    yield budget.spentBytes - beforeBytes + (step.done ? 0 : step.value);
+    if (step.done) return step.value;
+  }
 }
 
-function badRecords(batch: Uint8Array, firstIndex: number, check: RecordCheck, budget: DecodeBudget): BadRecords {
+/** Yields the work of each step that the budget has not counted in that step, in decoded bytes. */
+function* badRecords(
+  batch: Uint8Array,
+  firstIndex: number,
+  check: RecordCheck,
+  budget: DecodeBudget,
+): Generator<number, BadRecords> {
   if (budget.isSpent)
     return tooLarge('The batches of the request exceed request.max.decoded.bytes', budget.totalBytesMax);
   const records: broker.BadRecord[] = [];
@@ -129,6 +142,7 @@ function badRecords(batch: Uint8Array, firstIndex: number, check: RecordCheck, b
     for (let index = firstIndex; reader.next(); index++) {
       const message = check(reader);
       if (message !== undefined && records.length < badRecordsMax) records.push({ index, message });
+      if ((index - firstIndex + 1) % recordsPerStep === 0) yield recordsPerStep * elementBytes;
     }
     return { records, message: records[0]?.message };
   } catch (error) {

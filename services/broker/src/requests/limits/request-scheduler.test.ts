@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest';
+import { RequestScheduler } from './request-scheduler.ts';
+
+/** A scheduler whose clock and turns the test controls. */
+function setUp() {
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
+  const due: (() => void)[] = [];
+  const nextTurn = (callback: () => void) => {
+    due.push(callback);
+    return { cancel: () => {} };
+  };
+  const turn = (): void => {
+    for (const callback of due.splice(0)) callback();
+  };
+  return { clock, due, turn, scheduler: new RequestScheduler({ clock, timers: { nextTurn } }) };
+}
+
+test('the turn after a long step is left to other work', () => {
+  const { scheduler, turn } = setUp();
+  let steps = 0;
+  scheduler.spend(40);
+  scheduler.later(() => steps++);
+  turn();
+  expect(steps).toBe(0);
+  turn();
+  expect(steps).toBe(1);
+});
+
+test('waiting steps progress although every turn contains a long step', () => {
+  const { scheduler, turn } = setUp();
+  let steps = 0;
+  for (let i = 0; i < 10; i++) {
+    scheduler.later(() => {
+      steps++;
+      scheduler.spend(10);
+    });
+  }
+  for (let i = 0; i < 10; i++) {
+    scheduler.spend(40);
+    turn();
+  }
+  expect(steps).toBe(5);
+});
+
+test('work that follows a waiting step uses up the turn even if nothing reports it', () => {
+  const { scheduler, clock, turn } = setUp();
+  scheduler.later(() => {});
+  turn();
+  clock.nowMs += 9;
+  expect(scheduler.isSpent).toBe(false);
+  clock.nowMs += 1;
+  expect(scheduler.isSpent).toBe(true);
+});
+
+test('idle time does not count, and an idle scheduler requests no turns', () => {
+  const { scheduler, clock, due, turn } = setUp();
+  scheduler.later(() => scheduler.spend(40));
+  for (let i = 0; i < 3; i++) turn();
+  clock.nowMs += 1_000;
+  expect(scheduler.isSpent).toBe(false);
+  expect(due).toEqual([]);
+});
