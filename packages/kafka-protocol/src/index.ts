@@ -1,3 +1,4 @@
+export * from './acl-codes.ts';
 export * from './api.ts';
 export * from './consumer-protocol.ts';
 export * from './errors.ts';

@@ -1,4 +1,4 @@
-import { apis, type ResponseOf } from '@naru/kafka-protocol';
+import { aclFromKafka, aclToKafka, apis, filterFromKafka, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import { createAclsRule, deleteAclsRule, describeAclsRule } from '../../admin/acls.ts';
@@ -6,7 +6,6 @@ import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
 import { orNull } from '../wire-values.ts';
-import { aclFromKafka, aclToKafka, filterFromKafka } from './acl-codes.ts';
 
 /** The requests have no timeout, so the broker's default is used. */
 const timeoutMs = 0;

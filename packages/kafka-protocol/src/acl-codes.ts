@@ -1,4 +1,16 @@
-import type { broker } from '@naru/rpc';
+/** An ACL with names in place of Kafka's codes, as in the gRPC protocol. */
+export interface NamedAcl {
+  resourceType: string;
+  resourceName: string;
+  patternType: string;
+  principal: string;
+  host: string;
+  operation: string;
+  permission: string;
+}
+
+/** An undefined field matches every value. */
+export type NamedAclFilter = { [Field in keyof NamedAcl]?: string | undefined };
 
 /** Kafka's codes, by their names in the gRPC protocol. */
 interface Codes {
@@ -61,7 +73,7 @@ interface KafkaFilter {
   readonly permissionType: number;
 }
 
-export function aclFromKafka(acl: KafkaAcl): broker.Acl {
+export function aclFromKafka(acl: KafkaAcl): NamedAcl {
   return {
     resourceType: nameOf(resourceTypes, acl.resourceType),
     resourceName: acl.resourceName,
@@ -73,7 +85,7 @@ export function aclFromKafka(acl: KafkaAcl): broker.Acl {
   };
 }
 
-export function aclToKafka(acl: broker.Acl): KafkaAcl {
+export function aclToKafka(acl: NamedAcl): KafkaAcl {
   return {
     resourceType: resourceTypes[acl.resourceType] ?? unknownCode,
     resourceName: acl.resourceName,
@@ -85,7 +97,7 @@ export function aclToKafka(acl: broker.Acl): KafkaAcl {
   };
 }
 
-export function filterFromKafka(filter: KafkaFilter): broker.AclFilter {
+export function filterFromKafka(filter: KafkaFilter): NamedAclFilter {
   return {
     resourceType: filterOf(resourceTypes, filter.resourceTypeFilter),
     resourceName: filter.resourceNameFilter ?? undefined,
@@ -95,4 +107,33 @@ export function filterFromKafka(filter: KafkaFilter): broker.AclFilter {
     operation: filterOf(operations, filter.operation),
     permission: filterOf(permissions, filter.permissionType),
   };
+}
+
+export function filterToKafka(filter: NamedAclFilter): KafkaFilter {
+  const codeOf = (codes: Codes, name: string | undefined): number =>
+    name === undefined ? any : (codes[name] ?? unknownCode);
+  return {
+    resourceTypeFilter: codeOf(resourceTypes, filter.resourceType),
+    resourceNameFilter: filter.resourceName ?? null,
+    patternTypeFilter: codeOf(patternTypes, filter.patternType),
+    principalFilter: filter.principal ?? null,
+    hostFilter: filter.host ?? null,
+    operation: codeOf(operations, filter.operation),
+    permissionType: codeOf(permissions, filter.permission),
+  };
+}
+
+/**
+ * Explains which field of an ACL or a filter has no code. Kafka closes the connection if a request contains an unknown
+ * code, so a client must check this first.
+ */
+export function aclNameProblem(acl: NamedAclFilter): string | undefined {
+  const fields = [
+    ['resource type', acl.resourceType, resourceTypes],
+    ['pattern type', acl.patternType, patternTypes],
+    ['operation', acl.operation, operations],
+    ['permission', acl.permission, permissions],
+  ] as const;
+  const wrong = fields.find(([, name, codes]) => name !== undefined && !Object.hasOwn(codes, name));
+  return wrong && `The ${wrong[0]} '${wrong[1]}' is not one of ${Object.keys(wrong[2]).join(', ')}.`;
 }
