@@ -1,14 +1,10 @@
 import { type Admin, Client, clientSettings, type TopicDescription } from '@naru/client';
 import { readProperties, remarksOnReferences } from '@naru/config';
+import { type Bootstrap, bootstrapServersOf, unlessCoordinator } from './bootstrap.ts';
 import { withProviders } from './config-providers.ts';
-import { UsageError } from './flags.ts';
 import { readBytes } from './text-file.ts';
 
-/** The flags with which every tool connects to a cluster. */
-export const bootstrapFlags = {
-  'bootstrap-server': { kind: 'value', value: 'host:port[,…]', doc: 'Brokers to connect to first (required)' },
-  'command-config': { kind: 'value', value: 'file', doc: 'Properties file with settings of the client' },
-} as const;
+export { bootstrapFlags } from './bootstrap.ts';
 
 /** Shorter than Kafka's 60 s, so that an unreachable cluster is reported soon at a terminal. */
 const apiTimeoutMs = 15_000;
@@ -21,30 +17,22 @@ export function producerSettingDoc(name: keyof typeof clientSettings.producer): 
   return `${doc} (${name}, default: ${value})`;
 }
 
-interface Bootstrap {
-  readonly 'bootstrap-server'?: string | undefined;
-  readonly 'command-config'?: string | undefined;
-  /** Kafka's old name of `--bootstrap-server`. */
-  readonly 'broker-list'?: string | undefined;
-}
-
 /** Calls `work` with a client for the flags. Closes the client afterwards, also after an error. */
 export async function withClient<T>(
   flags: Bootstrap,
   settings: Readonly<Record<string, unknown>>,
   work: (client: Client) => Promise<T>,
 ): Promise<T> {
-  const servers = flags['bootstrap-server'] ?? flags['broker-list'];
-  if (servers === undefined) throw new UsageError('missing required flag --bootstrap-server');
+  const given = { ...readClientSettings(flags['command-config']), ...settings };
+  const servers = await bootstrapServersOf(flags, given);
   const client = new Client({
     'client.id': 'naru-cli',
     'default.api.timeout.ms': apiTimeoutMs,
-    ...readClientSettings(flags['command-config']),
-    ...settings,
+    ...given,
     'bootstrap.servers': servers,
   });
   try {
-    return await work(client);
+    return await unlessCoordinator(client, servers, given, work(client));
   } finally {
     await client.close();
   }
