@@ -52,6 +52,7 @@ import type {
 } from './placement-results.ts';
 import { QuotaAdmin } from './quota-admin.ts';
 import type { ClientQuota, ClientQuotaAlteration, ClientQuotaFilter, ClientQuotaOutcome } from './quota-results.ts';
+import { requestTopic } from './request-topic.ts';
 import { TopicAdmin } from './topic-admin.ts';
 import { TransactionAdmin } from './transaction-admin.ts';
 import type {
@@ -124,6 +125,14 @@ export class Admin {
     return this.#calls.change('createPartitions', options, (limit) =>
       this.#topics.addPartitions(topics, options, limit),
     );
+  }
+
+  /**
+   * @internal Requests the metadata of a topic as Kafka's clients do, so that a broker with
+   * `auto.create.topics.enable` creates the topic. Resolves with the error of the topic, if it has one.
+   */
+  requestTopic(name: string): Promise<KafkaError | undefined> {
+    return this.#calls.run('requestTopic', {}, (limit) => requestTopic(this.#cluster, name, limit));
   }
 
   /** Lists topics, sorted by name. Internal topics are included only with `includeInternal`. */
