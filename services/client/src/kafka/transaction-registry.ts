@@ -45,7 +45,8 @@ export class TransactionRegistry {
     if (missing.length === 0) return this.#check(producer);
     const request = { ...this.#claimOf(producer), topics: nested(missing, ({ partition }) => partition) };
     const errorCode = await this.#register(via, producer, async (coordinator) => {
-      const { topics } = await coordinator.call(apis.addPartitionsToTxn, request);
+      // Later versions are for brokers.
+      const { topics } = await coordinator.call(apis.addPartitionsToTxn, request, { max: 3 });
       const rejected = flattened(topics).filter((one) => one.errorCode !== errorCodes.NONE);
       const cause = rejected.find((one) => one.errorCode !== errorCodes.OPERATION_NOT_ATTEMPTED);
       return cause ?? rejected[0] ?? { errorCode: errorCodes.NONE };
