@@ -1,6 +1,6 @@
 import { type Logger, silentLogger } from '@naru/observability';
 import { createRpcWith, type Rpc, coordinator as wire } from '@naru/rpc';
-import { type Address, formatAddress, type Runtime, sleep } from '@naru/runtime';
+import { type Address, formatAddress, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { coordinatorStatus } from './administration.ts';
 import { ClientWatch } from './client-watch.ts';
 import { type Link, openLink } from './link.ts';
@@ -107,7 +107,7 @@ class ClientSession implements CoordinatorSession {
     this.#enter('closed');
     if (signal?.aborted) throw signal.reason;
     const where = this.#options.servers.join(', ');
-    const message = `no coordinator of ${where} opened a session in ${connectTimeoutMs} ms: ${lastError?.message ?? 'no response'}`;
+    const message = `no coordinator of ${where} opened a session in ${formatMs(connectTimeoutMs ?? 0)}: ${lastError?.message ?? 'no response'}`;
     throw new CoordinatorError('connection-loss', message, -1, { cause: lastError });
   }
 

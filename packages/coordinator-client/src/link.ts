@@ -6,7 +6,7 @@ import {
   type RpcStream,
   type coordinator as wire,
 } from '@naru/rpc';
-import type { Address, Timers } from '@naru/runtime';
+import { type Address, formatMs, type Timers } from '@naru/runtime';
 import { request } from './wire.ts';
 
 type Message = NonNullable<wire.SessionResponse['message']>;
@@ -96,7 +96,10 @@ function connectSession(
       resolve(outcome);
     };
     const timer = timers.after(timeoutMs, () => {
-      settle({ kind: 'failed', error: new RpcError('deadline-exceeded', `no response to Connect in ${timeoutMs} ms`) });
+      settle({
+        kind: 'failed',
+        error: new RpcError('deadline-exceeded', `no response to Connect in ${formatMs(timeoutMs)}`),
+      });
       stream.fail();
     });
     stream.handle({

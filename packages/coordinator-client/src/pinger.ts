@@ -1,4 +1,4 @@
-import type { Timer, Timers } from '@naru/runtime';
+import { formatMs, type Timer, type Timers } from '@naru/runtime';
 import type { Link } from './link.ts';
 import { CoordinatorError } from './session.ts';
 
@@ -39,7 +39,7 @@ export class Pinger {
     this.#ticks += 1;
     if (this.#ticks - (this.#silentSince ?? this.#ticks) >= silentTicksMax) {
       const waitedMs = Math.round(silentTicksMax * this.#tickMs);
-      this.#link.broken(new CoordinatorError('connection-loss', `no response to a ping for ${waitedMs} ms`));
+      this.#link.broken(new CoordinatorError('connection-loss', `no response to a ping for ${formatMs(waitedMs)}`));
       return;
     }
     this.#timer = this.#timers.after(this.#tickMs, () => this.#tick());

@@ -19,10 +19,18 @@ export interface Timer {
  * call that scheduled them.
  */
 export interface Timers {
-  /** Runs `callback` once, after at least `delayMs` milliseconds. A pending timer keeps the process alive. */
+  /**
+   * Runs `callback` once, after at least `delayMs` milliseconds. A negative delay, which results from a deadline that
+   * has passed, is treated as 0. A pending timer keeps the process alive.
+   */
   after(delayMs: number, callback: () => void): Timer;
   /** Runs `callback` after all pending events have been handled (Node: setImmediate). */
   nextTurn(callback: () => void): Timer;
+}
+
+/** Formats a duration for a message. Durations that are computed from the monotonic clock have a fractional part. */
+export function formatMs(durationMs: number): string {
+  return `${Math.max(0, Math.round(durationMs))} ms`;
 }
 
 /** Resolves after `delayMs`; rejects with the signal's reason if `signal` aborts earlier. */

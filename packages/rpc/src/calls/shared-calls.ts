@@ -1,4 +1,4 @@
-import type { Timers } from '@naru/runtime';
+import { formatMs, type Timers } from '@naru/runtime';
 import type { CallRequest, CallResponse } from '../generated/naru/rpc/v1/calls.ts';
 import type { UnaryMethod } from '../method.ts';
 import type { RpcStream } from '../rpc.ts';
@@ -63,7 +63,8 @@ export class SharedCalls {
         this.#stream?.send({ id, path: '', message: nothing });
       };
       const onAbort = (): void => cancel(new RpcError('cancelled', 'cancelled by the caller'));
-      const onTimeout = (): void => cancel(new RpcError('deadline-exceeded', `no response within ${timeoutMs} ms`));
+      const onTimeout = (): void =>
+        cancel(new RpcError('deadline-exceeded', `no response within ${formatMs(timeoutMs ?? 0)}`));
       const timer = timeoutMs === undefined ? undefined : this.#timers.after(timeoutMs, onTimeout);
       signal?.addEventListener('abort', onAbort, { once: true });
       const onResponse = (response: CallResponse): void => {

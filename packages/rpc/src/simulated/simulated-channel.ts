@@ -1,4 +1,4 @@
-import { type Address, formatAddress, type Network, type NetworkConnectOptions } from '@naru/runtime';
+import { type Address, formatAddress, formatMs, type Network, type NetworkConnectOptions } from '@naru/runtime';
 import type { Method, StreamMethod, UnaryMethod } from '../method.ts';
 import type { RpcChannel, RpcLimits, RpcStream } from '../rpc.ts';
 import { RpcError } from '../status.ts';
@@ -116,7 +116,7 @@ export async function connectSimulated(
   return new Promise((resolve, reject) => {
     let channel: SimulatedChannel | undefined;
     const timer = timers.after(timeoutMs, () => {
-      reject(failure(`no response within ${timeoutMs} ms`));
+      reject(failure(`no response within ${formatMs(timeoutMs)}`));
       link.destroy();
     });
     const link = new SimulatedConnection('client', connection, limits, timers, {

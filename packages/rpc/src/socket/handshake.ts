@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { type Address, formatAddress, NetworkError, type Timer, tlsCauseOf, toTlsError } from '@naru/runtime';
+import { type Address, formatAddress, formatMs, NetworkError, type Timer, tlsCauseOf, toTlsError } from '@naru/runtime';
 import type { RpcLimits } from '../rpc.ts';
 import { RpcError } from '../status.ts';
 import type { Time } from '../stream/waiting-calls.ts';
@@ -37,7 +37,7 @@ export class Handshake {
     this.#address = address;
     this.#isTls = socket instanceof TLSSocket;
     this.#timer = time.timers.after(leftMs, () => {
-      this.#cause = `no response within ${timeoutMs} ms`;
+      this.#cause = `no response within ${formatMs(timeoutMs)}`;
       this.#abandon();
     });
     // After the handshake, this listener only prevents 'error' from terminating the process.

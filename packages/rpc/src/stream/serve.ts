@@ -1,4 +1,4 @@
-import { type Address, AssertionError, type PeerCertificate, type Timers } from '@naru/runtime';
+import { type Address, AssertionError, formatMs, type PeerCertificate, type Timers } from '@naru/runtime';
 import type { Binding } from '../binding.ts';
 import type { CallContext, ServedConnection, StreamContext } from '../rpc.ts';
 import { RpcError } from '../status.ts';
@@ -28,7 +28,7 @@ export function serveStream(
   const { timeoutMs } = incoming;
   if (timeoutMs !== undefined) {
     const timer = options.timers.after(Math.min(timeoutMs, timeoutMsMax), () => {
-      stream.fail(new RpcError('deadline-exceeded', `not completed within ${timeoutMs} ms`));
+      stream.fail(new RpcError('deadline-exceeded', `not completed within ${formatMs(timeoutMs)}`));
     });
     stream.afterClose(() => timer.cancel());
   }

@@ -1,4 +1,4 @@
-import type { Timers } from '@naru/runtime';
+import { formatMs, type Timers } from '@naru/runtime';
 import type { RpcStream } from '../rpc.ts';
 import { RpcError } from '../status.ts';
 
@@ -24,7 +24,7 @@ export function unaryCall<Request, Response>(
       timeoutMs === undefined
         ? undefined
         : timers.after(timeoutMs, () => {
-            stream.fail(new RpcError('deadline-exceeded', `no response within ${timeoutMs} ms`));
+            stream.fail(new RpcError('deadline-exceeded', `no response within ${formatMs(timeoutMs)}`));
           });
     stream.handle({
       onMessage: (message) => {

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '@naru/runtime';
+import { type Clock, formatMs, type Timers } from '@naru/runtime';
 import { RpcError } from '../status.ts';
 import type { CallOptions } from './unary-call.ts';
 
@@ -85,7 +85,9 @@ export class WaitingCalls {
         timeoutMs === undefined
           ? undefined
           : timers.after(timeoutMs, () => {
-              call.fail(new RpcError('deadline-exceeded', `no free stream on the connection within ${timeoutMs} ms`));
+              call.fail(
+                new RpcError('deadline-exceeded', `no free stream on the connection within ${formatMs(timeoutMs)}`),
+              );
             });
       signal?.addEventListener('abort', onAbort, { once: true });
       this.#waiting.add(call);

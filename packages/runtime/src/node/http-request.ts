@@ -1,10 +1,15 @@
 import { type RequestOptions, request as requestPlain } from 'node:http';
 import { request as requestEncrypted } from 'node:https';
+import manifest from '../../../../package.json' with { type: 'json' };
+import { formatMs } from '../clock.ts';
 import { NetworkError } from '../network.ts';
 import type { TlsSettings } from '../tls.ts';
 import { tlsCauseOf } from '../tls-error.ts';
 import { toNetworkError } from './network-error.ts';
 import { contextOptions } from './tls/tls-context.ts';
+
+/** Web application firewalls commonly reject requests that have no User-Agent header. */
+const userAgent = `naru/${manifest.version}`;
 
 export interface HttpRequest {
   /** With a body, the request is a POST. */
@@ -31,9 +36,9 @@ export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpReq
   const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) || (isEncrypted ? 443 : 80) };
   const options: RequestOptions = {
     method: body === undefined ? 'GET' : 'POST',
-    headers: { accept: 'application/json', connection: 'close', ...headers },
+    headers: { accept: 'application/json', connection: 'close', 'user-agent': userAgent, ...headers },
     agent: false,
-    signal: AbortSignal.timeout(limits.timeoutMs),
+    signal: AbortSignal.timeout(Math.max(0, Math.ceil(limits.timeoutMs))),
     ...(isEncrypted && tls !== undefined ? contextOptions(tls) : {}),
     ...(tls?.checksName === false ? { checkServerIdentity: () => undefined } : {}),
   };
@@ -41,7 +46,7 @@ export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpReq
     const fail = (error: unknown): void => {
       const { name, code } = error as { readonly name?: string; readonly code?: string };
       if (name === 'AbortError' || name === 'TimeoutError') {
-        reject(new NetworkError('timeout', `${url.host} did not respond within ${limits.timeoutMs} ms`));
+        reject(new NetworkError('timeout', `${url.host} did not respond within ${formatMs(limits.timeoutMs)}`));
       } else if (isEncrypted && /CERT|SSL|TLS|VERIFY|CA$/.test(code ?? '')) {
         reject(new NetworkError('tls', `cannot connect to ${url.host}: ${tlsCauseOf(error)}`, { cause: error }));
       } else reject(toNetworkError(error, 'cannot connect to', address));

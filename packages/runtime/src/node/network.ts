@@ -1,5 +1,6 @@
 import { type AddressInfo, connect as connectSocket, createServer, type Server, type Socket } from 'node:net';
 import { hostname } from 'node:os';
+import { formatMs } from '../clock.ts';
 import type { AdmitConnection } from '../descriptors/connection-share.ts';
 import {
   type Address,
@@ -16,6 +17,7 @@ import {
 import { toTlsError } from '../tls-error.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
+import { nodeTimers } from './timers.ts';
 import { routeByProtocol } from './tls/protocol-detection.ts';
 import { TlsAcceptor } from './tls/tls-acceptor.ts';
 import { secure } from './tls/tls-client.ts';
@@ -109,7 +111,7 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
       autoSelectFamilyAttemptTimeout,
     });
     const fail = (error: unknown): void => {
-      clearTimeout(timeout);
+      timeout.cancel();
       // Later errors (from `destroy` after the timeout, or from the next address of the name) are ignored.
       socket.off('connect', succeed).on('error', () => {});
       socket.destroy();
@@ -118,20 +120,25 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
     const succeed = (): void => {
       if (tls !== undefined) {
         secure(socket, address, tls()).then((secured) => {
-          clearTimeout(timeout);
+          timeout.cancel();
           socket.off('error', fail).on('error', () => {});
           resolve(new NodeConnection(secured, socket));
         }, fail);
         return;
       }
-      clearTimeout(timeout);
+      timeout.cancel();
       socket.off('error', fail).pause();
       resolve(new NodeConnection(socket));
     };
-    const timeout = setTimeout(() => {
+    const timeout = nodeTimers.after(waitMs, () => {
       const missing = socket.connecting || tls === undefined ? 'no connection' : 'no TLS handshake';
-      fail(new NetworkError('timeout', `cannot connect to ${formatAddress(address)}: ${missing} within ${waitMs} ms`));
-    }, waitMs);
+      fail(
+        new NetworkError(
+          'timeout',
+          `cannot connect to ${formatAddress(address)}: ${missing} within ${formatMs(waitMs)}`,
+        ),
+      );
+    });
     socket.once('error', fail);
     socket.once('connect', succeed);
   });

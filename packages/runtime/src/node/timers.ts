@@ -31,7 +31,8 @@ class NodeTimer implements Timer {
   }
 
   #arm(delayMs: number): NodeJS.Timeout {
-    return setTimeout(this.#onTimeout, Math.min(Math.ceil(delayMs), timeoutMsMax));
+    // Node prints a warning for a delay that is negative or not a number.
+    return setTimeout(this.#onTimeout, delayMs > 0 ? Math.min(Math.ceil(delayMs), timeoutMsMax) : 0);
   }
 
   readonly #onTimeout = (): void => {

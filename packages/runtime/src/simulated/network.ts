@@ -1,3 +1,4 @@
+import { formatMs } from '../clock.ts';
 import {
   type Address,
   type Connection,
@@ -169,7 +170,7 @@ export class SimulatedNetwork {
     return new Promise((resolve, reject) => {
       if (!process.alive) return;
       const timer = process.after(timeoutMs, () => {
-        settle(() => reject(networkError('timeout', address, `no connection within ${timeoutMs} ms`)));
+        settle(() => reject(networkError('timeout', address, `no connection within ${formatMs(timeoutMs)}`)));
       });
       let settled = false;
       const settle = (outcome: () => void): boolean => {

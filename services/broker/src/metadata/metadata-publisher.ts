@@ -1,6 +1,6 @@
 import type { CoordinatorSession, WatchChange, WatchListener, Znode, Zxid } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
-import type { Timers } from '@naru/runtime';
+import { formatMs, type Timers } from '@naru/runtime';
 import { applyChanges, applySnapshot } from './metadata-builder.ts';
 import { diffImages, isEmptyDelta, type MetadataDelta } from './metadata-delta.ts';
 import { emptyImage, type MetadataImage } from './metadata-image.ts';
@@ -123,7 +123,7 @@ export class MetadataPublisher {
           ? undefined
           : this.#timers.after(timeoutMs, () => {
               this.#waiters.delete(waiter);
-              reject(new MetadataTimeoutError(`the metadata did not arrive within ${timeoutMs} ms`));
+              reject(new MetadataTimeoutError(`the metadata did not arrive within ${formatMs(timeoutMs)}`));
             });
       this.#waiters.add(waiter);
     });
