@@ -1,11 +1,24 @@
 import { ConfigError, type ConfigValues, type Settings } from '@naru/config';
-import { parseJaas } from '@naru/kafka-protocol';
+import { extensionsProblem, parseJaas, type SaslExtensions } from '@naru/kafka-protocol';
 
-/** Returns a token for the brokers, as text or in KafkaJS's form. */
+/**
+ * Returns a token for the brokers: a string, an object in the form of KafkaJS (`value`), or an object in the form of the
+ * signer for Amazon MSK and of Azure's credentials (`token`). Expiry times are in milliseconds since the epoch.
+ */
 export type OauthBearerProvider = () => Token | Promise<Token>;
-type Token = string | { readonly value: string };
+type Token = string | (({ readonly value: string } | { readonly token: string }) & TokenDetails);
 
-/** Java's settings for a client that obtains its own tokens. */
+interface TokenDetails {
+  /** SASL extensions (KIP-342), which are added to the extensions in the settings. */
+  readonly extensions?: Readonly<Record<string, string>> | ReadonlyMap<string, string> | undefined;
+  readonly expiryTime?: number | undefined;
+  /** The name of `expiryTime` in Azure's credentials. */
+  readonly expiresOnTimestamp?: number | undefined;
+  /** The name of `expiryTime` in Confluent's client. */
+  readonly lifetime?: number | undefined;
+}
+
+/** The settings of Java and librdkafka for a client that obtains its own tokens. */
 export const oauthBearerSettings = {
   'sasl.oauthbearer.token.endpoint.url': {
     type: 'string',
@@ -19,6 +32,23 @@ export const oauthBearerSettings = {
     type: 'string',
     isSecret: true,
     doc: 'Secret of the client at sasl.oauthbearer.token.endpoint.url, instead of clientSecret in sasl.jaas.config',
+  },
+  'sasl.oauthbearer.client.id': {
+    type: 'string',
+    doc: "librdkafka's name for sasl.oauthbearer.client.credentials.client.id",
+  },
+  'sasl.oauthbearer.client.secret': {
+    type: 'string',
+    isSecret: true,
+    doc: "librdkafka's name for sasl.oauthbearer.client.credentials.client.secret",
+  },
+  'sasl.oauthbearer.method': {
+    type: 'string',
+    doc: "librdkafka's switch for the token endpoint. The endpoint is used whenever its URL is set, whatever this value is",
+  },
+  'sasl.oauthbearer.extensions': {
+    type: 'string',
+    doc: 'SASL extensions that are sent with every token, as name=value,name=value. Options named extension_NAME in sasl.jaas.config have the same effect',
   },
   'sasl.oauthbearer.scope': {
     type: 'string',
@@ -54,16 +84,40 @@ export type TokenOrigin =
 export interface TokenCredentials {
   readonly mechanism: 'OAUTHBEARER';
   readonly origin: TokenOrigin;
+  readonly extensions: SaslExtensions;
 }
 
 const urlKey = 'sasl.oauthbearer.token.endpoint.url';
 const idKey = 'sasl.oauthbearer.client.credentials.client.id';
 const secretKey = 'sasl.oauthbearer.client.credentials.client.secret';
+const extensionsKey = 'sasl.oauthbearer.extensions';
+const extensionPrefix = 'extension_';
 const loginModule = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule';
 
 /** Throws a `ConfigError` if the settings provide no way to obtain tokens. */
 export function tokenCredentialsOf(values: OauthBearerSettings): TokenCredentials {
-  return { mechanism: 'OAUTHBEARER', origin: originOf(values) };
+  return { mechanism: 'OAUTHBEARER', origin: originOf(values), extensions: extensionsOf(values) };
+}
+
+function extensionsOf({ 'sasl.jaas.config': jaas, [extensionsKey]: list = '' }: OauthBearerSettings): SaslExtensions {
+  const inJaas = [...optionsOf(jaas?.includes(extensionPrefix) ? jaas : undefined)]
+    .filter(([name]) => name.startsWith(extensionPrefix))
+    .map(([name, value]) => [name.slice(extensionPrefix.length), value]);
+  // As in librdkafka, a backslash escapes a comma.
+  const items = list.split(/(?<!\\),/).filter((item) => item.trim() !== '');
+  const listed = items.map((item) => {
+    const at = item.indexOf('=');
+    if (at < 0) throw new ConfigError(extensionsKey, `'${extensionsKey}' must have the form name=value,name=value`);
+    return [item.slice(0, at), item.slice(at + 1).replaceAll('\\,', ',')].map((part) => part.trim());
+  });
+  return { ...checkedExtensions('sasl.jaas.config', inJaas), ...checkedExtensions(extensionsKey, listed) };
+}
+
+function checkedExtensions(key: string, pairs: readonly (readonly string[])[]): SaslExtensions {
+  const extensions: SaslExtensions = Object.fromEntries(pairs);
+  const problem = extensionsProblem(extensions);
+  if (problem !== undefined) throw new ConfigError(key, `in '${key}', ${problem}`);
+  return extensions;
 }
 
 function originOf(values: OauthBearerSettings): TokenOrigin {
@@ -79,8 +133,8 @@ function originOf(values: OauthBearerSettings): TokenOrigin {
     throw new ConfigError(urlKey, `'${urlKey}' is '${text}': write https://… or file:///path`);
   }
   const options = optionsOf(values['sasl.jaas.config']);
-  const clientId = values[idKey] || options.get('clientId');
-  const clientSecret = values[secretKey] || options.get('clientSecret');
+  const clientId = values[idKey] || values['sasl.oauthbearer.client.id'] || options.get('clientId');
+  const clientSecret = values[secretKey] || values['sasl.oauthbearer.client.secret'] || options.get('clientSecret');
   if (!clientId) throw new ConfigError(idKey, `'${urlKey}' needs '${idKey}', or clientId in 'sasl.jaas.config'`);
   if (!clientSecret) {
     throw new ConfigError(secretKey, `'${urlKey}' needs '${secretKey}', or clientSecret in 'sasl.jaas.config'`);

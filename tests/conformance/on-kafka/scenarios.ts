@@ -26,7 +26,9 @@ const topics: Scenario = async (stage, name) => {
   for (const { error } of await admin.deleteTopics(names)) assert.ifError(error);
   assert.ok((await admin.deleteTopics([topic]))[0]?.error instanceof UnknownTopicOrPartitionError);
   assert.ok((await admin.listTopics()).every((one) => !names.includes(one.name)));
-  await assert.rejects(admin.describeAcls(), { name: 'UnsupportedVersionError', message: /translate DescribeAcls/ });
+  const [brokerId = -1] = (await admin.describeCluster()).brokers.map(({ id }) => id);
+  const read = admin.readReplica({ topic, partition: 0, brokerId, offset: 0 });
+  await assert.rejects(read, { name: 'UnsupportedVersionError', message: /has no ReadReplica/ });
 };
 
 const metadataQuorum: Scenario = async (stage) => {

@@ -18,7 +18,9 @@ export function numbers(count: number, from = 0): string[] {
 
 export async function createTopic({ client }: Stage, topic: string, count: number): Promise<TopicPartition[]> {
   await using admin = client.admin();
-  assert.ifError((await admin.createTopics([{ name: topic, partitions: count }]))[0]?.error);
+  // Older brokers have no default.
+  const replicationFactor = (await admin.describeCluster()).brokers.length;
+  assert.ifError((await admin.createTopics([{ name: topic, partitions: count, replicationFactor }]))[0]?.error);
   return Array.from({ length: count }, (_, partition) => ({ topic, partition }));
 }
 

@@ -1,10 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '@naru/client';
 import type { OwnSuite } from '../suite.ts';
+import { administrationScenarios } from './administration.ts';
 import { startApacheBroker } from './apache-broker.ts';
 import { scenarios, scenariosSinceKafka4, usesTransactionVersion } from './scenarios.ts';
 import { securityScenarios } from './security.ts';
 import { lostStreamsAssignment } from './streams-heartbeat.ts';
+import { throttlingScenarios } from './throttling.ts';
 import { wordCount } from './word-count.ts';
 
 /** Tests the SDK and Streams against a release of Apache Kafka. Both must detect the type of broker automatically. */
@@ -19,6 +21,8 @@ export function sdkOnKafka(version: string, only = /./): OwnSuite {
         "the broker's newest protocol of transactions": usesTransactionVersion(isRecent ? 2 : 1),
         ...(isRecent && scenariosSinceKafka4),
         ...(isRecent && { 'a lost assignment of a streams group': lostStreamsAssignment(broker.bootstrapServers) }),
+        ...administrationScenarios,
+        ...throttlingScenarios,
         ...securityScenarios(broker),
         'Streams counts exactly once through a restart and a killed broker': wordCount(broker, 'classic'),
         ...(isRecent && { 'Streams does the same in a streams group': wordCount(broker, 'streams') }),

@@ -13,9 +13,24 @@ export interface BearerMessage {
   readonly identity: string | undefined;
 }
 
-/** The first message of OAUTHBEARER. */
-export function formatBearer(token: string): Uint8Array {
-  return Buffer.from(`n,,${separator}auth=Bearer ${token}${separator}${separator}`);
+/** Values that a client sends with its token (KIP-342), by name. */
+export type SaslExtensions = Readonly<Record<string, string>>;
+
+/** The first message of OAUTHBEARER. The extensions must have passed `extensionsProblem`. */
+export function formatBearer(token: string, extensions: SaslExtensions = {}): Uint8Array {
+  const pairs = Object.entries(extensions).map(([name, value]) => `${name}=${value}`);
+  return Buffer.from(['n,,', `auth=Bearer ${token}`, ...pairs, '', ''].join(separator));
+}
+
+/** Explains why RFC 7628 does not allow these extensions. The text contains no value, because a value may be secret. */
+export function extensionsProblem(extensions: Readonly<Record<string, unknown>>): string | undefined {
+  for (const [name, value] of Object.entries(extensions)) {
+    if (name === 'auth') return "the name 'auth' is reserved for the token and cannot be used for a SASL extension";
+    if (!/^[A-Za-z]+$/.test(name)) return `the name of the SASL extension '${name}' may contain only letters`;
+    if (typeof value !== 'string' || value === '' || !extension.test(`${name}=${value}`))
+      return `the value of the SASL extension '${name}' must be a non-empty string of printable ASCII characters`;
+  }
+  return undefined;
 }
 
 /**

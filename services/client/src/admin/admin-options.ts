@@ -8,14 +8,23 @@ export interface AdminCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of the calls that count against the quota `controller_mutation_rate`. */
+export interface TopicChangeOptions extends AdminCallOptions {
+  /**
+   * Retries throttled topics until the timeout; default: true. If false, these topics fail immediately with a
+   * `ThrottlingQuotaExceededError`.
+   */
+  readonly retryOnQuotaViolation?: boolean | undefined;
+}
+
 /** Options of `createTopics`. */
-export interface CreateTopicsOptions extends AdminCallOptions {
+export interface CreateTopicsOptions extends TopicChangeOptions {
   /** Treats an existing topic as a success, regardless of its number of partitions; default: false. */
   readonly ifNotExists?: boolean | undefined;
 }
 
 /** Options of `deleteTopics`. */
-export interface DeleteTopicsOptions extends AdminCallOptions {
+export interface DeleteTopicsOptions extends TopicChangeOptions {
   /** Treats a topic that does not exist as success; default: false. */
   readonly ifExists?: boolean | undefined;
 }

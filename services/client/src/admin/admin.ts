@@ -3,7 +3,12 @@ import type { KafkaError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { AclAdmin } from './acl-admin.ts';
 import type { AclBinding, AclBindingFilter, AclOutcome, DeletedAcls, NewAcl } from './acl-results.ts';
-import type { AdminCallOptions, CreateTopicsOptions, DeleteTopicsOptions } from './admin-options.ts';
+import type {
+  AdminCallOptions,
+  CreateTopicsOptions,
+  DeleteTopicsOptions,
+  TopicChangeOptions,
+} from './admin-options.ts';
 import type {
   AnyConfigResource,
   AnyConfigSource,
@@ -121,7 +126,7 @@ export class Admin {
    * Adds partitions to topics. A key may then map to a different partition. Errors per topic: `InvalidPartitionsError`
    * if the topic already has that many partitions, `UnknownTopicOrPartitionError`.
    */
-  createPartitions(topics: readonly NewPartitions[], options: AdminCallOptions = {}): Outcomes<TopicOutcome> {
+  createPartitions(topics: readonly NewPartitions[], options: TopicChangeOptions = {}): Outcomes<TopicOutcome> {
     return this.#calls.change('createPartitions', options, (limit) =>
       this.#topics.addPartitions(topics, options, limit),
     );
@@ -408,7 +413,7 @@ export class Admin {
     alterations: readonly ClientQuotaAlteration[],
     options: AdminCallOptions = {},
   ): Outcomes<ClientQuotaOutcome> {
-    return this.#calls.each('alterClientQuotas', options, (limit) => this.#quotas.alter(alterations, options, limit));
+    return this.#calls.change('alterClientQuotas', options, (limit) => this.#quotas.alter(alterations, options, limit));
   }
 
   // ---- Transactions
@@ -507,12 +512,12 @@ export class Admin {
     request: { readonly topics?: readonly string[] | undefined } = {},
     options: AdminCallOptions = {},
   ): Promise<{ readonly topics: readonly TopicDescription[] }> {
-    return this.#kafkaJs.fetchTopicMetadata(request, options);
+    return this.#kafkaJs.fetchTopicMetadata(request, this.#calls.shared('fetchTopicMetadata', options));
   }
 
   /** Returns the first and the end offset of each partition of a topic. Throws `UnknownTopicOrPartitionError`. */
   fetchTopicOffsets(topic: string, options: AdminCallOptions = {}): Promise<PartitionRange[]> {
-    return this.#kafkaJs.fetchTopicOffsets(topic, options);
+    return this.#kafkaJs.fetchTopicOffsets(topic, this.#calls.shared('fetchTopicOffsets', options));
   }
 
   /**
@@ -524,7 +529,11 @@ export class Admin {
     timestamp: number,
     options: AdminCallOptions = {},
   ): Promise<PartitionAt[]> {
-    return this.#kafkaJs.fetchTopicOffsetsByTimestamp(topic, timestamp, options);
+    return this.#kafkaJs.fetchTopicOffsetsByTimestamp(
+      topic,
+      timestamp,
+      this.#calls.shared('fetchTopicOffsetsByTimestamp', options),
+    );
   }
 
   /**
@@ -535,7 +544,7 @@ export class Admin {
     request: { readonly groupId: string; readonly topics?: readonly string[] | undefined },
     options: AdminCallOptions = {},
   ): Promise<TopicOffsets[]> {
-    return this.#kafkaJs.fetchOffsets(request, options);
+    return this.#kafkaJs.fetchOffsets(request, this.#calls.shared('fetchOffsets', options));
   }
 
   /** Commits offsets for a group, which must have no members. */
@@ -547,7 +556,7 @@ export class Admin {
     },
     options: AdminCallOptions = {},
   ): Promise<void> {
-    return this.#kafkaJs.setOffsets(request, options);
+    return this.#kafkaJs.setOffsets(request, this.#calls.shared('setOffsets', options));
   }
 
   /**
@@ -558,7 +567,7 @@ export class Admin {
     request: { readonly groupId: string; readonly topic: string; readonly earliest?: boolean | undefined },
     options: AdminCallOptions = {},
   ): Promise<void> {
-    return this.#kafkaJs.resetOffsets(request, options);
+    return this.#kafkaJs.resetOffsets(request, this.#calls.shared('resetOffsets', options));
   }
 
   /** Closes the connections. Pending calls fail. */

@@ -12,8 +12,9 @@ import { UncheckedFailures } from './unchecked-failures.ts';
  * other arguments first.
  */
 export interface TimeLimit {
+  /** Returns the time that remains, in whole milliseconds. */
   timeoutMs(): number;
-  /** Returns the monotonic time at which a step that starts now times out. */
+  /** Returns the monotonic time at which the call times out. All steps of the call share it. */
   deadlineMs(): number;
 }
 
@@ -31,12 +32,13 @@ export class CallRunner {
 
   /** Runs a call that has a single result. */
   async run<Result>(name: string, options: AdminCallOptions, call: Call<Result>): Promise<Result> {
-    const timeoutMs = (): number => {
-      checkOptions(name, options);
-      return options.timeoutMs ?? this.#cluster.config['default.api.timeout.ms'];
-    };
-    const deadlineMs = (): number => this.#cluster.nowMs() + timeoutMs();
-    return abortable(call({ timeoutMs, deadlineMs }), options?.signal);
+    return abortable(call(this.#limitOf(name, options)), options?.signal);
+  }
+
+  /** Returns options for a call that consists of other calls. Their `timeoutMs` is always the time that remains. */
+  shared(name: string, options: AdminCallOptions): AdminCallOptions {
+    const { timeoutMs } = this.#limitOf(name, options);
+    return Object.defineProperty({ ...options }, 'timeoutMs', { get: timeoutMs, enumerable: true });
   }
 
   /** Runs a call that has one outcome for each topic, group or other resource. */
@@ -51,6 +53,17 @@ export class CallRunner {
 
   close(): void {
     this.#unchecked.close();
+  }
+
+  #limitOf(name: string, options: AdminCallOptions): TimeLimit {
+    const startMs = this.#cluster.nowMs();
+    let endMs: number | undefined;
+    const deadlineMs = (): number => {
+      checkOptions(name, options);
+      endMs ??= startMs + (options.timeoutMs ?? this.#cluster.config['default.api.timeout.ms']);
+      return endMs;
+    };
+    return { deadlineMs, timeoutMs: () => Math.max(0, Math.round(deadlineMs() - this.#cluster.nowMs())) };
   }
 }
 

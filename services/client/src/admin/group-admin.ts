@@ -237,7 +237,11 @@ export class GroupAdmin {
   ): Promise<{ readonly response: Response; readonly coordinator: groups.Coordinator }> {
     return retried(this.#cluster, deadlineMs, async () => {
       const lookup = { keyType: groupKeyType, keys: [groupId] };
-      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
+      const { coordinators } = await this.#cluster.connections.callAny(
+        groupMethods.findCoordinator,
+        lookup,
+        deadlineMs,
+      );
       const coordinator = coordinators[0] as groups.Coordinator;
       const missing = toError(coordinator);
       if (missing !== undefined) throw missing;
@@ -274,7 +278,11 @@ export class GroupAdmin {
       await retried(this.#cluster, deadlineMs, async () => {
         const keys = part.filter((groupId) => !responses.has(groupId));
         const lookup = { keyType: groupKeyType, keys };
-        const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
+        const { coordinators } = await this.#cluster.connections.callAny(
+          groupMethods.findCoordinator,
+          lookup,
+          deadlineMs,
+        );
         const found = coordinators.map((coordinator, i) => ({ coordinator, groupId: keys[i] as string }));
         const known = found.filter(({ coordinator }) => coordinator.errorCode === 0);
         const missing = found.find(({ coordinator }) => coordinator.errorCode !== 0);

@@ -42,7 +42,7 @@ export class PlacementAdmin {
       controllerMoved([response, ...response.partitions]);
     let isOutcomeUnknown = false;
     const response = await this.#cluster.calls.send(toController, brokerMethods.electLeaders, request, {
-      deadlineMs: this.#cluster.nowMs() + timeoutMs,
+      deadlineMs: limit.deadlineMs(),
       check,
       onUnknownOutcome: () => {
         isOutcomeUnknown = true;
@@ -68,7 +68,7 @@ export class PlacementAdmin {
     const request = { partitions, timeoutMs, keepReplicationFactor };
     let isOutcomeUnknown = false;
     const response = await this.#cluster.calls.send(toController, brokerMethods.alterPartitionReassignments, request, {
-      deadlineMs: this.#cluster.nowMs() + timeoutMs,
+      deadlineMs: limit.deadlineMs(),
       check: ({ partitions: results }) => controllerMoved(results),
       onUnknownOutcome: () => {
         isOutcomeUnknown = true;
@@ -80,13 +80,13 @@ export class PlacementAdmin {
 
   async list(partitions: readonly TopicPartition[] | undefined, limit: TimeLimit): Promise<OngoingReassignment[]> {
     if (partitions !== undefined) checkPartitions('listPartitionReassignments', partitions);
-    const timeoutMs = limit.timeoutMs();
+    const deadlineMs = limit.deadlineMs();
     if (partitions?.length === 0) return [];
     const response = await this.#cluster.calls.send(
       toController,
       brokerMethods.listPartitionReassignments,
       { partitions: toNames(partitions ?? []) },
-      { deadlineMs: this.#cluster.nowMs() + timeoutMs },
+      { deadlineMs },
     );
     return response.partitions;
   }

@@ -1,14 +1,24 @@
 import { errorCodes } from '@naru/kafka-protocol';
-import { type broker, brokerMethods } from '@naru/rpc';
-import { randomUuid } from '@naru/runtime';
-import { toController } from '../cluster/broker-calls.ts';
+import { type broker, brokerMethods, type UnaryMethod } from '@naru/rpc';
+import { randomUuid, sleep } from '@naru/runtime';
+import { toController, withCause } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { lookupOffsets } from '../consumer/offset-lookup.ts';
-import { type KafkaError, TopicExistsError, UnknownTopicOrPartitionError } from '../errors.ts';
+import {
+  type KafkaError,
+  ThrottlingQuotaExceededError,
+  TopicExistsError,
+  UnknownTopicOrPartitionError,
+} from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { checkPartitions } from '../usage.ts';
-import type { AdminCallOptions, CreateTopicsOptions, DeleteTopicsOptions } from './admin-options.ts';
+import type {
+  AdminCallOptions,
+  CreateTopicsOptions,
+  DeleteTopicsOptions,
+  TopicChangeOptions,
+} from './admin-options.ts';
 import type {
   ListedOffset,
   NewPartitions,
@@ -32,56 +42,75 @@ export class TopicAdmin {
 
   async create(topics: readonly NewTopic[], options: CreateTopicsOptions, limit: TimeLimit): Promise<TopicOutcome[]> {
     checkNewTopics(topics);
-    const request = {
-      topics: topics.map((topic) => toWireTopic(topic, this.#newId())),
-      timeoutMs: limit.timeoutMs(),
-      validateOnly: options.validateOnly ?? false,
-    };
-    const check = (response: broker.CreateTopicsResponse): KafkaError | undefined => controllerMoved(response.topics);
-    const response = await this.#cluster.calls.send(toController, brokerMethods.createTopics, request, {
-      deadlineMs: limit.deadlineMs(),
-      check,
+    const validateOnly = options.validateOnly ?? false;
+    const wanted = topics.map((topic) => toWireTopic(topic, this.#newId()));
+    const outcomes = await this.#change(brokerMethods.createTopics, wanted, options, limit, (open) => {
+      return { topics: open, timeoutMs: limit.timeoutMs(), validateOnly };
     });
-    const outcomes = response.topics.map(toOutcome);
     return options.ifNotExists ? outcomes.map((outcome) => withoutError(outcome, TopicExistsError)) : outcomes;
   }
 
   async delete(names: readonly string[], options: DeleteTopicsOptions, limit: TimeLimit): Promise<TopicOutcome[]> {
     checkNames("deleteTopics(['orders'])", names);
-    const request = { names: [...names], timeoutMs: limit.timeoutMs(), requestId: this.#newId() };
-    const check = (response: broker.DeleteTopicsResponse): KafkaError | undefined => controllerMoved(response.topics);
-    const response = await this.#cluster.calls.send(toController, brokerMethods.deleteTopics, request, {
-      deadlineMs: limit.deadlineMs(),
-      check,
+    const wanted = names.map((name) => ({ name }));
+    const outcomes = await this.#change(brokerMethods.deleteTopics, wanted, options, limit, (open) => {
+      return { names: open.map(({ name }) => name), timeoutMs: limit.timeoutMs(), requestId: this.#newId() };
     });
-    const outcomes = response.topics.map(toOutcome);
     if (!options.ifExists) return outcomes;
     return outcomes.map((outcome) => withoutError(outcome, UnknownTopicOrPartitionError));
   }
 
   async addPartitions(
     topics: readonly NewPartitions[],
-    options: AdminCallOptions,
+    options: TopicChangeOptions,
     limit: TimeLimit,
   ): Promise<TopicOutcome[]> {
     checkNewPartitions(topics);
-    const request = {
-      topics: topics.map(({ topic, count, assignments }) => ({
-        name: topic,
-        count,
-        assignments: (assignments ?? []).map((brokerIds) => ({ brokerIds: [...brokerIds] })),
-      })),
-      timeoutMs: limit.timeoutMs(),
-      validateOnly: options.validateOnly ?? false,
-      requestId: this.#newId(),
-    };
-    const check = (response: broker.CreatePartitionsResponse): KafkaError | undefined =>
-      controllerMoved(response.topics);
-    const response = await this.#cluster.calls.send(toController, brokerMethods.createPartitions, request, {
-      deadlineMs: limit.deadlineMs(),
-      check,
+    const validateOnly = options.validateOnly ?? false;
+    const wanted = topics.map(({ topic, count, assignments }) => ({
+      name: topic,
+      count,
+      assignments: (assignments ?? []).map((brokerIds) => ({ brokerIds: [...brokerIds] })),
+    }));
+    return this.#change(brokerMethods.createPartitions, wanted, options, limit, (open) => {
+      return { topics: open, timeoutMs: limit.timeoutMs(), validateOnly, requestId: this.#newId() };
     });
-    return response.topics.map(toOutcome);
+  }
+
+  /** Sends a change to the controller, and sends it again for the topics that the controller has throttled (KIP-599). */
+  async #change<Topic extends { readonly name: string }, Request>(
+    method: UnaryMethod<Request, { topics: broker.TopicResult[] }>,
+    topics: readonly Topic[],
+    { retryOnQuotaViolation = true, signal }: TopicChangeOptions,
+    limit: TimeLimit,
+    requestOf: (topics: Topic[]) => Request,
+  ): Promise<TopicOutcome[]> {
+    const cluster = this.#cluster;
+    const deadlineMs = limit.deadlineMs();
+    const send = async (open: Topic[]): Promise<TopicOutcome[]> => {
+      const response = await cluster.calls.send(toController, method, requestOf(open), {
+        deadlineMs,
+        check: ({ topics: results }) => controllerMoved(results),
+      });
+      return response.topics.map(toOutcome);
+    };
+    let outcomes = await send([...topics]);
+    for (let attempt = 1; retryOnQuotaViolation; attempt++) {
+      const throttled = outcomes.filter(({ error }) => error instanceof ThrottlingQuotaExceededError);
+      const pauseMs = throttled.length === 0 ? 0 : cluster.retryPauseMs(attempt);
+      // The second pause leaves time for the response.
+      if (throttled.length === 0 || cluster.nowMs() + 2 * pauseMs >= deadlineMs) break;
+      await sleep(cluster.runtime.timers, pauseMs, cluster.closing);
+      signal?.throwIfAborted();
+      const names = new Set(throttled.map(({ name }) => name));
+      const next = await send(topics.filter(({ name }) => names.has(name))).catch((error: KafkaError) =>
+        // The outcomes of the other topics must still be returned.
+        throttled.map((outcome) => ({ ...outcome, error: withCause(error, outcome.error) })),
+      );
+      const byName = new Map(next.map((outcome) => [outcome.name, outcome]));
+      outcomes = outcomes.map((outcome) => byName.get(outcome.name) ?? outcome);
+    }
+    return outcomes;
   }
 
   async list(options: { readonly includeInternal?: boolean }, limit: TimeLimit): Promise<TopicListing[]> {

@@ -165,7 +165,11 @@ export class TransactionAdmin {
   ): Promise<Result> {
     return retried(this.#cluster, deadlineMs, async () => {
       const lookup = { keyType: transactionKeyType, keys: [transactionalId] };
-      const { coordinators } = await this.#cluster.connections.callAny(groupMethods.findCoordinator, lookup);
+      const { coordinators } = await this.#cluster.connections.callAny(
+        groupMethods.findCoordinator,
+        lookup,
+        deadlineMs,
+      );
       const [coordinator] = coordinators;
       if (coordinator !== undefined) throwErrorOf(coordinator);
       const nodeId = coordinator?.nodeId ?? -1;

@@ -82,8 +82,10 @@ function isAlreadyDone(error: KafkaError): boolean {
 }
 
 function subjectOf(outcome: object): string {
-  const { acl, filter, ...rest } = outcome as Record<string, unknown>;
+  const { acl, filter, entity, user, ...rest } = outcome as Record<string, unknown>;
   if (acl !== undefined || filter !== undefined) return `the ACL ${JSON.stringify(acl ?? filter)}`;
+  if (entity !== undefined) return `the quotas of ${JSON.stringify(entity)}`;
+  if (user !== undefined) return `the user ${user}`;
   const { name, groupId, resource, topic, partition, memberId, groupInstanceId } = rest;
   if (topic !== undefined) return `${topic}-${partition}`;
   const { name: resourceName } = Object(resource) as { readonly name?: unknown };

@@ -18,9 +18,9 @@ import {
 } from '@naru/kafka-protocol';
 import { type broker, RpcError } from '@naru/rpc';
 import { type Address, formatAddress, type Random, type Runtime } from '@naru/runtime';
-import { AuthenticationError } from '../errors.ts';
+import { AuthenticationError, NetworkError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
-import type { TokenOrigin } from '../oauth-option.ts';
+import type { TokenCredentials } from '../oauth-option.ts';
 import type { Credentials, PasswordCredentials } from '../sasl-option.ts';
 import { describeToken, Tokens } from './tokens.ts';
 
@@ -44,30 +44,35 @@ type SaslRuntime = Pick<Runtime, 'clock' | 'timers' | 'random'>;
 
 /** The returned function throws an `AuthenticationError` that explains how to fix the problem. */
 export function authenticatorOf(credentials: Credentials, runtime: SaslRuntime, logger: ClientLogger): Authenticate {
-  if (credentials.mechanism === 'OAUTHBEARER') return tokenAuthenticator(credentials.origin, runtime, logger);
+  if (credentials.mechanism === 'OAUTHBEARER') return tokenAuthenticator(credentials, runtime, logger);
   return passwordAuthenticator(credentials, runtime.random);
 }
 
-function tokenAuthenticator(origin: TokenOrigin, runtime: SaslRuntime, logger: ClientLogger): Authenticate {
-  const tokens = new Tokens(origin, runtime, logger);
+function tokenAuthenticator(credentials: TokenCredentials, runtime: SaslRuntime, logger: ClientLogger): Authenticate {
+  const tokens = new Tokens(credentials.origin, runtime, logger);
   return async (peer) => {
     const token = await tokens.current();
-    const first = { mechanism: 'OAUTHBEARER', token: formatBearer(token) };
-    const response = await callTo(peer, first);
-    if (response.authenticated) return response.sessionLifetimeMs;
+    const extensions = { ...credentials.extensions, ...token.extensions };
+    const response = await callTo(peer, { mechanism: 'OAUTHBEARER', token: formatBearer(token.value, extensions) });
+    if (response.authenticated) {
+      tokens.onAccepted(token);
+      return response.sessionLifetimeMs;
+    }
     // The broker first reports the invalid token in a challenge, and then fails the authentication.
     const isChallenge = response.errorCode === errorCodes.NONE;
     const acknowledgement = { mechanism: '', token: bearerAcknowledgement };
     const rejection = isChallenge ? await callTo(peer, acknowledgement) : response;
-    tokens.forget();
-    throw new AuthenticationError(tokenRejection(rejection, token), { code: rejection.errorCode });
+    const text = tokenRejection(rejection, token.value, Object.keys(extensions));
+    if (tokens.onRejected(token)) throw new NetworkError(text, { outcome: 'definite' });
+    throw new AuthenticationError(text, { code: rejection.errorCode });
   };
 }
 
-function tokenRejection(response: broker.AuthenticateResponse, token: string): string {
+function tokenRejection(response: broker.AuthenticateResponse, token: string, extensions: readonly string[]): string {
   if (response.errorCode !== errorCodes.SASL_AUTHENTICATION_FAILED) return rejectionText(response, '');
   const fix = 'compare this with the sasl.oauthbearer.* settings of the brokers; their audit.log contains the reason';
-  return `${response.errorMessage} The token was ${describeToken(token)}: ${fix}`;
+  const sent = extensions.length === 0 ? '' : `, with the extensions ${extensions.join(', ')}`;
+  return `${response.errorMessage} The token was ${describeToken(token)}${sent}: ${fix}`;
 }
 
 function passwordAuthenticator(credentials: PasswordCredentials, random: Random): Authenticate {

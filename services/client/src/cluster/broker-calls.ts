@@ -158,14 +158,14 @@ export class BrokerCalls {
     context.closing.throwIfAborted();
     const channel = await link.connect();
     const timeoutMs = Math.max(1, Math.min(context.config['request.timeout.ms'], deadlineMs - context.nowMs()));
-    const response = await send(channel, { timeoutMs, ...(signal && { signal }) });
+    const response = await send(channel, { timeoutMs, deadlineMs, ...(signal && { signal }) });
     link.confirm();
     return response;
   }
 }
 
 /** Adds the previous error to a timeout, because the previous error is usually the more informative of the two. */
-function withCause(timeout: KafkaError, previous: KafkaError | undefined): KafkaError {
+export function withCause(timeout: KafkaError, previous: KafkaError | undefined): KafkaError {
   if (previous === undefined || !(timeout instanceof TimeoutError)) return timeout;
   const { broker, outcome } = timeout;
   return new TimeoutError(`${timeout.message}; the last error: ${previous.message}`, {

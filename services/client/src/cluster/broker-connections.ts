@@ -16,11 +16,15 @@ import { type KnownProtocols, Transport } from './transport.ts';
 
 /**
  * Time limit for one broker to respond to a request that any broker can handle. The next broker is tried afterwards.
+ * If all brokers exceed the limit, it is doubled, up to `request.timeout.ms`.
  */
 const metadataAttemptMs = 2_000;
 
 /** The key in `OngoingProblems` that is used when no broker responds. */
 const unreachable = 'brokers';
+
+/** Names no address and no duration, so that it is logged once for all producers and consumers of an application. */
+const slow = 'the brokers are slow to respond; waiting for them';
 
 /** A broker that is shutting down, or its proxy, closes new connections for less than this time. */
 const closingGraceMs = 5_000;
@@ -42,6 +46,7 @@ export class BrokerConnections {
   /** Links that use Kafka's protocol even if the cluster is a Naru cluster. */
   readonly #kafkaLinks = new Map<string, BrokerLink<KafkaChannel>>();
   #rotation = 0;
+  #attemptMs = metadataAttemptMs;
   /** The failure of each address during the last round in which no broker responded. */
   #unreachableReason: string | undefined;
   /** The time since which brokers have closed every connection immediately after accepting it. */
@@ -60,7 +65,9 @@ export class BrokerConnections {
       backoffMaxMs: config['reconnect.backoff.max.ms'],
       authenticate: credentials && authenticatorOf(credentials, runtime, logger),
     };
-    this.#transport = new Transport(runtime, config, this.#settings.authenticate, protocols);
+    this.#transport = new Transport(runtime, config, this.#settings.authenticate, protocols, ({ untilMs, reason }) =>
+      context.problems.report(reason, () => reason, { expiryMs: untilMs - context.nowMs() }),
+    );
   }
 
   /** The protocol of the cluster; undefined until a broker has responded. */
@@ -91,12 +98,19 @@ export class BrokerConnections {
 
   /**
    * Sends a request to each broker in turn until one responds. Fails with a `NetworkError` that lists all addresses.
+   * No further broker is tried after `deadlineMs`.
    */
-  async callAny<Request, Response>(method: UnaryMethod<Request, Response>, request: Request): Promise<Response> {
+  async callAny<Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    deadlineMs = Number.POSITIVE_INFINITY,
+  ): Promise<Response> {
     const failures: string[] = [];
+    const timeoutMs = this.#attemptMs;
     let rejections = 0;
+    let timeouts = 0;
     for (const link of this.#candidates()) {
-      const asked = `${formatAddress(link.address)} (no response yet)`;
+      if (timeouts > 0 && this.#context.nowMs() >= deadlineMs) break;
       const askedMs = this.#context.nowMs();
       // If brokers have responded before, only this broker may be frozen. The next broker is tried before anything is
       // logged.
@@ -104,28 +118,44 @@ export class BrokerConnections {
       const describe = (): string | undefined => {
         if (this.#unreachableReason !== undefined) return this.#unreachableReason;
         const isUsual = failures.length === 0 && this.#context.nowMs() - askedMs < usualResponseMs;
-        return isUsual ? undefined : unreachableMessage([...failures, asked]);
+        if (isUsual) return undefined;
+        const asked = `${formatAddress(link.address)} (no response yet)`;
+        if (failures.length > timeouts) return unreachableMessage([...failures, asked]);
+        return this.#image() === emptyImage
+          ? `waiting for the first response from ${formatAddress(link.address)}`
+          : slow;
       };
       this.#context.problems.report(unreachable, describe, { logAfterMs });
       try {
         const channel = await link.connect();
-        const response = await channel.call(method, request, { timeoutMs: metadataAttemptMs });
+        const response = await channel.call(method, request, { timeoutMs });
         link.confirm();
+        if (this.#context.nowMs() - askedMs < metadataAttemptMs) this.#attemptMs = metadataAttemptMs;
         this.#unreachableReason = undefined;
         this.#context.problems.clear(unreachable);
         return response;
       } catch (error) {
         if (this.#context.isClosed) throw closedError();
         const known = errorFromCall(error);
-        if (known instanceof SerializationError || error instanceof UnsupportedVersionError) throw known;
-        if (error instanceof RpcError && error.code === 'deadline-exceeded') link.isSuspect = true;
+        if (known instanceof SerializationError || error instanceof UnsupportedVersionError) {
+          this.#context.problems.clear(unreachable);
+          throw known;
+        }
+        if (error instanceof RpcError && error.code === 'deadline-exceeded') {
+          link.isSuspect = true;
+          timeouts++;
+        }
         if (known instanceof AuthenticationError || this.#isRejection(error)) rejections++;
         failures.push(describeFailure(link.address, known instanceof AuthenticationError ? known : error));
       }
     }
-    this.#unreachableReason = unreachableMessage(failures);
-    if (rejections === failures.length) throw new AuthenticationError(this.#unreachableReason);
-    throw new NetworkError(this.#unreachableReason, { outcome: 'definite' });
+    const message = unreachableMessage(failures);
+    const isSlow = timeouts === failures.length;
+    if (isSlow)
+      this.#attemptMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, this.#context.config['request.timeout.ms']));
+    this.#unreachableReason = isSlow ? slow : message;
+    if (rejections === failures.length) throw new AuthenticationError(message);
+    throw new NetworkError(message, { outcome: 'definite' });
   }
 
   /** Closes the links to addresses that the metadata no longer contains, for example after a broker has moved. */

@@ -1,6 +1,8 @@
 import type { RpcStream, StreamMethod } from '@naru/rpc';
 import { DisconnectError, type KafkaError } from '../errors.ts';
 import { errorFromRpc } from '../errors-from-wire.ts';
+import type { Throttle } from '../kafka/throttles.ts';
+import { TranslatedStream } from '../kafka/translated-stream.ts';
 import type { BrokerLink } from './broker-link.ts';
 
 export interface BrokerStreamEvents<Response> {
@@ -40,6 +42,11 @@ export class BrokerStream<Request, Response> {
   /** The stream is open and not blocked by back-pressure. */
   get isWritable(): boolean {
     return this.#stream !== undefined && !this.#isBlocked;
+  }
+
+  /** The throttle that currently delays requests. With gRPC, brokers throttle through flow control instead. */
+  get throttle(): Throttle | undefined {
+    return this.#stream instanceof TranslatedStream ? this.#stream.throttle : undefined;
   }
 
   /** Connects unless the stream is open or connecting. `onWritable` or `onBroken` reports the result. */

@@ -164,8 +164,8 @@ export class MetadataCache {
   }
 
   /** Fetches metadata from any broker and updates the image. */
-  async fetch(request: broker.MetadataRequest): Promise<broker.MetadataResponse> {
-    const response = await this.#connections.callAny(brokerMethods.metadata, request);
+  async fetch(request: broker.MetadataRequest, deadlineMs?: number): Promise<broker.MetadataResponse> {
+    const response = await this.#connections.callAny(brokerMethods.metadata, request, deadlineMs);
     this.#apply(response);
     return response;
   }
@@ -174,7 +174,7 @@ export class MetadataCache {
   async fetchWithRetries(request: broker.MetadataRequest, deadlineMs: number): Promise<broker.MetadataResponse> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.fetch(request);
+        return await this.fetch(request, deadlineMs);
       } catch (cause) {
         const error = errorFromRpc(cause);
         const pauseMs = this.#context.retryPauseMs(attempt);

@@ -24,12 +24,12 @@ test('while the provider fails, the last token serves until its end', async () =
   const { simulation, tokens, token, warnings } = setUp(async () => response());
   const first = token(10);
   response = () => first;
-  expect(await tokens.current()).toBe(first);
+  expect((await tokens.current()).value).toBe(first);
   response = () => {
     throw new Error('the issuer is down');
   };
   await simulation.runFor(9_000);
-  expect(await tokens.current()).toBe(first);
+  expect((await tokens.current()).value).toBe(first);
   expect(warnings).toEqual([expect.stringContaining('the issuer is down')]);
   await simulation.runFor(2_000);
   await expect(tokens.current()).rejects.toThrow(NetworkError);
@@ -53,8 +53,11 @@ test('a provider that does not respond fails the authentication', async () => {
   await expect(simulation.complete(tokens.current())).rejects.toThrow('no token within');
 });
 
-test.each([[undefined], [''], ['Bearer a.b.c'], [{ token: 'a.b.c' }], [7]])('%j is no token', async (value) => {
-  const { tokens } = setUp(() => value as never);
-  await expect(tokens.current()).rejects.toThrow(AuthenticationError);
-  await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' must provide a signed token (JWT) as text");
-});
+test.each([[undefined], [''], ['Bearer a.b.c'], [{ jwt: 'a.b.c' }], ['a\x01b=c'], [7]])(
+  '%j is no token',
+  async (value) => {
+    const { tokens } = setUp(() => value as never);
+    await expect(tokens.current()).rejects.toThrow(AuthenticationError);
+    await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' must provide a bearer token as text");
+  },
+);

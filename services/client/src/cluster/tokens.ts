@@ -1,15 +1,23 @@
-import { NetworkError as ConnectionError, type Runtime, sleep } from '@naru/runtime';
+import { extensionsProblem, type SaslExtensions } from '@naru/kafka-protocol';
+import { NetworkError as ConnectionError, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { RenewableTls, SslError } from '@naru/runtime/certificates';
 import { httpRequest, readText } from '@naru/runtime/node';
 import { AuthenticationError, ConfigError, NetworkError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { TokenOrigin } from '../oauth-option.ts';
+import { isObject } from '../usage.ts';
 
 type Server = Extract<TokenOrigin, { kind: 'server' }>;
 
-interface Received {
+export interface BearerToken {
   readonly value: string;
-  /** Undefined if the issuer does not specify a lifetime. */
+  readonly extensions: SaslExtensions;
+  /** The expiry time in milliseconds since the epoch, or 0 if it is unknown. Only brokers enforce it. */
+  readonly untilMs: number;
+}
+
+interface Received extends BearerToken {
+  /** The lifetime that the issuer specifies. It takes precedence over `untilMs`. */
   readonly validMs?: number | undefined;
 }
 
@@ -17,6 +25,10 @@ const timeoutMs = 8_000;
 const responseBytesMax = 1_048_576;
 /** A token from a token endpoint is renewed after this fraction of its lifetime, as in Kafka. */
 const renewedPart = 0.8;
+/** The time within which the source of an expired token is expected to replace it. Allows for clock skew. */
+const replacedWithinMs = 10_000;
+/** A token with less than this time left may expire on its way to the broker. */
+const transitMs = 1_000;
 
 /**
  * Provides the tokens with which a client authenticates. Connections that authenticate concurrently share one token
@@ -27,8 +39,10 @@ export class Tokens {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #logger: ClientLogger;
   readonly #get: () => Promise<Received>;
-  #last: { readonly value: string; readonly renewMs: number; readonly untilMs: number } | undefined;
-  #running: Promise<string> | undefined;
+  #last: (BearerToken & { readonly renewMs: number }) | undefined;
+  #running: Promise<BearerToken> | undefined;
+  /** The last token that a broker accepted, and the wall time of its first rejection since then. */
+  #accepted: { readonly value: string; rejectedMs?: number } | undefined;
 
   /** Throws `ConfigError` for certificates that cannot be used. */
   constructor(origin: TokenOrigin, runtime: Pick<Runtime, 'clock' | 'timers'>, logger: ClientLogger) {
@@ -39,9 +53,9 @@ export class Tokens {
   }
 
   /** Fails with `AuthenticationError` if a retry cannot succeed, and with `NetworkError` otherwise. */
-  current(): Promise<string> {
+  current(): Promise<BearerToken> {
     if (this.#last !== undefined && this.#runtime.clock.wallMs() < this.#last.renewMs) {
-      return Promise.resolve(this.#last.value);
+      return Promise.resolve(this.#last);
     }
     this.#running ??= this.#renew().finally(() => {
       this.#running = undefined;
@@ -49,34 +63,46 @@ export class Tokens {
     return this.#running;
   }
 
-  /** Discards a token that a broker has rejected, so that the next authentication obtains a new token. */
-  forget(): void {
-    this.#last = undefined;
+  onAccepted({ value }: BearerToken): void {
+    this.#accepted = { value };
   }
 
-  async #renew(): Promise<string> {
+  /**
+   * Discards a token that a broker has rejected, so that the next authentication obtains a new token. Returns true if
+   * the token appears to have expired just now. A retry can then succeed, because many sources keep a token until it
+   * expires.
+   */
+  onRejected({ value, untilMs }: BearerToken): boolean {
+    this.#last = undefined;
+    const nowMs = this.#runtime.clock.wallMs();
+    if (this.#accepted?.value !== value) return nowMs > untilMs - transitMs && nowMs < untilMs + replacedWithinMs;
+    this.#accepted.rejectedMs ??= nowMs;
+    return nowMs < this.#accepted.rejectedMs + replacedWithinMs;
+  }
+
+  async #renew(): Promise<BearerToken> {
     const { clock } = this.#runtime;
     try {
-      const { value, validMs } = await this.#inTime(this.#get());
+      const { validMs, ...token } = await this.#inTime(this.#get());
       const nowMs = clock.wallMs();
-      const untilMs = validMs === undefined ? endOf(value) : nowMs + validMs;
+      const untilMs = validMs === undefined ? token.untilMs : nowMs + validMs;
       const isKept = this.#origin.kind === 'server';
-      this.#last = { value, untilMs, renewMs: isKept ? nowMs + renewedPart * (untilMs - nowMs) : 0 };
-      return value;
+      this.#last = { ...token, untilMs, renewMs: isKept ? nowMs + renewedPart * (untilMs - nowMs) : 0 };
+      return this.#last;
     } catch (error) {
       if (this.#last === undefined || clock.wallMs() >= this.#last.untilMs) throw error;
       this.#logger.warn(
         { reason: (error as Error).message },
         'cannot renew the token; the previous token is used until it expires',
       );
-      return this.#last.value;
+      return this.#last;
     }
   }
 
   async #inTime(got: Promise<Received>): Promise<Received> {
     const stop = new AbortController();
     const late = sleep(this.#runtime.timers, timeoutMs, stop.signal).then(() => {
-      throw new NetworkError(`no token within ${timeoutMs} ms`, { outcome: 'definite' });
+      throw new NetworkError(`no token within ${formatMs(timeoutMs)}`, { outcome: 'definite' });
     });
     try {
       return await Promise.race([got, late]);
@@ -100,21 +126,29 @@ function getterOf(origin: TokenOrigin, logger: ClientLogger): () => Promise<Rece
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new NetworkError(`${name} returned no token: ${reason}`, { outcome: 'definite', cause });
     }
-    const value = typeof given === 'string' ? given : (given as { readonly value?: unknown } | undefined)?.value;
-    return { value: checkedToken(value, `${name} must provide`) };
+    return providedToken(typeof given === 'string' ? { value: given } : Object(given), name);
   };
+}
+
+function providedToken(given: Readonly<Record<string, unknown>>, source: string): BearerToken {
+  const value = checkedToken(given.value ?? given.token, `${source} must provide`);
+  const listed = given.extensions ?? {};
+  const extensions = listed instanceof Map ? Object.fromEntries(listed) : listed;
+  const problem = isObject(extensions) ? extensionsProblem(extensions) : "'extensions' must be an object";
+  if (problem !== undefined) throw new AuthenticationError(`in the result of ${source}, ${problem}`);
+  const expiry = given.expiryTime ?? given.expiresOnTimestamp ?? given.lifetime;
+  return { value, extensions, untilMs: endOf(value) || (typeof expiry === 'number' ? expiry : 0) };
 }
 
 function checkedToken(value: unknown, who: string): string {
   const text = typeof value === 'string' ? value.trim() : '';
-  if (/^[\w-]+\.[\w-]+\.[\w-]*$/.test(text)) return text;
-  throw new AuthenticationError(`${who} a signed token (JWT) as text, such as eyJ….eyJ….…`);
+  // The syntax of RFC 6750. The token need not be a JWT.
+  if (/^[\w.~+/-]+=*$/.test(text)) return text;
+  const form = "letters, digits and the characters - . _ ~ + / =, without quotes or the prefix 'Bearer'";
+  throw new AuthenticationError(`${who} a bearer token as text, which consists of ${form}`);
 }
 
-/**
- * Returns the expiry time of a token in milliseconds since the epoch, or 0 if the token has none. Only brokers enforce
- * it.
- */
+/** Returns the expiry time of a JWT in milliseconds since the epoch, or 0 if the token does not state one. */
 function endOf(token: string): number {
   const { exp } = claimsOf(token);
   return typeof exp === 'number' ? exp * 1_000 : 0;
@@ -123,6 +157,7 @@ function endOf(token: string): number {
 /** Describes the claims of the token, for error messages. */
 export function describeToken(token: string): string {
   const { sub, iss, aud, exp } = claimsOf(token);
+  if ((sub ?? iss ?? aud ?? exp) === undefined) return 'opaque (not a JWT)';
   const end = new Date(Number(exp) * 1_000);
   const until = Number.isNaN(end.getTime()) ? String(exp) : end.toISOString();
   return `of '${sub}', issuer '${iss}', audience '${aud}', until ${until}`;
@@ -163,7 +198,7 @@ function receivedOf({ status, body }: { readonly status: number; readonly body: 
   if (status === 200) {
     const seconds = Number(expires_in);
     const value = checkedToken(access_token, `${server.url.origin} must respond with`);
-    return { value, validMs: seconds > 0 ? seconds * 1_000 : undefined };
+    return { value, extensions: {}, untilMs: endOf(value), validMs: seconds > 0 ? seconds * 1_000 : undefined };
   }
   const said = [error, error_description].filter((text) => typeof text === 'string').join(': ') || `status ${status}`;
   const text = `${server.url.origin} issued no token to client '${server.clientId}': ${said}`;

@@ -31,7 +31,13 @@ export class Transport implements Connector<RpcChannel> {
   readonly #servers: string;
   #protocol: Protocol | undefined;
 
-  constructor(runtime: Runtime, config: CommonConfig, authenticate: Authenticate | undefined, known: KnownProtocols) {
+  constructor(
+    runtime: Runtime,
+    config: CommonConfig,
+    authenticate: Authenticate | undefined,
+    known: KnownProtocols,
+    onThrottle?: PoolSettings['onThrottle'],
+  ) {
     const clientId = config['client.id'];
     const connectTimeoutMs = config['socket.connection.setup.timeout.ms'];
     this.#rpc = createRpc(runtime, { clientId });
@@ -41,6 +47,7 @@ export class Transport implements Connector<RpcChannel> {
       connectTimeoutMs,
       requestTimeoutMs: config['request.timeout.ms'],
       authenticate,
+      onThrottle,
     };
     this.#state = new ClientState(runtime.timers);
     this.#known = known;

@@ -24,11 +24,25 @@ export function nested<Item extends OfTopic, Partition>(
   });
 }
 
-export function flattened<Partition extends { readonly partitionIndex: number }>(
+/** Lists partition numbers by topic. Kafka's requests use either pair of field names for such a list. */
+export function partitionNumbers(
+  items: readonly (OfTopic & { readonly partition: number })[],
+): { name: string; partitionIndexes: number[]; topic: string; partitions: number[] }[] {
+  return nested(items, ({ partition }) => partition).map(({ name, partitions }) => {
+    return { name, partitionIndexes: partitions, topic: name, partitions };
+  });
+}
+
+export function flattened<Partition extends { readonly partitionIndex: number; readonly errorMessage?: string | null }>(
   topics: readonly { readonly name: string; readonly partitions: readonly Partition[] }[],
-): (Partition & { topic: string; partition: number; errorMessage: string })[] {
+): (Omit<Partition, 'errorMessage'> & { topic: string; partition: number; errorMessage: string })[] {
   return topics.flatMap(({ name, partitions }) =>
-    partitions.map((one) => ({ ...one, topic: name, partition: one.partitionIndex, errorMessage: '' })),
+    partitions.map((one) => ({
+      ...one,
+      topic: name,
+      partition: one.partitionIndex,
+      errorMessage: one.errorMessage ?? '',
+    })),
   );
 }
 

@@ -90,6 +90,7 @@ export class KafkaChannel implements RpcChannel {
 
 function notTranslated(path: string): UnsupportedVersionError {
   const name = path.slice(path.lastIndexOf('/') + 1);
-  const fix = "use Kafka's own tools, or protocol: 'naru' with a Naru cluster";
-  return new UnsupportedVersionError(`the SDK does not translate ${name} to Kafka's protocol; ${fix}`);
+  return new UnsupportedVersionError(
+    `Kafka's protocol has no ${name}; this call requires protocol: 'naru' and Naru brokers`,
+  );
 }

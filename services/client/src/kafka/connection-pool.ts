@@ -1,13 +1,17 @@
 import { RpcError } from '@naru/rpc';
-import { type Address, formatAddress, NetworkError, type Runtime } from '@naru/runtime';
+import { type Address, formatAddress, formatMs, NetworkError, type Runtime, type Timer } from '@naru/runtime';
 import type { Authenticate } from '../cluster/authentication.ts';
+import { ThrottlingQuotaExceededError } from '../errors.ts';
 import { KafkaConnection } from './connection.ts';
 import { saslPeer } from './sasl.ts';
+import { type Throttle, Throttles } from './throttles.ts';
 
 /** The maximum number of concurrent calls to one broker. Further calls are queued. */
 const callsMax = 6;
 /** A connection re-authenticates after this fraction of its session lifetime (KIP-368). */
 const renewedPart = 0.85;
+/** Kafka rejects a re-authentication that begins less than one second after the previous one. */
+const authenticationSpacingMs = 1_050;
 
 export interface PoolSettings {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'network'>;
@@ -15,11 +19,14 @@ export interface PoolSettings {
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly authenticate: Authenticate | undefined;
+  readonly onThrottle?: ((throttle: Throttle) => void) | undefined;
 }
 
 export interface CallLimits {
-  /** Default: `request.timeout.ms`. */
+  /** Does not include the time for which the broker throttles the client. Default: `request.timeout.ms`. */
   readonly timeoutMs?: number;
+  /** The monotonic time beyond which throttling does not extend the timeout. */
+  readonly deadlineMs?: number;
   readonly signal?: AbortSignal;
 }
 
@@ -31,6 +38,7 @@ export interface CallLimits {
 export class ConnectionPool {
   readonly remote: Address;
   readonly settings: PoolSettings;
+  readonly throttles: Throttles;
   /** Resolves with the reason when the pool has closed. */
   readonly ended: Promise<RpcError>;
   readonly #all = new Set<KafkaConnection>();
@@ -43,6 +51,7 @@ export class ConnectionPool {
   constructor(remote: Address, settings: PoolSettings) {
     this.remote = remote;
     this.settings = settings;
+    this.throttles = new Throttles(settings.runtime, remote, settings.onThrottle);
     this.ended = new Promise((resolve) => {
       this.#onEnded = resolve;
     });
@@ -59,14 +68,14 @@ export class ConnectionPool {
 
   /** Runs `work` with a connection. A request cannot be withdrawn, so a timeout or an abort closes that connection. */
   use<Result>(limits: CallLimits, work: (connection: KafkaConnection) => Promise<Result>): Promise<Result> {
-    const { timeoutMs = this.settings.requestTimeoutMs, signal } = limits;
+    const { timeoutMs = this.settings.requestTimeoutMs, deadlineMs, signal } = limits;
     return new Promise((resolve, reject) => {
       const call: Call = { connection: undefined, isAbandoned: false };
       const stopWatching = (): void => {
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
       };
-      const abandon = (error: RpcError): void => {
+      const abandon = (error: Error): void => {
         stopWatching();
         this.#waitingCalls.delete(start);
         call.isAbandoned = true;
@@ -74,8 +83,9 @@ export class ConnectionPool {
         reject(error);
       };
       const onAbort = (): void => abandon(new RpcError('cancelled', 'cancelled by the caller'));
-      const timer = this.settings.runtime.timers.after(timeoutMs, () => {
-        abandon(new RpcError('deadline-exceeded', `no response within ${timeoutMs} ms`));
+      const timer = this.#timeout({ timeoutMs, deadlineMs }, call, (throttleReason) => {
+        if (throttleReason !== undefined) return abandon(new ThrottlingQuotaExceededError(throttleReason));
+        abandon(new RpcError('deadline-exceeded', `no response within ${formatMs(timeoutMs)}`));
         // If the host is down, each idle connection would cost another timeout.
         for (const connection of this.#idle) connection.close();
       });
@@ -91,7 +101,10 @@ export class ConnectionPool {
   async take(timeoutMs = this.settings.connectTimeoutMs): Promise<KafkaConnection> {
     if (this.#endReason !== undefined) throw this.#endReason;
     try {
-      const connection = [...this.#idle].findLast(({ isClosed }) => !isClosed) ?? (await this.#open(timeoutMs));
+      // The broker does not read from a throttled connection, whichever quota the next request counts against.
+      const readyMs = this.throttles.of()?.untilMs ?? this.settings.runtime.clock.monotonicMs();
+      const idle = [...this.#idle].findLast((one) => !one.isClosed && one.throttledUntilMs <= readyMs);
+      const connection = idle ?? (await this.#open(timeoutMs));
       this.#idle.delete(connection);
       await this.authenticateIfDue(connection);
       return connection;
@@ -104,10 +117,25 @@ export class ConnectionPool {
   /** No other request may be sent on the connection in the meantime. */
   async authenticateIfDue(connection: KafkaConnection): Promise<void> {
     const { authenticate, connectTimeoutMs, runtime } = this.settings;
-    const nowMs = runtime.clock.monotonicMs();
-    if (authenticate === undefined || nowMs < connection.authenticationDueMs) return;
-    const validMs = await this.#inTime(connection, connectTimeoutMs, authenticate(saslPeer(connection)));
-    connection.authenticationDueMs = validMs > 0 ? nowMs + renewedPart * validMs : Number.POSITIVE_INFINITY;
+    const { clock } = runtime;
+    if (authenticate === undefined || clock.monotonicMs() < connection.authenticationDueMs) return;
+    const { authenticatedMs } = connection;
+    // Sessions become very short if a provider keeps its token until it expires. Kafka tolerates an expired session
+    // until the next request, so the connection can wait.
+    const pauseMs = (authenticatedMs ?? Number.NEGATIVE_INFINITY) + authenticationSpacingMs - clock.monotonicMs();
+    if (pauseMs > 0) await connection.pause(pauseMs);
+    const startMs = clock.monotonicMs();
+    try {
+      const validMs = await this.#inTime(connection, connectTimeoutMs, authenticate(saslPeer(connection)));
+      connection.authenticationDueMs = validMs > 0 ? startMs + renewedPart * validMs : Number.POSITIVE_INFINITY;
+      connection.authenticatedMs = clock.monotonicMs();
+    } catch (cause) {
+      if (authenticatedMs === undefined) throw cause;
+      // Brokers also reject a re-authentication for reasons that do not apply to a new connection, such as a changed
+      // principal. If the credentials are invalid, the next connection reports that.
+      const reason = `${formatAddress(this.remote)}: the re-authentication failed: ${(cause as Error).message}`;
+      throw new RpcError('unavailable', reason, { cause });
+    }
   }
 
   close(reason = 'this client closed the connection'): void {
@@ -136,7 +164,7 @@ export class ConnectionPool {
   async #open(timeoutMs: number): Promise<KafkaConnection> {
     const { runtime, clientId } = this.settings;
     const socket = await runtime.network.connect(this.remote, { timeoutMs });
-    const connection = new KafkaConnection(socket, this.remote, clientId);
+    const connection = new KafkaConnection(socket, this.remote, clientId, this.throttles);
     this.#all.add(connection);
     void connection.ended.then(() => {
       this.#all.delete(connection);
@@ -148,9 +176,30 @@ export class ConnectionPool {
   }
 
   #inTime<Result>(connection: KafkaConnection, timeoutMs: number, work: Promise<Result>): Promise<Result> {
-    const { timers } = this.settings.runtime;
-    const timer = timers.after(timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
+    const onTimeout = (): void => connection.close(`no response within ${formatMs(timeoutMs)}`);
+    const timer = this.#timeout({ timeoutMs }, { connection }, onTimeout);
     return work.finally(() => timer.cancel());
+  }
+
+  /**
+   * Starts a timeout that counts from the end of the connection's throttle. `onTimeout` receives the reason for the
+   * throttle if the deadline has passed while the connection was still throttled.
+   */
+  #timeout(
+    { timeoutMs, deadlineMs = Number.POSITIVE_INFINITY }: { timeoutMs: number; deadlineMs?: number | undefined },
+    call: Pick<Call, 'connection'>,
+    onTimeout: (throttleReason: string | undefined) => void,
+  ): Timer {
+    const { clock, timers } = this.settings.runtime;
+    const check = (): void => {
+      const nowMs = clock.monotonicMs();
+      const { throttledUntilMs = 0, throttleReason } = call.connection ?? {};
+      const leftMs = throttledUntilMs === 0 ? 0 : Math.min(throttledUntilMs + timeoutMs, deadlineMs) - nowMs;
+      if (leftMs >= 1) timer = timers.after(leftMs, check);
+      else onTimeout(throttledUntilMs > nowMs ? throttleReason : undefined);
+    };
+    let timer = timers.after(timeoutMs, check);
+    return { cancel: () => timer.cancel() };
   }
 }
 

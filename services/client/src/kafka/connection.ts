@@ -5,21 +5,27 @@ import {
   decodeResponse,
   type Encodable,
   encodeRequest,
+  errorCodes,
   type Fields,
   FrameSplitter,
   ProtocolError,
   type VersionRange,
 } from '@naru/kafka-protocol';
 import { defaultRpcLimits, RpcError } from '@naru/rpc';
-import { type Address, type Connection, formatAddress } from '@naru/runtime';
+import { type Address, type Connection, formatAddress, sleep } from '@naru/runtime';
 import { SerializationError, UnsupportedVersionError } from '../errors.ts';
+import { featureOf } from './features.ts';
+import type { Throttle, Throttles } from './throttles.ts';
 
 /** The first version of ApiVersions that reports features. Brokers support it since Kafka 2.4. */
 const apiVersionsVersion = 3;
 const apiVersionsRequest = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
 
 /** The versions in which a request has the intended meaning; default: all versions. */
-export type WantedVersions = Partial<VersionRange>;
+export interface WantedVersions extends Partial<VersionRange> {
+  /** The feature that requires these versions, for the error message. */
+  readonly feature?: string;
+}
 
 interface InFlightRequest {
   /** Throws `ProtocolError`. */
@@ -34,20 +40,31 @@ export class KafkaConnection {
   readonly ended: Promise<RpcError>;
   /** The monotonic time from which the connection must re-authenticate. */
   authenticationDueMs = 0;
+  /** The monotonic time at which the last authentication completed; undefined before the first one. */
+  authenticatedMs: number | undefined;
+  /** The monotonic time until which a quota prevents requests on this connection. */
+  throttledUntilMs = 0;
+  /** Describes the quota that `throttledUntilMs` is due to. */
+  throttleReason = '';
+  readonly #throttles: Throttles;
+  readonly #closing = new AbortController();
   readonly #socket: Connection;
   readonly #clientId: string;
   readonly #frames = new FrameSplitter(defaultRpcLimits.messageBytesMax);
   readonly #pending: InFlightRequest[] = [];
   readonly #versions = new Map<number, VersionRange>();
   readonly #features = new Map<string, number>();
+  /** Resolves when the requests that are waiting for the end of a throttle have been written. */
+  #lastDelayed: Promise<unknown> | undefined;
   #correlationId = 0;
   #responsesCount = 0;
   #endReason: RpcError | undefined;
   #onEnded: (reason: RpcError) => void = () => {};
   #onDrain: (() => void) | undefined;
 
-  constructor(socket: Connection, remote: Address, clientId: string) {
+  constructor(socket: Connection, remote: Address, clientId: string, throttles: Throttles) {
     this.remote = remote;
+    this.#throttles = throttles;
     this.#socket = socket;
     this.#clientId = clientId;
     this.ended = new Promise((resolve) => {
@@ -66,11 +83,12 @@ export class KafkaConnection {
 
   /** Requests the broker's versions and features. Must precede all other requests. */
   async negotiate(): Promise<void> {
-    const { errorCode, apiKeys, finalizedFeatures } = await this.#call(
-      apis.apiVersions,
-      apiVersionsVersion,
-      apiVersionsRequest,
-    );
+    let response = await this.#call(apis.apiVersions, apiVersionsVersion, apiVersionsRequest);
+    if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
+      this.#responsesCount = 0;
+      response = await this.#call(apis.apiVersions, 0, apiVersionsRequest);
+    }
+    const { errorCode, apiKeys, finalizedFeatures } = response;
     if (errorCode !== 0) throw new RpcError('unavailable', `the broker rejected ApiVersions with code ${errorCode}`);
     for (const { apiKey, minVersion: min, maxVersion: max } of apiKeys) this.#versions.set(apiKey, { min, max });
     for (const { name, maxVersionLevel } of finalizedFeatures) this.#features.set(name, maxVersionLevel);
@@ -89,13 +107,36 @@ export class KafkaConnection {
     return version >= Math.max(own.min, offered.min, wanted.min ?? 0) ? version : undefined;
   }
 
-  /** Fails with `UnsupportedVersionError`, `SerializationError`, or an `RpcError` when the connection ends. */
+  /** Same as `versionOf`, but throws an `UnsupportedVersionError` that names the feature if there is no such version. */
+  requiredVersion(api: Pick<Api, 'key' | 'name' | 'versions'>, wanted: WantedVersions = {}): number {
+    const version = this.versionOf(api, wanted);
+    if (version !== undefined) return version;
+    const offered = this.#versions.get(api.key);
+    const range = `${wanted.min ?? api.versions.min} to ${wanted.max ?? api.versions.max}`;
+    const missing = offered ? `${api.name} in versions ${range}, only in ${offered.min} to ${offered.max}` : api.name;
+    const feature = (offered && wanted.feature) ?? featureOf(api);
+    const broker = `the broker at ${formatAddress(this.remote)}`;
+    throw new UnsupportedVersionError(`${broker} does not support ${feature}: it does not offer ${missing}`);
+  }
+
+  /**
+   * Waits while the client is throttled, and then sends the request. Fails with `UnsupportedVersionError`,
+   * `SerializationError`, or an `RpcError` when the connection ends.
+   */
   async call<Request extends Fields, Response extends Fields>(
     api: Api<Request, Response>,
     request: Encodable<Request>,
     wanted?: WantedVersions,
   ): Promise<Decoded<Response>> {
-    return this.#call(api, this.#requiredVersion(api, wanted), request);
+    const version = this.requiredVersion(api, wanted);
+    const delayed = this.#delayOf(api);
+    if (delayed !== undefined) await delayed;
+    return this.#call(api, version, request);
+  }
+
+  /** Resolves after `delayMs`. Fails as soon as the connection ends. */
+  pause(delayMs: number): Promise<void> {
+    return sleep(this.#throttles.runtime.timers, delayMs, this.#closing.signal);
   }
 
   /** Sends a request that has no response. Resolves when the connection can accept the next request. */
@@ -104,7 +145,7 @@ export class KafkaConnection {
     request: Encodable<Request>,
     wanted?: WantedVersions,
   ): Promise<void> {
-    if (this.#write(api, this.#requiredVersion(api, wanted), request)) return;
+    if (this.#write(api, this.requiredVersion(api, wanted), request)) return;
     await new Promise<void>((resolve) => {
       this.#onDrain = resolve;
     });
@@ -115,18 +156,30 @@ export class KafkaConnection {
     if (this.#endReason !== undefined) return;
     const error = new RpcError('unavailable', `${formatAddress(this.remote)}: ${reason}`);
     this.#endReason = error;
+    this.#closing.abort(error);
     this.#socket.destroy();
     for (const request of this.#pending.splice(0)) request.fail(error);
     this.#onDrain?.();
     this.#onEnded(error);
   }
 
-  #requiredVersion(api: Pick<Api, 'key' | 'name' | 'versions'>, wanted: WantedVersions = {}): number {
-    const version = this.versionOf(api, wanted);
-    if (version !== undefined) return version;
-    const needed = `${api.name} in versions ${wanted.min ?? api.versions.min} to ${wanted.max ?? api.versions.max}`;
-    const fix = 'this call needs another release of Kafka, or a feature that is disabled in the cluster';
-    throw new UnsupportedVersionError(`the broker at ${formatAddress(this.remote)} does not offer ${needed}: ${fix}`);
+  /** Returns undefined if a request can be written immediately. Delayed requests keep their order. */
+  #delayOf(api: Pick<Api, 'name'>): Promise<unknown> | undefined {
+    this.#onThrottle(this.#throttles.of(api));
+    const leftMs = (): number => this.throttledUntilMs - this.#throttles.runtime.clock.monotonicMs();
+    if (this.#lastDelayed === undefined && leftMs() <= 0) return undefined;
+    const delayed: Promise<unknown> = Promise.resolve(this.#lastDelayed).then(async () => {
+      while (leftMs() > 0) await this.pause(leftMs());
+      if (this.#lastDelayed === delayed) this.#lastDelayed = undefined;
+    });
+    this.#lastDelayed = delayed;
+    return delayed;
+  }
+
+  #onThrottle(throttle: Throttle | undefined): void {
+    if (throttle === undefined || throttle.untilMs <= this.throttledUntilMs) return;
+    this.throttledUntilMs = throttle.untilMs;
+    this.throttleReason = throttle.reason;
   }
 
   #call<Request extends Fields, Response extends Fields>(
@@ -138,8 +191,9 @@ export class KafkaConnection {
       this.#write(api, version, request);
       const expectedId = this.#correlationId;
       const complete = (frame: Uint8Array): void => {
-        const { correlationId, response } = decodeResponse(api, version, frame);
+        const { correlationId, response } = decodeResponse(api, versionIn(frame, api.key, version), frame);
         if (correlationId !== expectedId) throw new ProtocolError('malformed', 'it belongs to another request');
+        this.#onThrottle(this.#throttles.record(api, version, response));
         resolve(response);
       };
       this.#pending.push({ complete, fail });
@@ -185,4 +239,11 @@ export class KafkaConnection {
       return "; check that the port belongs to a broker, and that 'security.protocol' matches its listener";
     return this.#responsesCount === 1 ? "; if the listener requires authentication, set 'sasl'" : '';
   }
+}
+
+/** A broker rejects a version of ApiVersions that it does not know with a response of version 0 (KIP-511). */
+function versionIn(frame: Uint8Array, apiKey: number, requested: number): number {
+  // The error code follows the four bytes of the correlation id.
+  const isRejected = apiKey === apis.apiVersions.key && frame[4] === 0 && frame[5] === errorCodes.UNSUPPORTED_VERSION;
+  return isRejected ? 0 : requested;
 }

@@ -1,16 +1,17 @@
 import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
-import type { broker } from '@naru/rpc';
-import { sleep } from '@naru/runtime';
+import type { broker, RpcError } from '@naru/rpc';
+import type { Timer } from '@naru/runtime';
 import { errorFromCode } from '../errors-from-wire.ts';
 import { partitionKey } from '../topic-partition.ts';
 import { namesById, nested, versionsFor } from './by-topic.ts';
+import type { Throttle } from './throttles.ts';
 import { TranslatedStream } from './translated-stream.ts';
 
 const sideWaitMs = 20;
 /** Leaves room below the size limit of a response. */
 const fetchBytesMax = 67_108_864;
-/** The broker enforces the rest of a longer pause itself, by not reading from the connection. */
-const throttleMsMax = 1_000;
+/** While the client is throttled, a fetch returns no records after at most this time, so that it does not time out. */
+const throttledWaitMsMax = 1_000;
 /** Position of the format's version, in batches and in the message sets before Kafka 0.11. */
 const magicAt = 16;
 
@@ -34,6 +35,11 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
   #inMainFetch: ReadonlySet<broker.PartitionFetch> | undefined;
   #isSideFetchOpen = false;
   readonly #arrived: Results[] = [];
+  #throttledWait: Timer | undefined;
+
+  get throttle(): Throttle | undefined {
+    return this.pool.throttles.of(apis.fetch);
+  }
 
   send(request: broker.FetchRequest): boolean {
     for (const { topic, partition } of request.forgotten) this.#session.delete(partitionKey(topic, partition));
@@ -43,11 +49,27 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
     return true;
   }
 
+  protected override close(error: RpcError | undefined): void {
+    this.#throttledWait?.cancel();
+    super.close(error);
+  }
+
   #advance(): void {
     const terms = this.#wanted;
     if (terms === undefined || this.events === undefined) return;
+    const { throttle } = this;
     if (this.#arrived.length > 0) this.#deliver();
+    else if (throttle !== undefined) this.#waitOut(throttle);
     else if (!this.#isSideFetchOpen) this.#startFetch(terms);
+  }
+
+  #waitOut({ untilMs }: Throttle): void {
+    const { runtime, requestTimeoutMs } = this.pool.settings;
+    const waitMs = Math.min(Math.ceil(untilMs - runtime.clock.monotonicMs()), throttledWaitMsMax, requestTimeoutMs / 2);
+    this.#throttledWait ??= runtime.timers.after(waitMs, () => {
+      this.#throttledWait = undefined;
+      if (this.#wanted !== undefined) this.#deliver();
+    });
   }
 
   #startFetch(terms: broker.FetchRequest): void {
@@ -84,7 +106,7 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
   }
 
   async #fetch({ maxWaitMs, minBytes, maxBytes, isolationLevel, partitions }: broker.FetchRequest): Promise<Results> {
-    const { runtime, requestTimeoutMs } = this.pool.settings;
+    const { requestTimeoutMs } = this.pool.settings;
     const topics = nested(partitions, (one) => ({ ...one, partitionMaxBytes: one.maxBytes }));
     const request = {
       maxWaitMs,
@@ -98,7 +120,6 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
       connection.call(apis.fetch, request, versionsFor(topics)),
     );
     if (response.errorCode !== 0) throw errorFromCode(response.errorCode, '');
-    if (response.throttleTimeMs > 0) await sleep(runtime.timers, Math.min(response.throttleTimeMs, throttleMsMax));
     const names = namesById(topics);
     const byKey = new Map(partitions.map((one) => [partitionKey(one.topic, one.partition), one]));
     const results: Results = new Map();

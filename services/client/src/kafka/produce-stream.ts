@@ -1,16 +1,19 @@
 import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
 import { readBatchHeader } from '@naru/record';
 import type { broker } from '@naru/rpc';
+import { UnsupportedVersionError } from '../errors.ts';
 import { namesById, nested, versionsFor } from './by-topic.ts';
 import type { ClientState } from './client-state.ts';
 import type { KafkaConnection } from './connection.ts';
 import type { ConnectionPool } from './connection-pool.ts';
+import type { Throttle } from './throttles.ts';
 import { TranslatedStream } from './translated-stream.ts';
 
 /** The number of unsent requests at which the producer must wait. */
 const queuedMax = 8;
 /** With later versions, the leader assumes that the producer uses `transaction.version=2`. */
 const withoutRegistration = { max: 11 };
+const withZstd = { min: 7, feature: "zstd compression (choose another 'compression.type')" };
 
 type Appended = Decoded<typeof apis.produce.response.fields>['topics'][number]['partitions'][number];
 
@@ -26,9 +29,16 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
     this.#state = state;
   }
 
+  get throttle(): Throttle | undefined {
+    return this.pool.throttles.of(apis.produce);
+  }
+
   send(request: broker.ProduceRequest): boolean {
     this.#enqueue(async (connection) => {
-      await this.#send(connection, request);
+      await this.#send(connection, request).catch((error: unknown) => {
+        if (!(error instanceof UnsupportedVersionError) || request.acks === 0) throw error;
+        this.#reject(request, errorCodes.UNSUPPORTED_VERSION, error.message);
+      });
       if (this.#queuedCount-- === queuedMax) this.events?.onDrain?.();
     });
     return ++this.#queuedCount < queuedMax;
@@ -64,17 +74,23 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
   async #send(connection: KafkaConnection, request: broker.ProduceRequest): Promise<void> {
     const { correlationId, acks, timeoutMs, transactionalId, partitions } = request;
     const registry = transactionalId === '' ? undefined : this.#state.transactionsOf(transactionalId).registry;
+    const { producerId, producerEpoch, compression } = readBatchHeader(
+      (partitions[0] as broker.PartitionRecords).records,
+      0,
+    );
     if (registry !== undefined) {
-      const { producerId, producerEpoch } = readBatchHeader((partitions[0] as broker.PartitionRecords).records, 0);
       const errorCode = await registry.addPartitions(this.pool, { id: producerId, epoch: producerEpoch }, partitions);
-      if (errorCode !== errorCodes.NONE) {
-        this.events?.onMessage({ correlationId, partitions: partitions.map((one) => rejected(one, errorCode)) });
-        return;
-      }
+      const isUnreachable = errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE;
+      const errorMessage = isUnreachable ? 'the transaction coordinator is not available' : '';
+      if (errorCode !== errorCodes.NONE) return this.#reject(request, errorCode, errorMessage);
     }
     const topics = nested(partitions, ({ partition, records }) => ({ index: partition, records }));
     const body = { transactionalId: transactionalId || null, acks, timeoutMs, topics };
-    const versions = { min: 3, ...(registry === undefined ? versionsFor(topics) : withoutRegistration) };
+    const versions = {
+      ...(compression === 'zstd' ? withZstd : { min: 3, feature: 'the record format of Kafka 0.11 and later' }),
+      ...(registry === undefined ? versionsFor(topics) : withoutRegistration),
+    };
+    connection.requiredVersion(apis.produce, versions);
     if (acks === 0) return connection.sendOnly(apis.produce, body, versions);
     const responded = connection.call(apis.produce, body, versions);
     registry?.delayEndFor(responded);
@@ -88,6 +104,14 @@ export class ProduceStream extends TranslatedStream<broker.ProduceRequest, broke
       },
       (error: unknown) => this.fail(error),
     );
+  }
+
+  /** Responds to a request that was not sent. */
+  #reject({ correlationId, partitions }: broker.ProduceRequest, errorCode: number, errorMessage: string): void {
+    const unknown = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, leaderId: -1, leaderEpoch: -1 };
+    const result = { errorCode, errorMessage, ...unknown, batchBaseOffsets: [], appended: false };
+    const results = partitions.map(({ topic, partition }) => ({ topic, partition, ...result }));
+    this.events?.onMessage({ correlationId, partitions: results });
   }
 }
 
@@ -111,11 +135,4 @@ function resultOf(topic: string, response: Appended): broker.PartitionAppended {
     // leader.
     appended: errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER,
   };
-}
-
-function rejected({ topic, partition }: broker.PartitionRecords, errorCode: number): broker.PartitionAppended {
-  const unknown = { baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, leaderId: -1, leaderEpoch: -1 };
-  const isUnreachable = errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE;
-  const errorMessage = isUnreachable ? 'the transaction coordinator is not available' : '';
-  return { topic, partition, errorCode, errorMessage, ...unknown, batchBaseOffsets: [], appended: false };
 }

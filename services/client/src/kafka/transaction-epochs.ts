@@ -99,7 +99,8 @@ export class TransactionEpochs {
       producerId: current?.id ?? -1,
       producerEpoch: current?.epoch ?? -1,
     };
-    return afterMarkers(this.#timers, () => coordinator.call(apis.initProducerId, request, { min: 3 })).then(endedOf);
+    const versions = { min: 3, feature: 'transactions that can continue after an abort (KIP-360)' };
+    return afterMarkers(this.#timers, () => coordinator.call(apis.initProducerId, request, versions)).then(endedOf);
   }
 }
 

@@ -2,6 +2,7 @@ import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, RpcError } from '@naru/rpc';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import { flattened, nested } from './by-topic.ts';
+import { coordinatorsOf } from './calls/lookups.ts';
 import type { KafkaConnection } from './connection.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import { afterMarkers } from './quick-retries.ts';
@@ -113,9 +114,8 @@ export class TransactionRegistry {
 
   async #attempt(via: ConnectionPool, producer: broker.Producer, registration: Registration): Promise<number> {
     if (this.#coordinator === undefined || this.#coordinator.isClosed) {
-      const lookup = { keyType: transactionKeyType, coordinatorKeys: [this.#transactionalId] };
-      const response = await via.use(limits, (connection) => connection.call(apis.findCoordinator, lookup, { min: 4 }));
-      const [found] = response.coordinators;
+      const lookup = { keyType: transactionKeyType, keys: [this.#transactionalId] };
+      const [found] = await via.use(limits, (connection) => coordinatorsOf(connection, lookup));
       if (found?.errorCode !== errorCodes.NONE) return found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE;
       this.#coordinator = new ConnectionPool(found, via.settings);
     }

@@ -1,6 +1,7 @@
 import { RpcError, type RpcStream, type StreamEvents } from '@naru/rpc';
 import { KafkaError } from '../errors.ts';
 import type { ConnectionPool } from './connection-pool.ts';
+import type { Throttle } from './throttles.ts';
 
 /** A stream of the SDK that is implemented with individual requests. The stream fails when its connections fail. */
 export abstract class TranslatedStream<Request, Response> implements RpcStream<Request, Response> {
@@ -13,6 +14,9 @@ export abstract class TranslatedStream<Request, Response> implements RpcStream<R
     this.pool = pool;
     void pool.ended.then((reason) => this.close(reason));
   }
+
+  /** The throttle that currently delays the requests of this stream. */
+  abstract get throttle(): Throttle | undefined;
 
   abstract send(request: Request): boolean;
 

@@ -3,6 +3,7 @@ import type { BrokerLink } from '../cluster/broker-link.ts';
 import { BrokerStream } from '../cluster/broker-stream.ts';
 import type { PendingRequest } from '../cluster/pending-request.ts';
 import type { KafkaError } from '../errors.ts';
+import type { Throttle } from '../kafka/throttles.ts';
 import type { PartitionQueue } from './accumulator.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
@@ -14,9 +15,9 @@ export interface RequestPart {
 
 export interface OpenRequest {
   readonly correlationId: number;
-  /** The monotonic time by which the response must arrive. */
-  readonly deadlineMs: number;
-  readonly pending: PendingRequest;
+  /** The monotonic time by which the response must arrive. A throttle postpones it. */
+  deadlineMs: number;
+  pending: PendingRequest;
   readonly parts: readonly RequestPart[];
 }
 
@@ -64,6 +65,10 @@ export class ProduceLane {
   /** Whether a request can be sent now. */
   get isWritable(): boolean {
     return this.#stream.isWritable;
+  }
+
+  get throttle(): Throttle | undefined {
+    return this.#stream.throttle;
   }
 
   /** `onWritable` or `onBroken` reports the result. */

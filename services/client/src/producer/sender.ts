@@ -3,7 +3,7 @@ import { sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
 import { PendingRequest } from '../cluster/pending-request.ts';
 import { Wakeups } from '../cluster/wakeups.ts';
-import { type KafkaError, TimeoutError } from '../errors.ts';
+import { type KafkaError, ThrottlingQuotaExceededError, TimeoutError } from '../errors.ts';
 import type { Accumulator, PartitionQueue } from './accumulator.ts';
 import { type OpenRequest, ProduceLane, type RequestPart } from './produce-lane.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -170,6 +170,12 @@ export class Sender {
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests) {
         const queues = request.parts.map((part) => part.queue);
+        const resumeMs = this.#throttledUntilMs(lane, queues);
+        if (resumeMs !== undefined) {
+          // The broker does not read the request before the throttle ends.
+          request.deadlineMs = resumeMs + this.#settings.requestTimeoutMs;
+          request.pending = new PendingRequest(resumeMs);
+        }
         if (request.deadlineMs <= nowMs || request.pending.isReplaced(this.#cluster, lane.brokerId, queues)) {
           this.#cluster.logger.warn({ broker: lane.brokerId }, 'produce request timed out');
           lane.reset();
@@ -180,6 +186,19 @@ export class Sender {
       }
     }
     return nextMs;
+  }
+
+  /** If the broker is throttling the producer, records the quota as the reason why these partitions are waiting. */
+  #throttledUntilMs(
+    { throttle, brokerId: broker }: ProduceLane,
+    queues: readonly PartitionQueue[],
+  ): number | undefined {
+    if (throttle === undefined) return undefined;
+    for (const queue of queues) {
+      if (queue.lastError?.message === throttle.reason) continue;
+      queue.lastError = new ThrottlingQuotaExceededError(throttle.reason, { broker });
+    }
+    return throttle.untilMs;
   }
 
   #onLateResponse({ brokerId: broker }: ProduceLane, queues: readonly PartitionQueue[]): void {
@@ -233,6 +252,11 @@ export class Sender {
     }
     if (!lane.isWritable) {
       lane.ensureOpen();
+      return;
+    }
+    const resumeMs = this.#throttledUntilMs(lane, queues);
+    if (resumeMs !== undefined) {
+      this.wakeAt(resumeMs);
       return;
     }
     let at = 0;

@@ -4,13 +4,14 @@ import { memberFromKafka } from './classic-groups.ts';
 import { inOrderOf, type Translation, translate, withMessage } from './translation.ts';
 
 const listGroups = translate(groupMethods.listGroups, async ({ states, types }, { connection }) => {
-  const response = await connection.call(apis.listGroups, { statesFilter: states, typesFilter: types }, { min: 4 });
+  const versions = states.length === 0 ? {} : { min: 4, feature: 'listing groups by state' };
+  const response = await connection.call(apis.listGroups, { statesFilter: states, typesFilter: types }, versions);
   // Before version 5, there is no type filter and all groups are classic.
   const groups = response.groups
     .map(({ groupId, protocolType, groupState, groupType }) => ({
       groupId,
       protocolType,
-      state: groupState,
+      state: groupState || 'Unknown',
       type: groupType.toLowerCase() || 'classic',
     }))
     .filter(({ type }) => types.length === 0 || types.some((wanted) => wanted.toLowerCase() === type));

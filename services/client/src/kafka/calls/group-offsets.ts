@@ -1,7 +1,7 @@
 import { apis, type Decoded, type Encodable, errorCodes, zeroUuid } from '@naru/kafka-protocol';
 import { groupMethods, type groups } from '@naru/rpc';
-import { flattened, namesById, nested } from '../by-topic.ts';
-import { memberToKafka } from './classic-groups.ts';
+import { flattened, namesById, nested, partitionNumbers } from '../by-topic.ts';
+import { memberToKafka, versionsOf } from './classic-groups.ts';
 import { inPartitionOrderOf, type Translation, translate } from './translation.ts';
 
 /** Later versions identify topics by id. */
@@ -48,7 +48,7 @@ export function commitFromKafka(
 const offsetCommit = translate(groupMethods.offsetCommit, async (request, { connection }) => {
   const hasIds = request.offsets.every(({ topicId }) => topicId && topicId !== zeroUuid);
   const response = await connection.call(apis.offsetCommit, commitToKafka(request), {
-    min: 7,
+    ...versionsOf(request, 7),
     ...(hasIds ? {} : byName),
   });
   const names = namesById(nested(request.offsets, () => undefined));
@@ -58,18 +58,18 @@ const offsetCommit = translate(groupMethods.offsetCommit, async (request, { conn
 
 const offsetFetch = translate(groupMethods.offsetFetch, async (request, { connection }) => {
   const { groupId, memberId, generationId, partitions, allPartitions, requireStable } = request;
-  const topics = nested(partitions, ({ partition }) => partition).map((one) => ({
-    name: one.name,
-    partitionIndexes: one.partitions,
-  }));
+  const topics = partitionNumbers(partitions);
   const asked = {
     groupId,
     memberId: memberId || null,
     memberEpoch: generationId,
     topics: allPartitions ? null : topics,
   };
-  const response = await connection.call(apis.offsetFetch, { groups: [asked], requireStable }, { min: 8, ...byName });
-  const [group] = response.groups;
+  // Before version 8, the request and the response have the fields of a single group. As in Java, `requireStable` is
+  // omitted before version 7.
+  const versions = { min: 2, ...byName };
+  const response = await connection.call(apis.offsetFetch, { ...asked, groups: [asked], requireStable }, versions);
+  const group = connection.requiredVersion(apis.offsetFetch, versions) < 8 ? response : response.groups[0];
   const errorCode = group?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR;
   if (group === undefined || errorCode !== errorCodes.NONE) return { errorCode, errorMessage: '', offsets: [] };
   const offsets = flattened(group.topics)

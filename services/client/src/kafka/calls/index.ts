@@ -1,14 +1,17 @@
 import type { UnaryMethod } from '@naru/rpc';
+import { aclCalls } from './acls.ts';
 import { classicGroupCalls } from './classic-groups.ts';
 import { configCalls } from './configs.ts';
 import { consumerGroupCalls } from './consumer-groups.ts';
 import { groupAdminCalls } from './group-admin.ts';
 import { groupOffsetCalls } from './group-offsets.ts';
 import { lookupCalls } from './lookups.ts';
+import { replicaCalls } from './replicas.ts';
 import { streamsGroupCalls } from './streams-groups.ts';
 import { topicCalls } from './topics.ts';
 import { transactionCalls } from './transactions.ts';
 import type { Translation } from './translation.ts';
+import { userCalls } from './users.ts';
 
 const all = [
   lookupCalls,
@@ -20,6 +23,9 @@ const all = [
   groupOffsetCalls,
   groupAdminCalls,
   transactionCalls,
+  aclCalls,
+  userCalls,
+  replicaCalls,
 ];
 const byPath = new Map(all.flat().map((translation) => [translation.path, translation]));
 

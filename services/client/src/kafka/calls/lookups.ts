@@ -1,5 +1,5 @@
 import { apis, type Decoded, zeroUuid } from '@naru/kafka-protocol';
-import { type broker, brokerMethods, groupMethods, RpcError } from '@naru/rpc';
+import { type broker, brokerMethods, groupMethods, type groups, RpcError } from '@naru/rpc';
 import { flattened, nested } from '../by-topic.ts';
 import type { KafkaConnection } from '../connection.ts';
 import { type CallContext, inOrderOf, type Translation, translate, withMessage } from './translation.ts';
@@ -7,11 +7,12 @@ import { type CallContext, inOrderOf, type Translation, translate, withMessage }
 type Metadata = Decoded<typeof apis.metadata.response.fields>;
 
 const largestTimestamp = -3;
+const transactionKeyType = 1;
 
 /** Requests all topics if `names` is undefined. As with Naru's protocol, no topic is created automatically. */
 export function metadataOf(connection: KafkaConnection, names: readonly string[] | undefined): Promise<Metadata> {
   const topics = names?.map((name) => ({ name })) ?? null;
-  return connection.call(apis.metadata, { topics, allowAutoTopicCreation: false }, { min: 7 });
+  return connection.call(apis.metadata, { topics, allowAutoTopicCreation: false }, { min: 4 });
 }
 
 const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics }, { connection, state }) => {
@@ -19,6 +20,8 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
   if (response.brokers.length === 0) throw new RpcError('unavailable', 'the broker does not know its cluster yet');
   const isKept = state.openChangesCount > 0 && response.brokers.some(({ nodeId }) => nodeId === state.controllerId);
   if (!isKept) state.controllerId = response.controllerId;
+  // Earlier versions may report a stale epoch during a reassignment. Java's clients ignore these epochs too.
+  const hasEpochs = connection.requiredVersion(apis.metadata) >= 9;
   return {
     clusterId: response.clusterId ?? '',
     controllerId: state.controllerId,
@@ -29,7 +32,7 @@ const metadata = translate(brokerMethods.metadata, async ({ topics, allTopics },
       rack: rack ?? '',
       brokerEpoch: -1,
     })),
-    topics: response.topics.map(topicOf),
+    topics: response.topics.map((topic) => topicOf(topic, hasEpochs)),
   };
 });
 
@@ -43,13 +46,10 @@ export function keepingController<Response>({ state }: CallContext, change: Prom
   return change.finally(() => state.openChangesCount--);
 }
 
-function topicOf({
-  errorCode,
-  name,
-  topicId,
-  isInternal,
-  partitions,
-}: Metadata['topics'][number]): broker.TopicMetadata {
+function topicOf(
+  { errorCode, name, topicId, isInternal, partitions }: Metadata['topics'][number],
+  hasEpochs: boolean,
+): broker.TopicMetadata {
   return {
     errorCode,
     name: name ?? '',
@@ -60,7 +60,7 @@ function topicOf({
         errorCode: one.errorCode,
         partition: one.partitionIndex,
         leaderId: one.leaderId,
-        leaderEpoch: one.leaderEpoch,
+        leaderEpoch: hasEpochs ? one.leaderEpoch : -1,
         replicas: [...one.replicaNodes],
         isr: [...one.isrNodes],
         offlineReplicas: [...one.offlineReplicas],
@@ -74,15 +74,34 @@ function topicOf({
 }
 
 const listOffsets = translate(brokerMethods.listOffsets, async (request, { connection, pool }) => {
-  const min = request.partitions.some(({ timestamp }) => timestamp === largestTimestamp) ? 7 : 4;
+  const isLargest = request.partitions.some(({ timestamp }) => timestamp === largestTimestamp);
+  if (isLargest) connection.requiredVersion(apis.listOffsets, { min: 7, feature: "the offset 'max-timestamp'" });
+  const versions = request.isolationLevel === 0 ? {} : { min: 2, feature: "the isolation level 'read_committed'" };
   const topics = nested(request.partitions, (one) => ({ ...one, partitionIndex: one.partition }));
   const body = { ...request, topics, timeoutMs: pool.settings.requestTimeoutMs };
-  return { partitions: flattened((await connection.call(apis.listOffsets, body, { min })).topics) };
+  return { partitions: flattened((await connection.call(apis.listOffsets, body, versions)).topics) };
 });
 
-const findCoordinator = translate(groupMethods.findCoordinator, async ({ keyType, keys }, { connection }) => {
-  const { coordinators } = await connection.call(apis.findCoordinator, { keyType, coordinatorKeys: keys }, { min: 4 });
-  return { coordinators: inOrderOf(keys, coordinators.map(withMessage), ({ key }) => key) };
-});
+/** Returns the coordinators in the order of the keys. */
+export async function coordinatorsOf(
+  connection: KafkaConnection,
+  { keyType, keys }: groups.FindCoordinatorRequest,
+): Promise<groups.Coordinator[]> {
+  // A broker without transactions would report that their coordinator is not available, which the SDK would retry.
+  if (keyType === transactionKeyType) connection.requiredVersion(apis.endTxn);
+  if (connection.requiredVersion(apis.findCoordinator) >= 4) {
+    const { coordinators } = await connection.call(apis.findCoordinator, { keyType, coordinatorKeys: keys });
+    return inOrderOf(keys, coordinators.map(withMessage), ({ key }) => key);
+  }
+  // Before version 4, a request has one key.
+  const lookUp = async (key: string): Promise<groups.Coordinator> => {
+    return { ...withMessage(await connection.call(apis.findCoordinator, { keyType, key })), key };
+  };
+  return Promise.all(keys.map(lookUp));
+}
+
+const findCoordinator = translate(groupMethods.findCoordinator, async (request, { connection }) => ({
+  coordinators: await coordinatorsOf(connection, request),
+}));
 
 export const lookupCalls: readonly Translation[] = [metadata, listOffsets, findCoordinator];

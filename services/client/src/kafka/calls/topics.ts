@@ -5,6 +5,14 @@ import { repeatUntil } from '../quick-retries.ts';
 import { keepingController, metadataOf } from './lookups.ts';
 import { type CallContext, inOrderOf, inPartitionOrderOf, type Translation, translate } from './translation.ts';
 
+/** Kafka's own message does not name the quota. */
+const throttled = 'the client has exceeded its quota controller_mutation_rate';
+
+const withDefaults = {
+  min: 4,
+  feature: "default sizes of new topics (set 'partitions' and 'replicationFactor', or 'replication.factor' in Streams)",
+};
+
 const createTopics = translate(brokerMethods.createTopics, async (request, context) => {
   const topics = request.topics.map(({ name, numPartitions, replicationFactor, assignments, configs }) => ({
     name,
@@ -13,8 +21,17 @@ const createTopics = translate(brokerMethods.createTopics, async (request, conte
     assignments: assignments.map(({ brokerIds }, partitionIndex) => ({ partitionIndex, brokerIds })),
     configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
   }));
-  const change = context.connection.call(apis.createTopics, { ...request, topics }, { min: 4 });
-  const results = resultsOf(topics, (await keepingController(context, change)).topics);
+  const usesDefaults = topics.some(
+    (one) => one.assignments.length === 0 && Math.min(one.numPartitions, one.replicationFactor) < 0,
+  );
+  const versions = usesDefaults ? withDefaults : { min: 1 };
+  const change = context.connection.call(apis.createTopics, { ...request, topics }, versions);
+  // Before version 5, the response does not repeat the sizes.
+  const results = resultsOf(topics, (await keepingController(context, change)).topics).map((result, i) => ({
+    ...result,
+    numPartitions: Math.max(result.numPartitions, topics[i]?.numPartitions ?? -1),
+    replicationFactor: result.replicationFactor > 0 ? result.replicationFactor : (topics[i]?.replicationFactor ?? -1),
+  }));
   if (!request.validateOnly) await untilVisible(context, results, (count) => count > 0);
   return { topics: results };
 });
@@ -62,7 +79,7 @@ function resultsOf(
     name: name ?? '',
     topicId: topicId === zeroUuid ? '' : topicId,
     errorCode,
-    errorMessage: errorMessage ?? '',
+    errorMessage: errorCode === errorCodes.THROTTLING_QUOTA_EXCEEDED ? throttled : (errorMessage ?? ''),
     numPartitions: sizes.numPartitions ?? -1,
     replicationFactor: sizes.replicationFactor ?? -1,
   }));
@@ -79,6 +96,8 @@ async function untilVisible(
   results: readonly broker.TopicResult[],
   isDone: (partitionsCount: number, name: string) => boolean,
 ): Promise<void> {
+  // The results are returned without delay if the next request would have to wait for a quota.
+  if (context.connection.throttledUntilMs > context.pool.settings.runtime.clock.monotonicMs()) return;
   // A topic that exists may have been created by another client just now.
   const changed = results.filter(({ errorCode }) => errorCode === 0 || errorCode === errorCodes.TOPIC_ALREADY_EXISTS);
   const names = changed.map(({ name }) => name);
