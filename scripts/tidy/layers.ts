@@ -171,6 +171,11 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
 
   'services/client/src': { packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'], within: 'anything' },
+  'services/client/src/files': {
+    packages: ['config'],
+    within: ['errors.ts', 'logger.ts'],
+    node: ['node:fs', 'node:process'],
+  },
   // Kafka Streams. Only tasks know of topics and queues; the operators are pure.
   'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts'] },
   'services/streams/src/stores/engine': {

@@ -1,10 +1,9 @@
-import { closest, ProblemCollector } from '@naru/config';
+import { clientKeysWithoutEffect, closest, librdkafkaNames, refusedClientKeys, streamsKeys } from '@naru/config';
 import { dynamicConfigDefinition } from '../../services/broker/src/config/dynamic-config.ts';
 import { pluginReason } from '../../services/broker/src/config/unsupported-settings.ts';
 import { logConfigDefinition } from '../../services/broker/src/log/log-config.ts';
 import { groupConfigDefinition } from '../../services/broker/src/requests/admin/group-configs.ts';
 import { clientSettings } from '../../services/client/src/config.ts';
-import { supportedSettings } from '../../services/client/src/unsupported-settings.ts';
 import { coordinatorConfigDefinition } from '../../services/coordinator/src/coordinator-config.ts';
 import { codeOf, type PagePart } from './markdown.ts';
 import type { Page } from './repository.ts';
@@ -65,5 +64,7 @@ function isOfKafka(name: string): boolean {
   const ofBrokers = dynamicConfigDefinition.settingOf(name);
   // Brokers accept any name that could be a setting of a plug-in.
   if (ofBrokers !== undefined && ofBrokers.withoutEffect !== pluginReason) return true;
-  return supportedSettings({ [name]: 'x' }, new ProblemCollector())[name] === undefined;
+  return [clientKeysWithoutEffect, librdkafkaNames, refusedClientKeys, streamsKeys.names].some((keys) =>
+    keys.has(name),
+  );
 }

@@ -1,7 +1,7 @@
 // The pages for users of the SDK name only methods, errors and settings that exist, and the index is complete.
 import * as sdk from '@naru/client';
+import { clientKeysWithoutEffect } from '@naru/config';
 import { describe, expect, test } from 'vitest';
-import { settingsWithoutEffect } from '../../services/client/src/unsupported-settings.ts';
 import { codeSpans, manualPages, read, readmes } from './pages.ts';
 
 const sdkPages = [
@@ -21,7 +21,7 @@ describe('names on the pages exist', () => {
     'methods of %s',
     (name, subject) => {
       const methods = named
-        .filter((span) => !settings.has(span) && settingsWithoutEffect({ [span]: '' }).length === 0)
+        .filter((span) => !settings.has(span) && !clientKeysWithoutEffect.has(span))
         .flatMap((span) =>
           [...span.matchAll(new RegExp(`(?<![\\w.])${name}\\.(\\w+)`, 'g'))].map((match) => match[1] as string),
         );
@@ -52,11 +52,14 @@ describe('names on the pages exist', () => {
     const isSetting = (span: string): boolean => /^[a-z]+(\.[a-z]+)+$/.test(span);
     const without = codeSpans(ignored).filter(isSetting);
     expect(without.length).toBeGreaterThan(10);
-    expect(without.filter((name) => settingsWithoutEffect({ [name]: 'x' }).length === 0)).toEqual([]);
+    expect(without.filter((name) => !clientKeysWithoutEffect.has(name))).toEqual([]);
     const not = codeSpans(rejected.split('\n\n')[0] as string).filter(isSetting);
     expect(not.length).toBeGreaterThan(2);
-    for (const name of not)
-      expect(() => new sdk.Client({ bootstrapServers: 'a:1', [name]: 'x' }), name).toThrow('cannot be used');
+    const create = (name: string): unknown => {
+      const client = new sdk.Client({ bootstrapServers: 'a:1', [name]: 'x', 'client.id': ['$', '{env:ID}'].join('') });
+      return [client.producer(), client.admin()];
+    };
+    for (const name of not) expect(() => create(name), name).toThrow('cannot be used');
   });
 });
 

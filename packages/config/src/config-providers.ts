@@ -105,7 +105,7 @@ function fileProvider(sources: ProviderSources, parameter: string, allowed: stri
   return (path, key) => {
     if (!path) throw new Error(`write \${file:PATH:KEY}, with the path of a properties file and a key in it`);
     check(path);
-    const values = files.get(path) ?? propertiesIn(path, read(sources, path));
+    const values = files.get(path) ?? propertiesIn(path, readNamedFile(sources, path));
     files.set(path, values);
     if (Object.hasOwn(values, key)) return values[key] as string;
     throw new Error(`${path} has no key '${key}'; add the line '${key}=…' to it`);
@@ -131,7 +131,7 @@ function directoryProvider(sources: ProviderSources, parameter: string, allowed:
     }
     const file = join(path, name);
     check(file);
-    return new TextDecoder().decode(read(sources, file)).replace(/\r?\n$/, '');
+    return new TextDecoder().decode(readNamedFile(sources, file)).replace(/\r?\n$/, '');
   };
 }
 
@@ -175,7 +175,8 @@ const causes: Readonly<Record<string, string>> = {
   EISDIR: 'it is a directory; name a file',
 };
 
-function read({ readFile }: ProviderSources, path: string): Uint8Array {
+/** Reads a file that a setting names. Throws an `Error` that states the cause and the fix. */
+export function readNamedFile({ readFile }: ProviderSources, path: string): Uint8Array {
   try {
     return readFile(path);
   } catch (error) {

@@ -52,9 +52,7 @@ export function defineConfig<const T extends Settings>(
   }
   const unknownKey = (key: string): ConfigError => {
     const suggestion = closest(key, names.keys());
-    const hint =
-      suggestion === undefined ? ': check its spelling or remove it' : `; did you mean '${names.get(suggestion)}'?`;
-    return new ConfigError(key, `unknown configuration key '${key}'${hint}`);
+    return unknownKeyError(key, suggestion && names.get(suggestion));
   };
   const check = (input: ConfigInput): CheckedConfig<T> => {
     const values: Record<string, unknown> = {};
@@ -90,6 +88,15 @@ export function defineConfig<const T extends Settings>(
       return values;
     },
   };
+}
+
+/** The error for a key that is not a setting. */
+export class UnknownKeyError extends ConfigError {}
+
+/** `meant` is the setting that the key resembles. */
+export function unknownKeyError(key: string, meant: string | undefined): ConfigError {
+  const hint = meant === undefined ? ': check its spelling or remove it' : `; did you mean '${meant}'?`;
+  return new UnknownKeyError(key, `unknown configuration key '${key}'${hint}`);
 }
 
 function givenTwice(key: string): ConfigError {

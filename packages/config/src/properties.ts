@@ -1,5 +1,5 @@
 import { ConfigError, joinProblems, ProblemCollector } from './config-error.ts';
-import { decodeUnicode } from './text-file.ts';
+import { decodeLatin1, decodeUnicode } from './text-file.ts';
 
 /** The contents of a properties file. */
 export interface Properties {
@@ -38,6 +38,7 @@ export function readProperties(source: string | Uint8Array): Properties {
         `line ${line} of '${key}' is not in UTF-8 and was read as ISO-8859-1, as Java does: save the file as UTF-8`,
       );
     }
+    remarks.push(...remarksOnBackslashes(key, content, line));
     values[key] = value;
     lines.set(key, line);
   }
@@ -60,8 +61,17 @@ export function withLines(error: ConfigError, lines: ReadonlyMap<string, number>
   );
 }
 
-function decodeLatin1(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+/** Java reads these backslashes differently from what the author of the file probably meant. */
+function remarksOnBackslashes(key: string, content: string, line: number): readonly string[] {
+  if (/^[\w.-]+\.(location|dirs?|file)[ \t]*[=:][ \t]*([A-Za-z]\\?:|\.{1,2}|[\w-]+)\\[^\\ :=]/.test(content)) {
+    return [
+      `line ${line} of '${key}' has a Windows path whose backslashes are read as escapes, as Java does: write / instead`,
+    ];
+  }
+  if (/^[^=:]+[=:].*[^\\\s][ \t]*\\[ \t]+$/.test(content)) {
+    return [`'${key}' on line ${line} is not continued, because blanks follow the backslash: remove them`];
+  }
+  return [];
 }
 
 interface LogicalLine {

@@ -3,8 +3,20 @@
  * two letters if that is more, may differ.
  */
 export function closest(word: string, candidates: Iterable<string>): string | undefined {
+  return closestWithin(Math.max(2, Math.floor(word.length / 3)), word, candidates);
+}
+
+/**
+ * Like `closest`, for a key that may also belong to another program. Only two or three letters may differ, because valid
+ * keys such as `session.timeout.ms` and `request.timeout.ms` resemble each other.
+ */
+export function misspelled(key: string, candidates: Iterable<string>): string | undefined {
+  return closestWithin(key.length < 15 ? 2 : 3, key, candidates);
+}
+
+function closestWithin(distanceMax: number, word: string, candidates: Iterable<string>): string | undefined {
   let best: string | undefined;
-  let bestDistance = Math.max(2, Math.floor(word.length / 3)) + 1;
+  let bestDistance = distanceMax + 1;
   for (const candidate of candidates) {
     if (Math.abs(candidate.length - word.length) >= bestDistance) continue;
     const distance = editDistance(word.toLowerCase(), candidate.toLowerCase(), bestDistance);

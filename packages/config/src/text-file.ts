@@ -19,6 +19,11 @@ export function decodeUnicode(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** ISO-8859-1 is the encoding of Java's configuration files. */
+export function decodeLatin1(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+}
+
 function utf16Of(bytes: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
   const [first, second, third, fourth] = bytes;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0 && third !== 0 && fourth === 0)) {

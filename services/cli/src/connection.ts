@@ -1,7 +1,7 @@
 import { type Admin, Client, clientSettings, type TopicDescription } from '@naru/client';
-import { readProperties, remarksOnReferences } from '@naru/config';
+import { readProperties, remarksOnReferences, withJaasLogin } from '@naru/config';
 import { type Bootstrap, bootstrapServersOf, unlessCoordinator } from './bootstrap.ts';
-import { withProviders } from './config-providers.ts';
+import { hostSources, withProviders } from './config-providers.ts';
 import { readBytes } from './text-file.ts';
 
 export { bootstrapFlags } from './bootstrap.ts';
@@ -23,13 +23,14 @@ export async function withClient<T>(
   settings: Readonly<Record<string, unknown>>,
   work: (client: Client) => Promise<T>,
 ): Promise<T> {
-  const given = { ...readClientSettings(flags['command-config']), ...settings };
+  const given = withJaasLogin({ ...readClientSettings(flags['command-config']), ...settings }, hostSources);
   const servers = await bootstrapServersOf(flags, given);
   const client = new Client({
     'client.id': 'naru-cli',
     'default.api.timeout.ms': apiTimeoutMs,
     ...given,
     'bootstrap.servers': servers,
+    isTool: true,
   });
   try {
     return await unlessCoordinator(client, servers, given, work(client));
@@ -44,7 +45,9 @@ export async function withClient<T>(
  */
 export function connectionSettings(settings: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(settings).filter(([key]) => /^(security\.protocol$|ssl\.|sasl\.)/.test(key)),
+    Object.entries(settings).filter(([key]) =>
+      /^(security\.protocol$|ssl\.|sasl\.|protocol$|bootstrap\.servers$)/.test(key),
+    ),
   );
 }
 

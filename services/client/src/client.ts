@@ -1,3 +1,4 @@
+import type { ClientKind } from '@naru/config';
 import type { Runtime } from '@naru/runtime';
 import { createClientRuntime } from '@naru/runtime/node';
 import { Admin } from './admin/admin.ts';
@@ -29,11 +30,11 @@ import { Producer } from './producer/producer.ts';
 import type { CloseOptions } from './producer/producer-options.ts';
 import type { Deserializer, Serde, Serializer } from './serialization/serde.ts';
 import { serdeNamed } from './serialization/serde-names.ts';
-import { settingsWithoutEffect } from './unsupported-settings.ts';
+import { SettingsReview } from './settings-review.ts';
 import { checkOptions, isObject, mustBe } from './usage.ts';
 
-/** The logger of a `Client`, and the settings that its producers, consumers and admins share, with Kafka's names. */
-export interface ClientOptions extends CommonConfigInput {
+/** The logger of a `Client`, and the default settings of its producers, consumers and admins, with Kafka's names. */
+export interface ClientOptions extends ProducerConfigInput, ConsumerConfigInput {
   /**
    * Receives the SDK's log messages. Default: warnings and errors are written to standard error, one line each. `false`
    * disables logging.
@@ -41,6 +42,8 @@ export interface ClientOptions extends CommonConfigInput {
   readonly logger?: ClientLogger | false | undefined;
   /** Clock, timers, random numbers and network; default: those of this process. Simulations pass their own. */
   readonly runtime?: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'> | undefined;
+  /** Treats the settings as Kafka's command-line tools do. @internal */
+  readonly isTool?: boolean | undefined;
 }
 
 /**
@@ -78,6 +81,8 @@ export class Client {
   readonly #settings: CommonConfigInput;
   readonly #runtime: Runtime;
   readonly #logger: ClientLogger;
+  readonly #review: SettingsReview;
+  readonly #isTool: boolean;
   readonly #protocols: KnownProtocols = new Map();
   readonly #open = new Set<{ close(options?: CloseOptions): Promise<void> }>();
   /** Writes the records that consumers could not process; created when it is first needed. */
@@ -86,16 +91,19 @@ export class Client {
 
   constructor(options: ClientOptions) {
     // JavaScript callers may leave the options out.
-    const { logger, runtime, ...settings }: Partial<ClientOptions> = options ?? {};
+    const { logger, runtime, isTool = false, ...given }: Partial<ClientOptions> = options ?? {};
     mustBe(options === undefined || isObject(options), "Client takes settings: { bootstrapServers: 'localhost:9092' }");
+    // The SDK uses neither the disk nor the stores of a runtime.
+    this.#runtime = (runtime as Runtime | undefined) ?? createClientRuntime();
+    this.#logger = loggerOf(logger, this.#runtime.network.kind === 'node');
+    this.#review = new SettingsReview(this.#logger);
+    this.#isTool = isTool;
+    const settings = this.#used(undefined, given);
     const servers = parseCommonConfig(settings)['bootstrap.servers'];
     // If the client has no bootstrap servers, each producer, consumer and admin must specify them.
     if (servers !== undefined && servers.length > 0) parseBootstrapServers(servers);
     this.#settings = settings;
-    // The SDK uses neither the disk nor the stores of a runtime.
-    this.#runtime = (runtime as Runtime | undefined) ?? createClientRuntime();
-    this.#logger = loggerOf(logger, this.#runtime.network.kind === 'node');
-    this.#logSettingsWithoutEffect(settings);
+    this.#review.log(undefined, settings);
   }
 
   /** The logger that the option `logger` selects. @internal */
@@ -108,9 +116,12 @@ export class Client {
    */
   producer<K = Uint8Array | string, V = Uint8Array | string>(options: ProducerOptions<K, V> = {}): Producer<K, V> {
     mustBe(isObject(options), "producer takes settings: { acks: 'all' }");
-    const { key, value, partitioner, ...settings } = options;
+    const { key, value, partitioner: chosen, ...given } = options;
+    // In librdkafka's files, `partitioner` is the name of an algorithm.
+    const partitioner = typeof chosen === 'string' ? undefined : chosen;
+    const settings = this.#used('producer', partitioner === chosen ? given : { ...given, partitioner: chosen });
     const config = parseProducerConfig(this.#settings, settings);
-    this.#logSettingsWithoutEffect(settings);
+    this.#review.log('producer', settings, this.#settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
@@ -128,12 +139,15 @@ export class Client {
   consumer<K = Buffer, V = Buffer>(options?: ConsumerOptions<K, V>): Consumer<K, V>;
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V> = {}): Consumer<K, V> {
     mustBe(isObject(options), "consumer takes settings: { groupId: 'billing' }");
-    const { key, value, assignors, onDeserializationError = 'fail', ...settings } = options;
-    const config = parseConsumerConfig(this.#settings, settings);
-    this.#logSettingsWithoutEffect(settings);
+    const { key, value, assignors, onDeserializationError = 'fail', ...given } = options;
+    const settings = this.#used('consumer', given);
+    const parsed = parseConsumerConfig(this.#settings, settings);
+    this.#review.log('consumer', settings, this.#settings);
+    const strategy = this.#review.availableAssignors(parsed['partition.assignment.strategy'], assignors);
+    const config = { ...parsed, 'partition.assignment.strategy': strategy };
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const deadLetterTo = (topic: string): DeadLetterWriter<K, V> => {
-      this.#deadLetters ??= this.producer();
+      this.#deadLetters ??= this.producer(deadLetterSettings);
       deserializers.keepBytes();
       return deadLetterWriter(this.#deadLetters, topic, (record) => deserializers.bytesOf(record));
     };
@@ -153,7 +167,9 @@ export class Client {
   /** Creates an admin, which connects at its first call. Throws `ConfigError`, or `IllegalStateError` after `close`. */
   admin(options: CommonConfigInput = {}): Admin {
     mustBe(isObject(options), 'admin takes settings: { requestTimeoutMs: 5_000 }');
-    const config = parseAdminConfig(this.#settings, options);
+    const settings = this.#used('admin', options);
+    const config = parseAdminConfig(this.#settings, settings);
+    this.#review.log('admin', settings, this.#settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     return this.#opened(new Admin(cluster), cluster);
   }
@@ -174,10 +190,8 @@ export class Client {
     return this.close();
   }
 
-  #logSettingsWithoutEffect(settings: CommonConfigInput): void {
-    const withoutEffect = settingsWithoutEffect(settings);
-    if (withoutEffect.length > 0)
-      this.#logger.info({ settings: withoutEffect }, "settings of Kafka's clients that have no effect here");
+  #used<T extends object>(kind: ClientKind | undefined, settings: T): T {
+    return this.#isTool ? this.#review.forTool(kind, settings) : settings;
   }
 
   #opened<Part extends { close(options?: CloseOptions): Promise<void> }>(part: Part, cluster: Cluster): Part {
@@ -187,6 +201,9 @@ export class Client {
     return part;
   }
 }
+
+/** Dead letters are written as bytes and must not be lost, whichever defaults the client has for its producers. */
+const deadLetterSettings = { acks: 'all', transactionalId: '', keySerializer: '', valueSerializer: '' } as const;
 
 function serdeOf<T>(setting: string, name: string): Serde<T> | undefined {
   return name === '' ? undefined : (serdeNamed(setting, name) as Serde<T>);

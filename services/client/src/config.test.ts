@@ -54,8 +54,9 @@ describe('configuration', () => {
     expect([config['request.timeout.ms'], config['client.id']]).toEqual([2, 'c']);
   });
 
-  test('a producer setting is rejected for a consumer', () => {
-    expect(() => parseConsumerConfig({}, { lingerMs: 5 } as never)).toThrow(ConfigError);
+  test('a consumer ignores a producer setting, but rejects a misspelled one', () => {
+    expect(parseConsumerConfig({}, { lingerMs: 5 } as never)).toEqual(parseConsumerConfig({}, {}));
+    expect(() => parseConsumerConfig({}, { lingrMs: 5 } as never)).toThrow("did you mean 'linger.ms'?");
   });
 });
 

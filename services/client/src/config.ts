@@ -1,12 +1,16 @@
 import {
+  type ClientKind,
   type ConfigDefinition,
   type ConfigValues,
   camelCase,
+  cannotBeUsed,
   defineConfig,
   ConfigError as InvalidSetting,
   ProblemCollector,
   type Settings,
   sslSettings,
+  unknownKeyError,
+  withKafkaNames,
 } from '@naru/config';
 import { codecProblem } from '@naru/record';
 import { ConfigError } from './errors.ts';
@@ -20,7 +24,7 @@ import {
   settingsOfSaslOption,
 } from './sasl-option.ts';
 import { type SslOption, settingsOfSslOption } from './ssl-option.ts';
-import { supportedSettings, withoutTransactions } from './unsupported-settings.ts';
+import { type SettingsReader, sortSettings } from './unsupported-settings.ts';
 
 /** Settings of every client. Names, defaults and meaning are those of Kafka 4.x. */
 const commonSettings = {
@@ -337,8 +341,17 @@ export const clientSettings: {
   readonly consumer: Published<typeof consumerSettings>;
 } = { common: commonSettings, producer: producerSettings, consumer: consumerSettings };
 
+const allSettings: Settings = { ...producerSettings, ...consumerSettings };
+
+/** Describes a kind of client, or without a kind the `Client` itself. */
+export function readerOf(kind: ClientKind | undefined): SettingsReader {
+  const own = kind === 'producer' ? producerSettings : kind === 'consumer' ? consumerSettings : commonSettings;
+  return { kind, own, all: allSettings };
+}
+
+/** The values of producer and consumer settings are checked when a producer or consumer is created. */
 export function parseCommonConfig(input: CommonConfigInput): CommonConfig {
-  return parsed(common, input);
+  return parsed(undefined, common, withKafkaNames(input));
 }
 
 /** A producer's own settings override those of the client. Throws one `ConfigError` for all problems. */
@@ -346,7 +359,7 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
   const settings = merged(client, input);
   const isExplicit = producer.isGiven('enable.idempotence', settings);
   const lingers = producer.isGiven('linger.ms', settings);
-  const config = parsed(producer, settings, (values) => [
+  const config = parsed('producer', producer, settings, (values) => [
     // Checked here, because an error while a request is being filled could not be reported to the application.
     codecProblem(values['compression.type']),
     idempotenceProblem(values, isExplicit),
@@ -389,20 +402,24 @@ function idempotenceConflict(config: ProducerConfig): string | undefined {
   return config.retries === 0 ? 'retries must not be 0' : undefined;
 }
 
-/** With `group.protocol=consumer`, the coordinator determines these settings, as in Kafka. */
+/** With `group.protocol=consumer`, the coordinator determines these settings, as in Kafka. The defaults of the `Client` do not apply. */
 const classicOnly = ['partition.assignment.strategy', 'session.timeout.ms', 'heartbeat.interval.ms'] as const;
 
 /** Checks a consumer's settings as `parseProducerConfig` does. */
 export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerConfigInput): ConsumerConfig {
-  const settings = merged(client, input);
-  return parsed(consumer, settings, (config) => [
+  const { transactionalId } = input as Input;
+  return parsed('consumer', consumer, merged(client, input), (config) => [
+    // A shared file has the name with dots. This spelling suggests a program that expects the consumer to use it.
+    transactionalId
+      ? cannotBeUsed('transactional.id', 'it is for producers: client.producer({ transactionalId })').message
+      : undefined,
     resetProblem(config['auto.offset.reset']),
     ...(config['group.protocol'] === 'consumer'
       ? classicOnly
-          .filter((key) => consumer.isGiven(key, settings))
+          .filter((key) => consumer.isGiven(key, input))
           .map((key) => `'${key}' cannot be set with group.protocol=consumer`)
       : [config['group.remote.assignor'] === '' ? undefined : "'group.remote.assignor' needs group.protocol=consumer"]),
-    config['heartbeat.interval.ms'] < config['session.timeout.ms']
+    config['group.protocol'] === 'consumer' || config['heartbeat.interval.ms'] < config['session.timeout.ms']
       ? undefined
       : "'heartbeat.interval.ms' must be below 'session.timeout.ms', ideally a third of it",
     config['group.instance.id'] !== '' && config['group.id'] === ''
@@ -413,9 +430,7 @@ export function parseConsumerConfig(client: CommonConfigInput, input: ConsumerCo
 
 /** Checks an admin's settings as `parseProducerConfig` does. */
 export function parseAdminConfig(client: CommonConfigInput, input: CommonConfigInput): CommonConfig {
-  // `retries` is a setting of Java's Admin. This client retries calls until `default.api.timeout.ms` instead.
-  const { retries: _, ...settings } = merged(client, input);
-  return parsed(common, settings);
+  return parsed('admin', common, merged(client, input));
 }
 
 /** Determines where reading starts in a partition without a valid offset. */
@@ -462,22 +477,25 @@ export function compressionLevel(config: ProducerConfig): number | undefined {
 
 type Input = Readonly<Record<string, unknown>>;
 
-function merged(client: Input, own: Input): Input {
+function merged(client: Input, given: Input): Input {
+  const own = withKafkaNames(given);
   const ownKeys = new Set(Object.keys(own).map(camelCase));
-  const inherited = Object.entries(client).filter(([key]) => !ownKeys.has(camelCase(key)));
+  const inherited = Object.entries(withKafkaNames(client)).filter(([key]) => !ownKeys.has(camelCase(key)));
   return { ...Object.fromEntries(inherited), ...own };
 }
 
 /** Reports invalid values together with invalid combinations, which `rules` returns. */
 function parsed<T extends Settings>(
+  kind: ClientKind | undefined,
   definition: ConfigDefinition<T>,
   input: Input,
   rules: (values: ConfigValues<T>) => readonly (string | undefined)[] = () => [],
 ): ConfigValues<T> & TokenProvider {
   const collector = new ProblemCollector();
   const settings = collector.attempt(() => settingsOfSslOption(settingsOfSaslOption(input))) ?? {};
-  const own = definition === (producer as unknown) ? settings : withoutTransactions(settings, collector);
-  const { values: checked, problems } = definition.check(supportedSettings(own, collector));
+  const { supported, misspelled } = sortSettings(settings, readerOf(kind), collector);
+  collector.add(Array.from(misspelled, ([key, meant]) => unknownKeyError(key, meant)));
+  const { values: checked, problems } = definition.check(supported);
   const oauthBearerProvider = providerIn(input);
   const values = oauthBearerProvider === undefined ? checked : { ...checked, oauthBearerProvider };
   collector.add(problems);

@@ -86,7 +86,7 @@ test("all problems are reported together: KafkaJS's names, unknown names, invali
 test('settings without effect are logged once, when the client or its part is created', async () => {
   const told: unknown[] = [];
   const silent = (): void => {};
-  const logger: ClientLogger = { debug: silent, warn: silent, error: silent, info: (fields) => told.push(fields) };
+  const logger: ClientLogger = { debug: silent, info: silent, error: silent, warn: (fields) => told.push(fields) };
   const settings = { bootstrapServers: 'localhost:1', 'send.buffer.bytes': 1 };
   const client = new Client({ ...settings, logger });
   client.producer({ metadataMaxIdleMs: 1 } as never);

@@ -1,37 +1,19 @@
-import { ConfigError, camelCase, cannotBeUsed, type ProblemCollector } from '@naru/config';
+import {
+  type ClientKind,
+  ConfigError,
+  camelCase,
+  cannotBeUsed,
+  clientKeysWithoutEffect,
+  closest,
+  librdkafkaNames,
+  misspelled,
+  type ProblemCollector,
+  refusedClientKeys,
+  type Settings,
+  streamsKeys,
+} from '@naru/config';
 
 type Input = Readonly<Record<string, unknown>>;
-
-/**
- * Settings of Kafka's clients that have no effect here. Properties files often contain them, and ignoring them is
- * harmless. A name that ends in `*` matches all names with that prefix.
- */
-const withoutEffect = `
-  allow.auto.create.topics auto.include.jmx.reporter client.dns.lookup compression.lz4.level connections.max.idle.ms
-  default.list.* enable.metrics.push internal.* metadata.cluster.check.enable metadata.max.idle.ms metadata.recovery.* metric.reporters
-  metrics.* partitioner.availability.timeout.ms receive.buffer.bytes security.providers send.buffer.bytes share.*
-  socket.connection.setup.timeout.max.ms
-  sasl.kerberos.* sasl.login.* sasl.oauthbearer.allow.* sasl.oauthbearer.assertion.*
-  sasl.oauthbearer.clock.* sasl.oauthbearer.expected.* sasl.oauthbearer.iat.* sasl.oauthbearer.jwks.* sasl.oauthbearer.jwt.*
-  sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name ssl.keymanager.algorithm ssl.protocol ssl.provider ssl.secure.random.implementation ssl.trustmanager.algorithm`
-  .trim()
-  .split(/\s+/)
-  .map((name) => (name.endsWith('*') ? { beginning: name.slice(0, -1) } : { name }));
-
-/**
- * Settings that request unsupported features. They are rejected, because ignoring them would change the behaviour of
- * the application.
- */
-const rejected: readonly (readonly [pattern: RegExp, reason: string])[] = [
-  [/^(ssl\.engine\.factory|sasl\.client\.callback\.handler)\.class$/, 'Java classes cannot be loaded'],
-  [
-    /^transaction\.two\.phase\.commit\.enable$/,
-    'transactions cannot participate in a two-phase commit of another system',
-  ],
-  [/^interceptor\.classes$/, 'interceptors are not supported; use node:diagnostics_channel instead'],
-  [/^config\.providers$/, 'only the files of command-line tools can have providers: set the values themselves'],
-  [/^bootstrap\.controllers$/, "every broker finds the controller: set 'bootstrap.servers'"],
-];
 
 /** KafkaJS's options, with their equivalents here. */
 const kafkaJsNames: Readonly<Record<string, string>> = {
@@ -75,93 +57,133 @@ const partitioners: Readonly<Record<string, string>> = {
   'org.apache.kafka.clients.producer.RoundRobinPartitioner': 'round-robin',
 };
 
-/**
- * Returns the settings that have an effect here. Settings for unsupported features, and options of KafkaJS, are
- * reported as problems.
- */
-export function supportedSettings(input: Input, problems: ProblemCollector): Input {
-  const protocol = Object.entries(input).find(([key, value]) => dotted(key) === 'security.protocol' && value)?.[1];
-  const isPlaintext = isNamed(protocol, 'PLAINTEXT');
-  problems.attempt(() => checkProtocol(protocol, input));
-  const own = Object.entries(input).filter(([key, value]) => {
-    const kafkaJs = Object.hasOwn(kafkaJsNames, key) ? kafkaJsNames[key] : undefined;
-    if (kafkaJs !== undefined) {
-      const message = `unknown configuration key '${key}', an option of KafkaJS: ${kafkaJs}`;
-      problems.attempt(() => {
-        throw new ConfigError(key, message);
-      });
-      return false;
-    }
-    const name = dotted(key);
-    if (isInert(name)) return false;
-    // As in Kafka, the TLS and SASL settings are ignored if neither is enabled.
-    if (isPlaintext && /^(ssl|sasl)\./.test(name)) return false;
-    const [, reason] = rejected.find(([pattern]) => pattern.test(name)) ?? [];
-    if (reason === undefined) return true;
-    const isAsked = value !== undefined && value !== null && String(value).trim() !== '' && String(value) !== 'false';
-    if (isAsked) {
-      problems.attempt(() => {
-        throw cannotBeUsed(name, reason);
-      });
-    }
-    return false;
-  });
-  return Object.fromEntries(
-    own.map(([key, value]) => {
-      const isPartitioner = camelCase(key) === 'partitionerClass' && typeof value === 'string';
-      return [key, isPartitioner ? (partitioners[value.trim()] ?? value) : value];
-    }),
-  );
+/** The client that reads some settings. */
+export interface SettingsReader {
+  /** Undefined for a `Client`, which passes the settings of producers and consumers on. */
+  readonly kind: ClientKind | undefined;
+  readonly own: Settings;
+  /** The settings of all kinds of client. */
+  readonly all: Settings;
 }
 
-/**
- * Only producers have transactions. Other clients ignore the transaction timeout, which often appears in a file that
- * all clients share.
- */
-export function withoutTransactions(input: Input, problems: ProblemCollector): Input {
-  const others = Object.entries(input).filter(([key, value]) => {
+/** The result of sorting the keys of an input. Keys of another kind of client appear in none of the members. */
+export interface SortedSettings {
+  readonly supported: Input;
+  /** Keys that are valid, or that resemble no setting, and have no effect. */
+  readonly withoutEffect: readonly string[];
+  /** Keys that are probably typing errors, each with the setting that it resembles. */
+  readonly misspelled: ReadonlyMap<string, string | undefined>;
+}
+
+/** Sorts the keys of an input. Settings for unsupported features, and options of KafkaJS, are reported as problems. */
+export function sortSettings(input: Input, reader: SettingsReader, problems: ProblemCollector): SortedSettings {
+  const protocol = Object.entries(input).find(([key, value]) => dotted(key) === 'security.protocol' && value)?.[1];
+  problems.attempt(() => checkProtocol(protocol, input));
+  const supported: Record<string, unknown> = {};
+  const withoutEffect: string[] = [];
+  const typos = new Map<string, string | undefined>();
+  for (const [key, value] of Object.entries(input)) {
+    if (value === undefined && !Object.hasOwn(kafkaJsNames, key)) continue;
     const name = dotted(key);
-    if (name === 'transactional.id' && value !== undefined && value !== null && String(value).trim() !== '') {
-      problems.attempt(() => {
-        throw cannotBeUsed(name, 'it is for producers: client.producer({ transactionalId })');
-      });
+    const use = problems.attempt(() => useOf(key, input, reader, protocol));
+    if (use === 'supported') supported[key] = name === 'partitioner.class' ? partitionerNamed(value) : value;
+    else if (use === 'none') withoutEffect.push(name);
+    else if (use === 'unknown') {
+      const known = knownNames(reader);
+      // A file may contain any key of an application. An option in a program has no other reader.
+      const isOfFile = key.includes('.') || (typeof value === 'string' && key === name && hasDottedKey(input));
+      const meant = isOfFile ? misspelled(key, known) : closest(name, known);
+      if (meant !== undefined || !isOfFile) typos.set(key, meant);
+      else withoutEffect.push(/^[\w-]{1,30}$|^[\w-]+\.[\w.-]+$/.test(key) ? key : '[a line that is not a setting]');
     }
-    return name !== 'transactional.id' && name !== 'transaction.timeout.ms';
-  });
-  return Object.fromEntries(others);
+  }
+  return { supported, withoutEffect, misspelled: typos };
+}
+
+function useOf(
+  key: string,
+  input: Input,
+  { kind, own, all }: SettingsReader,
+  protocol: unknown,
+): 'supported' | 'none' | 'elsewhere' | 'unknown' {
+  if (Object.hasOwn(kafkaJsNames, key)) {
+    throw new ConfigError(key, `unknown configuration key '${key}', an option of KafkaJS: ${kafkaJsNames[key]}`);
+  }
+  const name = dotted(key);
+  const text = String(input[key] ?? '').trim();
+  const isSetting = Object.hasOwn(all, name) && (key === name || key === camelCase(name));
+  const refusal = refusedClientKeys.get(name);
+  if ((isSetting || refusal !== undefined) && isDisabled(name, text, protocol)) return text ? 'none' : 'elsewhere';
+  if (isSetting) return Object.hasOwn(own, name) ? 'supported' : 'elsewhere';
+  if (refusal !== undefined) {
+    const { kinds, harmless, reason } = refusal;
+    if (text === '' || text === 'false' || (kinds !== undefined && !kinds.some((one) => one === kind)))
+      return 'elsewhere';
+    if (text.split(',').every((item) => harmless?.test(item.trim()))) return 'none';
+    throw cannotBeUsed(name, reason);
+  }
+  if (name === 'config.providers') {
+    if (text === '') return 'elsewhere';
+    if (!Object.values(input).some((value) => typeof value === 'string' && /\$\{[^}]+:[^}]*\}/.test(value)))
+      return 'none';
+    throw cannotBeUsed(name, 'references are replaced only in files: read the file with readClientProperties');
+  }
+  if (clientKeysWithoutEffect.has(name) || librdkafkaNames.has(key)) return 'none';
+  return streamsKeys.has(name) ? 'elsewhere' : 'unknown';
+}
+
+/** As in Kafka, the TLS and SASL settings are ignored if `security.protocol` does not enable them. */
+function isDisabled(name: string, value: string, protocol: unknown): boolean {
+  if (protocol === undefined) return isDefaultMechanism(name, value);
+  const named = String(protocol).trim().toUpperCase();
+  if (name.startsWith('sasl.')) return named === 'PLAINTEXT' || named === 'SSL';
+  return name.startsWith('ssl.') && named === 'PLAINTEXT';
+}
+
+function isDefaultMechanism(name: string, value: unknown): boolean {
+  return name === 'sasl.mechanism' && String(value).trim() === 'GSSAPI';
+}
+
+function hasDottedKey(input: Input): boolean {
+  return Object.keys(input).some((key) => key.includes('.'));
+}
+
+/** The names that a hint can suggest. */
+function knownNames({ own, all }: SettingsReader): readonly string[] {
+  return [
+    ...Object.keys(own),
+    ...Object.keys(all),
+    ...librdkafkaNames.keys(),
+    ...refusedClientKeys.keys(),
+    ...streamsKeys.names,
+    ...clientKeysWithoutEffect.names,
+  ];
+}
+
+function partitionerNamed(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  return value.trim() === '' ? undefined : (partitioners[value.trim()] ?? value);
 }
 
 /** Settings that request TLS or SASL. Kafka's clients ignore them unless `security.protocol` is set. */
 const saslSettings = /^sasl\.(mechanism|username|password|jaas\.config)$/;
-const askingForTls = /^ssl\.((keystore|truststore)\.(location|certificates|certificate\.chain|key))$/;
+const askingForTls = /^ssl\.((keystore|truststore|key)\.(location|certificates|certificate\.chain|key))$/;
 
 function checkProtocol(protocol: unknown, input: Input): void {
   if (protocol !== undefined) return;
-  const saslEntry = Object.entries(input).find(([key, value]) => saslSettings.test(dotted(key)) && value);
-  if (saslEntry !== undefined) {
+  const given = Object.entries(input).filter(([key, value]) => value && !isDefaultMechanism(dotted(key), value));
+  const names = given.map(([key]) => dotted(key));
+  const saslName = names.find((name) => saslSettings.test(name));
+  if (saslName !== undefined) {
     const reason = "without 'security.protocol' the client does not authenticate; set it to SASL_SSL or SASL_PLAINTEXT";
-    throw cannotBeUsed(dotted(saslEntry[0]), reason);
+    throw cannotBeUsed(saslName, reason);
   }
-  const asking = Object.entries(input).find(([key, value]) => askingForTls.test(dotted(key)) && value);
-  if (asking === undefined) return;
-  const key = dotted(asking[0]);
-  throw cannotBeUsed(key, "without 'security.protocol' the connection is not encrypted; set it to SSL");
-}
-
-/** Returns the names of the settings that have no effect, for the log. */
-export function settingsWithoutEffect(input: Input): readonly string[] {
-  return Object.keys(input).map(dotted).filter(isInert);
-}
-
-function isInert(name: string): boolean {
-  return withoutEffect.some((one) => (one.name === undefined ? name.startsWith(one.beginning) : name === one.name));
-}
-
-function isNamed(value: unknown, name: string): boolean {
-  return typeof value === 'string' && value.trim().toUpperCase() === name;
+  const tlsName = names.find((name) => askingForTls.test(name));
+  if (tlsName === undefined) return;
+  throw cannotBeUsed(tlsName, "without 'security.protocol' the connection is not encrypted; set it to SSL");
 }
 
 /** Converts `saslMechanism` to `sasl.mechanism`. */
 function dotted(key: string): string {
-  return key.replace(/[A-Z]/g, (letter) => `.${letter.toLowerCase()}`);
+  return key.includes('.') ? key : key.replace(/[A-Z]/g, (letter) => `.${letter.toLowerCase()}`);
 }
