@@ -2,14 +2,16 @@ import { ConfigError } from '@naru/config';
 
 type Text = string | Uint8Array;
 
-/** Certificates and keys as text (PEM), with the names that Node and KafkaJS use. */
+/** The contents of certificate and key files in PEM or DER format, with the names that Node and KafkaJS use. */
 export interface SslFiles {
   /** The trusted CAs. Default: the public CAs. */
   readonly ca?: Text | readonly Text[] | undefined;
   /** The client's certificate, for brokers that require one. */
   readonly cert?: Text | undefined;
   readonly key?: Text | undefined;
-  /** Password of an encrypted key. */
+  /** The content of a PKCS12 file, as an alternative to `cert` and `key`. The CAs in it are not trusted. */
+  readonly pfx?: Uint8Array | undefined;
+  /** Password of an encrypted key, or of `pfx`. */
   readonly passphrase?: string | undefined;
 }
 
@@ -17,18 +19,18 @@ export interface SslFiles {
 export type SslOption = boolean | SslFiles;
 
 /** The equivalent Kafka settings. */
-const settingNames: Readonly<Record<keyof SslFiles, string>> = {
-  ca: 'ssl.truststore.certificates',
-  cert: 'ssl.keystore.certificate.chain',
-  key: 'ssl.keystore.key',
-  passphrase: 'ssl.key.password',
+const settingNames: Readonly<Record<keyof SslFiles, readonly string[]>> = {
+  ca: ['ssl.truststore.certificates'],
+  cert: ['ssl.keystore.certificate.chain'],
+  key: ['ssl.keystore.key'],
+  pfx: ['ssl.keystore.certificate.chain', 'ssl.keystore.key'],
+  passphrase: ['ssl.key.password', 'ssl.keystore.password'],
 };
 
 const otherOptions: Readonly<Record<string, string>> = {
   rejectUnauthorized: "pass the certificate of the brokers' CA as 'ca'",
   checkServerIdentity: "set 'ssl.endpoint.identification.algorithm' to '' to accept any name",
   servername: "set 'ssl.endpoint.identification.algorithm' to '' to accept any name",
-  pfx: "name the file in 'ssl.keystore.location'",
 };
 
 type Input = Readonly<Record<string, unknown>>;
@@ -45,16 +47,27 @@ export function settingsOfSslOption({ ssl, ...settings }: Input): Input {
     throw new ConfigError('ssl', "'ssl' must be true or an object, such as { ca: '-----BEGIN CERTIFICATE-----…' }");
   }
   const own = Object.entries(ssl === true ? {} : ssl).filter(([, value]) => value !== undefined);
-  return { ...others, 'security.protocol': protocol, ...Object.fromEntries(own.map(settingOf)) };
+  const given = own.map(([name]) => name);
+  if (given.includes('pfx') && (given.includes('cert') || given.includes('key'))) {
+    throw new ConfigError('ssl', "'ssl.pfx' replaces 'ssl.cert' and 'ssl.key': remove one of them");
+  }
+  return { ...others, 'security.protocol': protocol, ...Object.fromEntries(own.flatMap(settingsOf)) };
 }
 
-function settingOf([name, value]: [string, unknown]): [string, string] {
+function settingsOf([name, value]: [string, unknown]): [string, string][] {
   if (!Object.hasOwn(settingNames, name)) {
     const fix = otherOptions[name] ?? `there are ${Object.keys(settingNames).join(', ')}`;
     throw new ConfigError('ssl', `'ssl.${name}' is not supported: ${fix}`);
   }
-  const texts = (Array.isArray(value) ? value : [value]).map((text: Text) => {
-    return typeof text === 'string' ? text : Buffer.from(text).toString();
-  });
-  return [settingNames[name as keyof SslFiles], texts.join('\n')];
+  const text = name === 'passphrase' ? String(value) : (Array.isArray(value) ? value : [value]).map(textOf).join('\n');
+  return settingNames[name as keyof SslFiles].map((setting) => [setting, text]);
+}
+
+/** Settings are text, so binary content becomes a PEM block. Its format is detected from the data, not from the label. */
+function textOf(content: Text): string {
+  if (typeof content === 'string') return content;
+  const bytes = Buffer.from(content);
+  const text = bytes.toString().replaceAll('\0', '');
+  if (text.includes('-----BEGIN ') || bytes.length === 0) return text;
+  return `-----BEGIN CERTIFICATE-----\n${bytes.toString('base64')}\n-----END CERTIFICATE-----`;
 }

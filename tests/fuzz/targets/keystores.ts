@@ -1,17 +1,20 @@
+import { readFileSync } from 'node:fs';
 import { CertificateAuthority, SslError } from '@naru/runtime/certificates';
-import { inspectTls } from '../../../packages/runtime/src/certificates/inspect.ts';
-import { readSslValues } from '../../../packages/runtime/src/certificates/stores.ts';
+import { readTls } from '../../../packages/runtime/src/certificates/read-tls.ts';
+import { storeFile } from '../../../packages/runtime/src/certificates/testing/store-files.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
 const authority = new CertificateAuthority();
 const { certificate, key } = authority.issue({ subject: [['CN', 'broker']], names: ['localhost'] });
-const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store' };
+const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store', 'ssl.key.password': 'secret' };
+/** Without a password of the store, no checksum hides the changed bytes from the decoders. */
+const stores = ['rsa.jks', 'no-mac.p12', 'trust-open.p12', 'chain.p7b'];
 
-/** The file of `ssl.keystore.location`: PEM, PKCS #12 or something else. */
+/** The file of `ssl.keystore.location`: PEM, JKS, PKCS #12 or something else. */
 export const target: FuzzTarget = {
-  seeds: [Buffer.from(key + certificate + authority.certificate)],
-  check: (input) => {
-    const settings = decoded(() => readSslValues(values, () => input), SslError);
-    return settings !== undefined && decoded(() => inspectTls(settings, values), SslError) !== undefined;
-  },
+  seeds: [
+    Buffer.from(key + certificate + authority.certificate),
+    ...stores.map((name) => readFileSync(storeFile(name))),
+  ],
+  check: (input) => decoded(() => readTls(values, () => input), SslError) !== undefined,
 };

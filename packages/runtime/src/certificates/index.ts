@@ -4,8 +4,10 @@ export {
   type KeyPair,
   newPrivateKey,
 } from './authority.ts';
+export { chainFrom } from './chain.ts';
+export { type ExpiryProblem, expiryProblem, firstExpiry } from './expiry.ts';
+export { readContents } from './formats/read-contents.ts';
 export type { OwnCertificate } from './inspect.ts';
-export { readPem } from './pem.ts';
 export { type CheckCertificate, RenewableTls, renewalIntervalMs } from './renewable-tls.ts';
-export { SslError, type SslKey, type SslValues } from './stores.ts';
+export { SslError, type SslKey, type SslValues } from './ssl-values.ts';
 export { subjectOf } from './subject.ts';

@@ -1,7 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { TlsSettings, TlsSource } from '../tls.ts';
-import { inspectTls, type OwnCertificate } from './inspect.ts';
-import { type ReadStore, readSslValues, type SslValues } from './stores.ts';
+import type { TlsSource } from '../tls.ts';
+import { type ExpiryProblem, expiryProblem } from './expiry.ts';
+import type { OwnCertificate } from './inspect.ts';
+import { readTls, type TlsChoice, type TlsRole } from './read-tls.ts';
+import { fileKeys, type SslValues } from './ssl-values.ts';
 
 /** The interval at which certificate files are checked for changes, in milliseconds. */
 export const renewalIntervalMs = 10_000;
@@ -9,69 +11,118 @@ export const renewalIntervalMs = 10_000;
 /** Throws `SslError` if the new certificate cannot replace the current one. */
 export type CheckCertificate = (next: OwnCertificate | undefined, current: OwnCertificate | undefined) => void;
 
+/** A change that applies to new connections, as a line for the log. */
+export type TlsChange = 'the certificate was renewed' | 'the truststore was reloaded' | 'the TLS settings were changed';
+
 /** The TLS settings of one endpoint. They are reloaded when their files change. */
 export class RenewableTls {
   /** For `listen` and `connect`. */
-  readonly source: TlsSource;
+  readonly source: TlsSource = () => this.#current.settings;
   readonly #check: CheckCertificate;
+  readonly #role: TlsRole;
   #values: SslValues;
-  #settings: TlsSettings;
-  #certificate: OwnCertificate | undefined;
   #stamp: string;
+  #current: TlsChoice;
+  /** What the files contain, until the check accepts it. A new certificate may only not be valid yet. */
+  #pending: readonly TlsChoice[] = [];
 
-  /** Throws `SslError` if the stores cannot be used. */
-  constructor(values: SslValues, check: CheckCertificate = () => {}) {
+  /**
+   * Of several keys in a keystore, the most suitable one that passes `check` is used. Throws `SslError` if the stores
+   * cannot be used.
+   */
+  constructor(values: SslValues, check: CheckCertificate = () => {}, role: TlsRole = 'client') {
     this.#check = check;
+    this.#role = role;
     this.#values = values;
     this.#stamp = stampOf(values);
-    this.#settings = readSslValues(values, readStoreFile);
-    this.#certificate = inspectTls(this.#settings, values);
-    check(this.#certificate, undefined);
-    this.source = () => this.#settings;
+    this.#current = this.#choose(readTls(values, readFileSync, role), undefined);
   }
 
   /** The local certificate that is currently in use. */
   get certificate(): OwnCertificate | undefined {
-    return this.#certificate;
+    return this.#current.certificate;
+  }
+
+  /** Reports a certificate in use, or one of its CAs, that has expired or is about to expire. */
+  expiryAt(nowMs: number): ExpiryProblem | undefined {
+    return expiryProblem(this.#current.expiry, nowMs, this.#values['ssl.expiry.warning.days'] ?? 0);
   }
 
   /**
-   * Reloads the stores if a file has changed since the last attempt. Returns whether new connections now use different
-   * settings. If the new stores cannot be used, throws `SslError` and keeps the current settings.
+   * Reloads the stores if a file has changed since the last attempt, and returns what has changed. If the new stores
+   * cannot be used, throws `SslError` once and keeps the current settings.
    */
-  refresh(): boolean {
+  refresh(): readonly TlsChange[] {
+    // The stamp is taken first, so that a change during the reading causes another attempt.
     const stamp = stampOf(this.#values);
-    if (stamp === this.#stamp) return false;
-    this.#stamp = stamp;
-    return this.replace(this.#values);
+    if (stamp !== this.#stamp) {
+      this.#stamp = stamp;
+      this.#pending = [];
+      this.#pending = readTls(this.#values, readFileSync, this.#role);
+      return this.#adopt(this.#pending);
+    }
+    try {
+      return this.#pending.length === 0 ? [] : this.#adopt(this.#pending);
+    } catch {
+      return [];
+    }
   }
 
-  /** Reads the stores with other settings. Throws like `refresh`. */
-  replace(values: SslValues): boolean {
-    const settings = readSslValues(values, readStoreFile);
-    if (JSON.stringify(settings) === JSON.stringify(this.#settings)) return false;
-    const certificate = inspectTls(settings, values);
-    this.#check(certificate, this.#certificate);
+  /** Reads the stores with other settings. Returns and throws like `refresh`. */
+  replace(values: SslValues): readonly TlsChange[] {
+    const stamp = stampOf(values);
+    const changes = this.#adopt(readTls(values, readFileSync, this.#role));
     this.#values = values;
-    this.#stamp = stampOf(values);
-    this.#settings = settings;
-    this.#certificate = certificate;
-    return true;
+    this.#stamp = stamp;
+    return changes;
+  }
+
+  #adopt(choices: readonly TlsChoice[]): readonly TlsChange[] {
+    const current = this.#current;
+    const isSame = choices.every((choice) => changesOf(current, choice).length === 0);
+    const next = isSame ? current : this.#choose(choices, current.certificate);
+    this.#pending = [];
+    const changes = changesOf(current, next);
+    if (changes.length > 0) this.#current = next;
+    return changes;
+  }
+
+  #choose(choices: readonly TlsChoice[], current: OwnCertificate | undefined): TlsChoice {
+    const problems: unknown[] = [];
+    for (const choice of choices) {
+      try {
+        this.#check(choice.certificate, current);
+        return choice;
+      } catch (error) {
+        problems.push(error);
+      }
+    }
+    throw problems[0];
   }
 }
 
-const readStoreFile: ReadStore = (path) => readFileSync(path);
+function changesOf({ settings: old }: TlsChoice, { settings: next }: TlsChoice): TlsChange[] {
+  const options = [old, next].map(({ certificate, key, authorities, ...rest }) => JSON.stringify(rest));
+  const changes: TlsChange[] = [];
+  if (old.certificate !== next.certificate) changes.push('the certificate was renewed');
+  if (old.authorities !== next.authorities) changes.push('the truststore was reloaded');
+  if (options[0] !== options[1]) changes.push('the TLS settings were changed');
+  return changes;
+}
 
 /**
- * Returns a value that changes whenever the files change. Renewal tools replace a file or the link to it, which changes
- * the inode number.
+ * Returns a value that changes whenever the files change. Renewal tools replace a file or a link in its path, which
+ * changes the inode number. The change time also covers corrected permissions and copies that keep the old time.
  */
 function stampOf(values: SslValues): string {
-  const paths = [values['ssl.keystore.location'], values['ssl.truststore.location']];
-  const stamps = paths.map((path) => {
-    if (!path) return '';
-    const stat = statSync(path, { throwIfNoEntry: false });
-    return stat === undefined ? 'missing' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
+  const stamps = fileKeys.map((key) => {
+    const path = values[key];
+    try {
+      const stat = path ? statSync(path) : undefined;
+      return stat && `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`;
+    } catch (error) {
+      return (error as NodeJS.ErrnoException).code;
+    }
   });
   return stamps.join(',');
 }

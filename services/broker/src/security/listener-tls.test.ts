@@ -64,7 +64,11 @@ test.each([
   ['an ended certificate', fileWith('old.pem', pem({ fromMs: 0, untilMs: nowMs - 1_000 })), 'ended 20'],
   ['a future certificate', fileWith('new.pem', pem({ fromMs: nowMs + dayMs })), 'is not valid before 20'],
   ['another name', fileWith('name.pem', pem({ names: ['b2.example'] })), 'its certificate is for DNS:b2.example'],
-  ['JKS', fileWith('store.jks', Buffer.from('feedfeed0000', 'hex')), 'keytool -importkeystore -srckeystore'],
+  [
+    'a truncated JKS file',
+    fileWith('store.jks', Buffer.from('feedfeed0000', 'hex')),
+    'store.jks cannot be used: it is incomplete',
+  ],
   ['garbage', fileWith('garbage', Buffer.from('30820102ff', 'hex')), 'cannot be used'],
   [
     'foreign clients',

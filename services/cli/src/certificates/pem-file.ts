@@ -1,11 +1,11 @@
-import { createPrivateKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
+import { type KeyObject, randomUUID, type X509Certificate } from 'node:crypto';
 import { linkSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { readPem } from '@naru/runtime/certificates';
+import { readContents } from '@naru/runtime/certificates';
 
 /** Returns the certificates in a file, or an empty list if the file is missing or invalid. */
-export function readCertificates(file: string): X509Certificate[] {
+export function readCertificates(file: string): readonly X509Certificate[] {
   try {
-    return readPem(readFileSync(file, 'utf8')).certificates.map((text) => new X509Certificate(text));
+    return readContents(readFileSync(file)).certificates;
   } catch {
     return [];
   }
@@ -14,7 +14,7 @@ export function readCertificates(file: string): X509Certificate[] {
 /** Returns the private key in a file, or undefined if the file has no key that can be read without a password. */
 export function readKey(file: string): KeyObject | undefined {
   try {
-    return createPrivateKey({ key: readFileSync(file), passphrase: '' });
+    return readContents(readFileSync(file)).keys[0]?.open('');
   } catch {
     return undefined;
   }

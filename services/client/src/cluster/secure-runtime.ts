@@ -12,6 +12,8 @@ export function secureRuntime(runtime: Runtime, config: CommonConfig, logger: Cl
   if (!config['security.protocol'].endsWith('SSL')) return runtime;
   const { clock, network } = runtime;
   const tls = openCertificates(config);
+  const expiry = tls.expiryAt(clock.wallMs());
+  if (expiry !== undefined) logger.warn({}, `${expiry.text}: renew it`);
   let checkedMs = clock.monotonicMs();
   const source: TlsSource = () => {
     if (clock.monotonicMs() - checkedMs >= renewalIntervalMs) {

@@ -1,3 +1,5 @@
+import { readOid } from '../der.ts';
+
 /**
  * An ASN.1 value in BER (X.690). Unlike DER, which certificates use, BER allows indefinite lengths and fragmented
  * strings. Bouncy Castle and NSS use both in PKCS #12 files.
@@ -51,4 +53,9 @@ export function fieldOf(value: BerValue, ...path: readonly number[]): BerValue {
 /** Returns the bytes of a string, which may be fragmented. */
 export function octetsOf(value: BerValue): Buffer {
   return (value.tag & constructed) === 0 ? value.content : Buffer.concat(value.fields.map(octetsOf));
+}
+
+/** Returns the object identifier with which a sequence begins. */
+export function typeOf(value: BerValue): string {
+  return readOid(fieldOf(value, 0).content);
 }
