@@ -25,4 +25,5 @@ export function createNodeRuntime(): Runtime {
     network: nodeNetwork,
   };
 }
+export { ignoreInGit, ignoreNodeDirectory } from './ignore-in-git.ts';
 export { chainErrors } from './tls/chain-errors.ts';

@@ -1,8 +1,8 @@
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { CertificateAuthority, newPrivateKey } from '@naru/runtime/certificates';
-import { chainErrors } from '@naru/runtime/node';
+import { CertificateAuthority, chainFrom, newPrivateKey } from '@naru/runtime/certificates';
+import { chainErrors, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { issueKeystore } from './issue.ts';
 import { expiresBefore, readCertificates, readKey, writeAtomically } from './pem-file.ts';
@@ -10,6 +10,8 @@ import type { CertificateRequest } from './request.ts';
 
 /** The common name by which the command recognizes a CA that it created and may renew. */
 const authorityName = 'Naru authority';
+/** The directory may also contain the password of the first user, as in the instructions for Kubernetes. */
+const generatedFiles = ['*.pem', 'ca.key', 'password'];
 const dayMs = 86_400_000;
 const authorityValidityMs = 3650 * dayMs;
 
@@ -36,6 +38,9 @@ export class CertificateDirectory {
     for (const request of requests) pending.push(...(await this.#plan(request)));
     const expiresFirst = existing !== undefined && expiresBefore(existing, this.#nowMs + this.#validityMs);
     if (existing === undefined || (expiresFirst && this.#isOwn(existing))) this.#writeAuthority();
+    else if (expiresBefore(existing, this.#nowMs + this.#validityMs / 3))
+      process.stderr.write(`the CA in ${this.#caFile} expires ${existing.validTo}. Replace it in time\n`);
+    ignoreInGit(this.#path, generatedFiles);
     if (pending.length === 0) return;
     const certificate = readCertificates(this.#caFile).join('');
     const authority = new CertificateAuthority({ certificate }, { key: this.#key() });
@@ -124,12 +129,13 @@ export class CertificateDirectory {
     const fix = existsSync(this.#keyFile)
       ? 'Correct the file, or remove it to get a new one'
       : 'Put the correct file there';
-    const [chain, key, trusted] = [readCertificates(file), readKey(file), readCertificates(this.#caFile)];
-    const [certificate] = chain;
-    if (key === undefined || !certificate?.checkPrivateKey(key))
+    const [certificates, key, trusted] = [readCertificates(file), readKey(file), readCertificates(this.#caFile)];
+    const certificate = key && certificates.find((one) => one.checkPrivateKey(key));
+    if (key === undefined || certificate === undefined)
       throw new CommandError(
         `${file} does not have a certificate and its private key without a password, in PEM format. ${fix}`,
       );
+    const chain = chainFrom(certificate, certificates);
     const errors = await chainErrors({
       certificate: chain.join(''),
       key: key.export({ type: 'pkcs8', format: 'pem' }) as string,
