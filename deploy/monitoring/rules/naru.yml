@@ -95,11 +95,12 @@ groups:
           runbook: docs/operations/alerts.md#narunodeblocked
 
       - alert: NaruNodeCondition
-        # Cluster-wide conditions have their own alerts above.
+        # Cluster-wide conditions and certificates have their own alerts.
         expr: >-
           naru_condition{
             condition!~"coordinators-unreachable|not-registered|disk-full|disk-hangs",
-            condition!~"no-leader|controller-missing|partitions-without-leader|under-min-isr"
+            condition!~"no-leader|controller-missing|partitions-without-leader|under-min-isr",
+            condition!~"certificate-expiring|certificate-expired"
           } == 1
         for: 2m
         labels: { severity: warning }
@@ -107,6 +108,23 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.condition }}"
           description: The node is still running. Its log gives the cause and the fix.
           runbook: docs/operations/alerts.md#narunodecondition
+
+      - alert: NaruCertificateExpiresSoon
+        expr: naru_condition{condition="certificate-expiring"} == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of {{ $labels.instance }}, or one of its CAs, expires soon"
+          description: The node's log names the certificate and the date. Renew it before new connections fail.
+          runbook: docs/operations/alerts.md#narucertificateexpiressoon
+
+      - alert: NaruCertificateExpired
+        expr: naru_condition{condition="certificate-expired"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate of {{ $labels.instance }}, or one of its CAs, has expired"
+          description: New TLS connections fail. Replace the certificate, and do not restart the node before that.
+          runbook: docs/operations/alerts.md#narucertificateexpired
 
       - alert: NaruDiskFillsUp
         expr: >-

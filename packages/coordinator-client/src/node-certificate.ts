@@ -1,12 +1,20 @@
 import type { Logger } from '@naru/observability';
 import type { Clock, TlsSource } from '@naru/runtime';
-import { RenewableTls, renewalIntervalMs, SslError, type SslValues } from '@naru/runtime/certificates';
+import {
+  type ExpiryProblem,
+  RenewableTls,
+  renewalIntervalMs,
+  SslError,
+  type SslValues,
+} from '@naru/runtime/certificates';
 
 export interface NodeCertificate {
   /** The subject in RFC 2253 format. */
   readonly subject: string;
   /** Supplies the TLS settings of new connections. Changed files are reloaded, and unusable files are ignored. */
   readonly source: TlsSource;
+  /** Reports a certificate or CA that has expired or is about to expire. Changed files are reloaded first. */
+  expiry(): ExpiryProblem | undefined;
 }
 
 export interface CertificateEdges {
@@ -17,9 +25,9 @@ export interface CertificateEdges {
 /** Loads the certificate that a node or a tool uses to connect to coordinators. Throws `SslError`. */
 export function openCertificate(values: SslValues, { clock, logger }: CertificateEdges): NodeCertificate {
   const tls = new RenewableTls(values, (next, current) => {
-    if (next === undefined) throw missing('ssl.keystore.location', 'a PEM file with its certificate and key');
+    if (next === undefined) throw missing('ssl.keystore.location', 'a file with its certificate and key');
     if (!values['ssl.truststore.location'] && !values['ssl.truststore.certificates']) {
-      throw missing('ssl.truststore.location', "a PEM file with the CA of the cluster's certificates");
+      throw missing('ssl.truststore.location', "a file with the CA of the cluster's certificates");
     }
     const nowMs = clock.wallMs();
     if (nowMs >= next.untilMs) throw expired(`expired ${new Date(next.untilMs).toISOString()}`);
@@ -34,7 +42,7 @@ export function openCertificate(values: SslValues, { clock, logger }: Certificat
     if (clock.monotonicMs() - checkedMs >= renewalIntervalMs) {
       checkedMs = clock.monotonicMs();
       try {
-        if (tls.refresh()) logger.info({ subject: tls.certificate?.subject }, 'the certificate was renewed');
+        for (const change of tls.refresh()) logger.info({ subject: tls.certificate?.subject }, change);
       } catch (error) {
         const reason = (error as Error).message;
         logger.error({ reason }, 'a renewed certificate cannot be used; the previous certificate remains in use');
@@ -42,7 +50,11 @@ export function openCertificate(values: SslValues, { clock, logger }: Certificat
     }
     return tls.source();
   };
-  return { subject: tls.certificate?.subject ?? '', source };
+  const expiry = (): ExpiryProblem | undefined => {
+    source();
+    return tls.expiryAt(clock.wallMs());
+  };
+  return { subject: tls.certificate?.subject ?? '', source, expiry };
 }
 
 function missing(key: 'ssl.keystore.location' | 'ssl.truststore.location', what: string): SslError {

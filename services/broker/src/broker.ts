@@ -30,7 +30,7 @@ import { type BrokerContext, Failure } from './start/broker-context.ts';
 import { type BrokerLinks, linkBrokers } from './start/broker-links.ts';
 import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } from './start/cluster.ts';
 import { type Control, prepareController } from './start/controller.ts';
-import { coordinatorRuntimeOf } from './start/coordinator-runtime.ts';
+import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
@@ -95,7 +95,7 @@ export async function createBroker(
   { logger = silentLogger, logThreshold, metrics = new Metrics(), load, onNotice = () => {} }: BrokerEdges = {},
 ): Promise<Broker> {
   const { clock, timers } = runtime;
-  const coordinatorRuntime = coordinatorRuntimeOf(runtime, config, logger);
+  const coordinatorAccess = coordinatorAccessOf(runtime, config, logger);
   const parts = new RunningParts();
   const health = new BrokerHealth({ clock, timers, logger, metrics, onNotice });
   parts.started('conditions', () => health.conditions.close());
@@ -104,7 +104,7 @@ export async function createBroker(
   const context: BrokerContext = {
     runtime: watched,
     audit: openAuditLog({ runtime: watched, config, logger, parts }),
-    coordinatorRuntime,
+    ...coordinatorAccess,
     config,
     dynamic: new DynamicConfig(config, logger),
     logger,

@@ -1,3 +1,4 @@
+import { certificateConditions } from '@naru/coordinator-client';
 import { Conditions, type ConditionsOptions, type ConditionTable, Distribution } from '@naru/observability';
 import { recoveryQuorum } from '@naru/raft';
 import type { Clock, Disk, StoreFactory } from '@naru/runtime';
@@ -11,6 +12,7 @@ const coordinatorConditions = {
   'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
   'disk-low': { severity: 'warning', over: 'the disk has free space again' },
   'peers-unreachable': { severity: 'warning', over: 'all other coordinators can be reached' },
+  ...certificateConditions,
 } as const satisfies ConditionTable<string>;
 
 /**

@@ -183,6 +183,7 @@ export function parseCoordinatorConfig(input: ConfigInput): CoordinatorConfig {
 const securityKeys = [
   'ssl.keystore.location',
   'ssl.keystore.key',
+  'ssl.key.location',
   'ssl.truststore.location',
   'ssl.truststore.certificates',
   'coordinator.principals',

@@ -1,3 +1,4 @@
+import { watchCertificates } from '@naru/coordinator-client';
 import { jsonResponse, type Route, serveNodeEndpoints } from '@naru/http';
 import {
   type Condition,
@@ -91,6 +92,7 @@ export async function createCoordinator(
     opened.push(await openHttpPort(security.runtime, config, { logger, logThreshold, metrics, health, late }));
     health.watchDisk(runtime.disk, config['data.dir']);
     health.conditions.watch('descriptors-exhausted', { trouble: () => runtime.descriptors?.trouble });
+    watchCertificates(health.conditions, () => [security.certificate?.expiry()]);
     registerDiskMetrics(metrics, health.syncMs);
     const tree = new TreeMachine({
       entriesMax: config['watch.history.entries'],

@@ -1,5 +1,5 @@
 import { ConfigError, type NodePrincipals, parsePrincipals, suggestPrincipals } from '@naru/config';
-import { openCertificate } from '@naru/coordinator-client';
+import { type NodeCertificate, openCertificate } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { encryptedRuntime, type NetworkListenOptions, type PeerCertificate, type Runtime } from '@naru/runtime';
 import { SslError } from '@naru/runtime/certificates';
@@ -13,6 +13,8 @@ export interface NodeSecurity {
   /** The listen options of both ports. */
   readonly listening: NetworkListenOptions;
   readonly roles: ClientRoles;
+  /** Undefined without TLS. */
+  readonly certificate?: NodeCertificate;
   /** Returns the reason why the certificate does not belong to coordinator `nodeId`, or undefined if it does. */
   refusePeer(peer: PeerCertificate | undefined, nodeId: number): string | undefined;
 }
@@ -35,7 +37,8 @@ export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger
   const allowsPlaintext = config['port.unification'];
   if (!isEncrypted && !allowsPlaintext) return { runtime, listening: {}, roles, refusePeer };
 
-  const { subject, source } = certificateOf(runtime, config, logger);
+  const certificate = certificateOf(runtime, config, logger);
+  const { subject, source } = certificate;
   checkOwnPrincipal(config, coordinators, `User:${subject}`);
   if (allowsPlaintext) {
     const fix = 'remove port.unification when all nodes use TLS';
@@ -54,7 +57,8 @@ export function openSecurity(runtime: Runtime, config: CoordinatorConfig, logger
     settings = current;
     return required;
   };
-  return { runtime: isEncrypted ? encrypted : runtime, listening: { tls, allowsPlaintext }, roles, refusePeer };
+  const listening = { tls, allowsPlaintext };
+  return { runtime: isEncrypted ? encrypted : runtime, listening, roles, certificate, refusePeer };
 }
 
 function certificateOf({ clock }: Runtime, config: CoordinatorConfig, logger: Logger) {

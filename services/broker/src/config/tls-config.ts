@@ -47,6 +47,7 @@ const askingKeys = [
   'ssl.keystore.location',
   'ssl.keystore.certificate.chain',
   'ssl.keystore.key',
+  'ssl.key.location',
   'ssl.truststore.location',
   'ssl.truststore.certificates',
 ] as const;
@@ -131,6 +132,13 @@ export function clientAuthRemarks(
       const fix = `set listener.name.${listener.toLowerCase()}.${key}=none if SASL authentication is sufficient`;
       return `${key}=required rejects clients of listener ${listener} that authenticate only with SASL: ${fix}`;
     });
+}
+
+/** The remarks on unsupported items in the lists of single listeners. */
+export function listenerListRemarks(ofListeners: SeparatedSettings['ofListeners']): readonly string[] {
+  return [...ofListeners].flatMap(([name, own]) =>
+    definition.check(own).remarks.map((remark) => remark.replace("'ssl.", `'listener.name.${name.toLowerCase()}.ssl.`)),
+  );
 }
 
 function checkListener(name: string, own: ConfigInput, listeners: readonly Endpoint[]): void {

@@ -1,4 +1,4 @@
-import type { CoordinatorReach } from '@naru/coordinator-client';
+import { type CoordinatorReach, certificateConditions } from '@naru/coordinator-client';
 import { Conditions, type ConditionsOptions, type ConditionTable, durationText } from '@naru/observability';
 import type { Clock } from '@naru/runtime';
 import type { Controller } from '../controller/controller.ts';
@@ -33,6 +33,7 @@ const brokerConditions = {
   'partitions-without-leader': { severity: 'warning', over: 'every partition has a leader' },
   maintenance: { severity: 'warning', over: 'maintenance mode has ended' },
   'under-min-isr': { severity: 'warning', over: 'enough replicas are in sync' },
+  ...certificateConditions,
 } as const satisfies ConditionTable<string>;
 
 type BrokerConditionName = keyof typeof brokerConditions;

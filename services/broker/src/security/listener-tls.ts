@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import type { Clock, PeerCertificate, TlsSource } from '@naru/runtime';
 import {
   type CheckCertificate,
+  type ExpiryProblem,
   type OwnCertificate,
   RenewableTls,
   SslError,
@@ -50,7 +51,7 @@ export class ListenerTls {
       const key = 'ssl.principal.mapping.rules';
       throw new SslError(key as SslKey, `'${key}': ${(error as Error).message}`);
     }
-    this.#tls = new RenewableTls(settings, this.#check);
+    this.#tls = new RenewableTls(settings, this.#check, 'server');
     this.#warnOfGaps();
   }
 
@@ -61,6 +62,10 @@ export class ListenerTls {
   /** Days until the certificate expires. */
   get daysLeft(): number {
     return ((this.#tls.certificate?.untilMs ?? 0) - this.#options.clock.wallMs()) / dayMs;
+  }
+
+  get expiry(): ExpiryProblem | undefined {
+    return this.#tls.expiryAt(this.#options.clock.wallMs());
   }
 
   /** The principal that other brokers derive from this listener's certificate. Undefined if no rule matches. */
@@ -80,9 +85,10 @@ export class ListenerTls {
   refresh(changed: SslValues = {}): void {
     const { logger, listener, settings } = this.#options;
     try {
-      if (!this.#renew({ ...settings, ...changed }, JSON.stringify(changed))) return;
+      const changes = this.#renew({ ...settings, ...changed }, JSON.stringify(changed));
+      if (changes.length === 0) return;
       const until = new Date(this.#tls.certificate?.untilMs ?? 0).toISOString();
-      logger.info({ listener, until }, 'the certificate was renewed');
+      for (const change of changes) logger.info({ listener, until }, change);
       this.#warnOfGaps();
     } catch (error) {
       const reason = (error as Error).message;
@@ -90,7 +96,7 @@ export class ListenerTls {
     }
   }
 
-  #renew(values: ListenerTlsSettings, changed: string): boolean {
+  #renew(values: ListenerTlsSettings, changed: string): readonly string[] {
     if (changed === this.#changed) return this.#tls.refresh();
     this.#changed = changed;
     checkAuthorities(values);
@@ -100,7 +106,7 @@ export class ListenerTls {
   readonly #check: CheckCertificate = (next, current) => {
     const { listener, settings, clock } = this.#options;
     if (next === undefined) {
-      const cure = 'name a PEM file with its certificate and key, or a PKCS12 file';
+      const cure = 'name a PEM, PKCS12 or JKS file with its certificate and key';
       throw new SslError('ssl.keystore.location', `listener ${listener} needs 'ssl.keystore.location': ${cure}`);
     }
     checkDates(next, listener, clock.wallMs());
@@ -132,7 +138,7 @@ function checkAuthorities(settings: ListenerTlsSettings): void {
   const asks = settings['ssl.client.auth'] !== undefined && settings['ssl.client.auth'] !== 'none';
   if (!asks || settings['ssl.truststore.location'] || settings['ssl.truststore.certificates']) return;
   const reason = 'without it, every certificate from a public CA would be accepted';
-  const cure = 'name a PEM file with the CAs that sign your client certificates';
+  const cure = 'name a file with the CAs that sign your client certificates';
   throw new SslError(
     'ssl.truststore.location',
     `'ssl.client.auth' needs 'ssl.truststore.location': ${cure}; ${reason}`,

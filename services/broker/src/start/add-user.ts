@@ -14,7 +14,7 @@ import { createIfMissing, ensureTree } from '../metadata/registration.ts';
 import { encodeUserSecret, formatCredential } from '../metadata/user-image.ts';
 import { decodeConfig, encodeConfig } from '../metadata/znode-codecs.ts';
 import { paths } from '../metadata/znode-paths.ts';
-import { coordinatorRuntimeOf } from './coordinator-runtime.ts';
+import { coordinatorAccessOf } from './coordinator-runtime.ts';
 
 const connectTimeoutMs = 10_000;
 const secretBytes = 32;
@@ -34,7 +34,8 @@ export interface NewUser {
 export async function addUser(runtime: Runtime, config: BrokerConfig, user: NewUser): Promise<void> {
   const value = credentialOf(runtime, user);
   const options = { servers: config['coordinator.connect'], connectTimeoutMs };
-  const session = await openSession(coordinatorRuntimeOf(runtime, config, silentLogger), options, silentLogger);
+  const { coordinatorRuntime } = coordinatorAccessOf(runtime, config, silentLogger);
+  const session = await openSession(coordinatorRuntime, options, silentLogger);
   try {
     await ensureTree(session);
     await createIfMissing(session, paths.userSecret, encodeUserSecret(runtime.random.nextBytes(secretBytes)));

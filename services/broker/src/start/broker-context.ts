@@ -9,13 +9,12 @@ import type { BrokerHealth } from '../observability/broker-conditions.ts';
 import type { RequestMetrics } from '../observability/traffic/request-metrics.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { AuditLog } from '../security/audit-log.ts';
+import type { CoordinatorAccess } from './coordinator-runtime.ts';
 import type { RunningParts } from './running-parts.ts';
 
 /** The state that all startup steps share. */
-export interface BrokerContext {
+export interface BrokerContext extends CoordinatorAccess {
   readonly runtime: Runtime;
-  /** Connects to the coordinators, with TLS if it is configured. */
-  readonly coordinatorRuntime: Runtime;
   readonly config: BrokerConfig;
   readonly dynamic: DynamicConfig;
   readonly logger: Logger;

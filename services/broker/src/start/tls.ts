@@ -1,4 +1,5 @@
 import { ConfigError, ProblemCollector } from '@naru/config';
+import { watchCertificates } from '@naru/coordinator-client';
 import { renewalIntervalMs, SslError } from '@naru/runtime/certificates';
 import { listenerOverrides, ofListener } from '../config/tls-config.ts';
 import { addressOf } from '../metadata/endpoint.ts';
@@ -39,6 +40,11 @@ export function openListenerTls(context: BrokerContext): ReadonlyMap<string, Lis
       },
     ],
   });
+  const { health, coordinatorCertificate } = context;
+  watchCertificates(health.conditions, () => [
+    ...Array.from(opened.values(), ({ expiry }) => expiry),
+    coordinatorCertificate?.expiry(),
+  ]);
   if (opened.size === 0) return opened;
   const renew = (): void => {
     const { own } = context.dynamic.overrides;

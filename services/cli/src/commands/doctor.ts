@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { Command } from '../command.ts';
 import { bootstrapFlags } from '../connection.ts';
 import { type FlagValues, parseFlags, UsageError } from '../flags.ts';
@@ -8,6 +9,7 @@ import {
   propertiesFile,
   readLayout,
 } from '../local-cluster/layout.ts';
+import { clientFile } from '../local-cluster/security-files.ts';
 
 const flags = {
   'bootstrap-server': { ...bootstrapFlags['bootstrap-server'], doc: 'A cluster to check as a client' },
@@ -31,13 +33,13 @@ export const command: Command<typeof flags> = {
   flags,
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
-    const { servers, files } = whatToExamine(values);
+    const { servers, files, clientSettings } = whatToExamine(values);
     const [{ examineCluster }, { examineHost }, { combined, isHealthy, textOf }] = await Promise.all([
       import('../doctor/cluster.ts'),
       import('../doctor/host.ts'),
       import('../doctor/finding.ts'),
     ]);
-    const connection = { 'command-config': values['command-config'] };
+    const connection = { 'command-config': values['command-config'] ?? clientSettings };
     const examination = combined([
       ...(servers === undefined ? [] : [await examineCluster({ ...connection, 'bootstrap-server': servers })]),
       ...(files.length === 0 ? [] : await examineHost(files)),
@@ -50,6 +52,8 @@ export const command: Command<typeof flags> = {
 interface Subject {
   readonly servers: string | undefined;
   readonly files: readonly string[];
+  /** The file with which clients connect to a secure local cluster. */
+  readonly clientSettings?: string | undefined;
 }
 
 function whatToExamine(values: FlagValues<typeof flags>): Subject {
@@ -64,5 +68,6 @@ function whatToExamine(values: FlagValues<typeof flags>): Subject {
   return {
     servers: bootstrapServers(layout),
     files: nodesOf(layout).map((node) => propertiesFile(dataDirectory, node)),
+    clientSettings: layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined,
   };
 }

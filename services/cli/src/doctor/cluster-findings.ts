@@ -1,4 +1,5 @@
 import { groupBy } from '@naru/runtime';
+import { expiryFinding } from './certificates.ts';
 import { type BrokerView, type ClusterView, isLoopback, type TopicView } from './cluster-view.ts';
 import { countText, type Finding, listed } from './finding.ts';
 
@@ -41,15 +42,17 @@ function advertisedAddress({ id, host, port, unreachable }: BrokerView): readonl
 
 function ownConditions({ id, health }: BrokerView): readonly Finding[] {
   const conditions = (health?.conditions ?? []).filter(({ name }) => name !== 'maintenance');
-  return conditions.map(({ severity, name, text }) => ({
-    severity,
-    what: `broker ${id} reports: ${text}`,
-    why:
+  return conditions.flatMap(({ severity, name, text }) => {
+    // A broker stays ready with an expired certificate, so the severity of the condition understates the problem.
+    const state = (['expiring', 'expired'] as const).find((one) => name === `certificate-${one}`);
+    if (state !== undefined) return expiryFinding(`broker ${id}`, { state, text: text.replace(/: [^:]*$/, '') });
+    const why =
       severity === 'error'
         ? 'the broker cannot serve requests normally.'
-        : 'the broker serves requests, but is degraded.',
-    remedy: `see the condition ${name} in docs/operations/monitoring.md.`,
-  }));
+        : 'the broker serves requests, but is degraded.';
+    const remedy = `see the condition ${name} in docs/operations/monitoring.md.`;
+    return { severity, what: `broker ${id} reports: ${text}`, why, remedy };
+  });
 }
 
 function clock({ id, health }: BrokerView): readonly Finding[] {

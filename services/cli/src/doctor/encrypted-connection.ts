@@ -2,18 +2,31 @@ import { defineConfig, sslSettings } from '@naru/config';
 import { openCertificate } from '@naru/coordinator-client';
 import { silentLogger } from '@naru/observability';
 import { encryptedRuntime, type Runtime } from '@naru/runtime';
-import { SslError } from '@naru/runtime/certificates';
+import { SslError, type SslValues } from '@naru/runtime/certificates';
 import { readPropertiesFile } from '../connection.ts';
 
 const definition = defineConfig(sslSettings);
+
+export interface ClientTls {
+  readonly values: SslValues;
+  /** Whether connections to brokers use TLS. */
+  readonly isEnabled: boolean;
+}
+
+/** The TLS settings in the `--command-config` file. */
+export function clientTlsOf(commandConfig: string | undefined): ClientTls {
+  const properties = readPropertiesFile(commandConfig);
+  const given = Object.entries(properties).filter(([key]) => key in definition.settings);
+  const isEnabled = /SSL$/i.test(String(properties['security.protocol']).trim());
+  return { values: definition.parse(Object.fromEntries(given)), isEnabled };
+}
 
 /**
  * Connects to coordinators that use TLS, with the certificate that the `--command-config` file names. Returns undefined
  * if the file names no certificate, in which case the coordinators cannot be queried.
  */
 export function encryptedConnection(runtime: Runtime, commandConfig: string | undefined): Runtime | undefined {
-  const given = Object.entries(readPropertiesFile(commandConfig)).filter(([key]) => key in definition.settings);
-  const values = definition.parse(Object.fromEntries(given));
+  const { values } = clientTlsOf(commandConfig);
   try {
     return encryptedRuntime(runtime, openCertificate(values, { clock: runtime.clock, logger: silentLogger }).source);
   } catch (error) {

@@ -16,9 +16,11 @@ export interface Examination {
 }
 
 export function combined(parts: readonly Examination[]): Examination {
+  // A certificate can be found in a node's files, in its conditions and at its port.
+  const distinct = new Map(parts.flatMap(({ findings }) => findings).map((finding) => [finding.what, finding]));
   return {
     seen: parts.flatMap(({ seen }) => seen),
-    findings: parts.flatMap(({ findings }) => findings).sort((a, b) => rank[a.severity] - rank[b.severity]),
+    findings: [...distinct.values()].sort((a, b) => rank[a.severity] - rank[b.severity]),
     notChecked: parts.flatMap(({ notChecked }) => notChecked),
   };
 }

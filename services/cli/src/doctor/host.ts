@@ -1,3 +1,4 @@
+import { storeFindings } from './certificates.ts';
 import { coordinators } from './cluster-findings.ts';
 import { examineDisks } from './disk.ts';
 import type { Examination, Finding } from './finding.ts';
@@ -39,10 +40,11 @@ function readNode(path: string): NodeFile | Finding {
 function examineNode(node: NodeFile): Examination {
   const running = nodeProcessIn(node.nodeDirectory, node.kind);
   const members = node.members > 0 ? coordinators(node.members) : [];
+  const findings = [...members, ...storeFindings(node.name, node.tls, Date.now())];
   if (running !== undefined) {
-    return { seen: [], findings: [...members, ...processFindings(node, running)], notChecked: [] };
+    return { seen: [], findings: [...findings, ...processFindings(node, running)], notChecked: [] };
   }
-  return { seen: [], findings: members, notChecked: [`the process of ${node.name}, which does not run on this host`] };
+  return { seen: [], findings, notChecked: [`the process of ${node.name}, which does not run on this host`] };
 }
 
 function processFindings({ name, connectionsMax }: NodeFile, running: ProcessView): readonly Finding[] {

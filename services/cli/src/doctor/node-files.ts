@@ -1,8 +1,10 @@
+import { hostname } from 'node:os';
 import { parseBrokerConfig } from '@naru/broker';
 import { readProperties } from '@naru/config';
 import { initialMembers, parseCoordinatorConfig } from '@naru/coordinator';
 import { withProviders } from '../config-providers.ts';
 import { readBytes } from '../text-file.ts';
+import type { TlsUse } from './certificates.ts';
 
 /** The settings in a node's properties file that concern this host. */
 export interface NodeFile {
@@ -16,6 +18,7 @@ export interface NodeFile {
   readonly connectionsMax: number;
   /** The number of coordinators that a coordinator's file lists, or 0 for a broker. */
   readonly members: number;
+  readonly tls: readonly TlsUse[];
 }
 
 /** Throws a `ConfigError` if a node could not start with the file. */
@@ -33,10 +36,17 @@ export function readNodeFile(path: string): NodeFile {
       nodeDirectory: directory,
       connectionsMax: 0,
       members,
+      tls: config['security.protocol'] === 'SSL' || config['port.unification'] ? [{ values: config }] : [],
     };
   }
   const config = parseBrokerConfig(values);
   const dataDirectory = config['log.dirs'];
+  const listeners = [...config.listenerTls].map(([name, values]) => {
+    return {
+      values,
+      host: config.listening.advertised.find(({ listener }) => listener === name)?.address.host || hostname(),
+    };
+  });
   return {
     name: `broker ${config['broker.id']}`,
     kind: 'broker',
@@ -44,5 +54,6 @@ export function readNodeFile(path: string): NodeFile {
     nodeDirectory: config['node.dir'] ?? dataDirectory,
     connectionsMax: config['max.connections'],
     members: 0,
+    tls: [...listeners, ...(config['coordinator.security.protocol'] === 'SSL' ? [{ values: config }] : [])],
   };
 }
