@@ -13,7 +13,7 @@ import {
 } from '@naru/config';
 import { createLogger, type Logger, type LogLevel, type LogThreshold, Metrics, type Notice } from '@naru/observability';
 import { type Address, formatAddress, type Runtime, type Timer } from '@naru/runtime';
-import { createNodeRuntime } from '@naru/runtime/node';
+import { createNodeRuntime, ignoreNodeDirectory } from '@naru/runtime/node';
 import { parseArguments, type ServiceArguments } from './arguments.ts';
 import { LogOutput } from './log-output.ts';
 import { budgetOpenFiles } from './open-files.ts';
@@ -172,6 +172,7 @@ async function runNode<Config>(
 ): Promise<number> {
   const { logger } = edges;
   const { id, directory } = service.nodeOf(config);
+  ignoreNodeDirectory(directory);
   const pidFile = new PidFile(join(directory, 'node.pid'), runtime, logger);
   const starting = service.start(runtime, config, edges);
   const node = await Promise.race([starting.catch((error) => pidFile.explainLock(error)), shutdown]);

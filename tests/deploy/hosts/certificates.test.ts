@@ -41,7 +41,7 @@ test('a certificate has its name, its hosts and its CA, and only its owner can r
   expect(broker.subject).toBe('CN=broker-1');
   expect(broker.subjectAltName).toBe('DNS:logs-1.example.com, IP Address:10.0.0.1');
   expect(broker.verify(authority.publicKey)).toBe(true);
-  expect(readdirSync(original).sort()).toEqual(['broker-1.pem', 'ca.key', 'ca.pem', 'operator.pem']);
+  expect(readdirSync(original).sort()).toEqual(['.gitignore', 'broker-1.pem', 'ca.key', 'ca.pem', 'operator.pem']);
   for (const name of ['broker-1.pem', 'ca.key', 'operator.pem'])
     expect(statSync(join(original, name)).mode & 0o777).toBe(0o600);
 });

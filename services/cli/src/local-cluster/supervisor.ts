@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
-import { createNodeRuntime } from '@naru/runtime/node';
+import { createNodeRuntime, ignoreInGit } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
 import { askControl, type ControlRequest, type ControlResponse, serveControl } from './control.ts';
 import {
@@ -155,6 +155,7 @@ export class Supervisor {
     try {
       await this.#disk.makeDirectory(dataDirectory);
       checkLayout(dataDirectory, layout);
+      ignoreInGit(dataDirectory, ['broker-*', 'coordinator-*', 'security', 'client.properties', 'cluster.json']);
       this.#hasRunBefore = readLayout(dataDirectory) !== undefined;
       const nodes = nodesOf(layout);
       if (layout.isSecure) {
