@@ -31,6 +31,7 @@ import { transactionSettings } from './settings/transaction-settings.ts';
 import {
   clientAuthRemarks,
   type ListenerTlsValues,
+  listenerListRemarks,
   listenerTlsOf,
   listenerTlsSettings,
   separateListenerTls,
@@ -146,6 +147,7 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
     remarks: [
       ...remarks,
       ...listRemarks,
+      ...listenerListRemarks(ofListeners),
       ...limitRemarks,
       ...clientAuthRemarks(parsed, ofListeners, listening?.bound ?? []),
       ...accessRemarks(access, (key) => settings[key] !== undefined),
