@@ -66,6 +66,20 @@ tests:
         exp_samples: [{ labels: '{alertname="NaruRecordsMayBeLost"}', value: 1 }]
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 25m, exp_samples: [] }
 
+  - name: A certificate warns ahead of its expiry, is critical after it, and is quiet when it is renewed
+    interval: 15s
+    input_series:
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="certificate-expiring"}', values: "1x20 0x40" }
+      - { series: 'naru_condition{cluster="a",instance="broker-1",condition="certificate-expired"}', values: "0x20 1x20 0x20" }
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{alertname="NaruCertificateExpiresSoon", severity="warning"}', value: 1 }]
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{ labels: '{alertname="NaruCertificateExpired", severity="critical"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 12m, exp_samples: [] }
+
   - name: A node that works, but not well
     interval: 15s
     input_series:
