@@ -19,9 +19,14 @@ test("Java's names and text mean the same as ours", () => {
 });
 
 test('all problems are reported together', () => {
-  const wrong = { processingGuarantee: 'exactly_once', thread: 2, consumer: { groupId: 'g' }, 'default.key.serde': '' };
+  const wrong = {
+    processingGuarantee: 'exactly_once',
+    thread: 2,
+    consumer: { groupId: 'g' },
+    'default.timestamp.extractor': 'x.Y',
+  };
   expect(() => settingsOf({ applicationId: 'app', ...wrong })).toThrow(
-    /at_least_once or exactly_once_v2; .* did you mean 'threads'\?; .* Streams sets groupId itself.* option of the operators/,
+    /option of the operators.* at_least_once or exactly_once_v2; .* did you mean 'threads'\?; .* Streams sets groupId itself/,
   );
 });
 
@@ -33,4 +38,27 @@ test('no setting of the SDK is mistaken for a typo', () => {
   const names = [...Object.keys(clientSettings.common), 'logger', 'runtime', 'ssl', 'sasl'];
   const client = Object.fromEntries(names.map((name) => [name, 1]));
   expect(settingsOf({ applicationId: 'app', ...client }).client).toEqual(client);
+});
+
+test('a file that other clients share is accepted, and cannot weaken or replace what Streams sets itself', () => {
+  const settings = settingsOf({
+    'application.id': 'app ',
+    'metadata.broker.list': 'a:1',
+    'group.id': 'billing',
+    'group.protocol': 'consumer',
+    'enable.auto.commit': 'true',
+    'value.serializer': 'org.apache.kafka.common.serialization.StringSerializer',
+    acks: '1',
+    'session.timeout.ms': '9000',
+    'default.key.serde': 'org.apache.kafka.common.serialization.Serdes$StringSerde',
+    'default.deserialization.exception.handler': 'org.apache.kafka.streams.errors.LogAndContinueExceptionHandler',
+    'schema.registry.url': 'https://registry.invalid',
+  });
+  expect(settings).toEqual({
+    ...settingsOf({ applicationId: 'app', 'bootstrap.servers': 'a:1', consumer: { sessionTimeoutMs: '9000' } }),
+    onDeserializationError: 'skip',
+    withoutEffect: ['acks', 'default.key.serde', 'schema.registry.url'],
+  });
+  expect(() => settingsOf({ 'application.id': 'app', 'topic.min.insync.replicas': '2' })).toThrow('on the brokers');
+  expect(() => settingsOf({ 'application.id': 'app', 'num.standby.replica': '1' })).toThrow('did you mean');
 });

@@ -4,6 +4,7 @@ import { type Duration, milliseconds } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import type { FailurePolicy } from '../tasks/failures.ts';
 import type { ErrorAction } from './options.ts';
+import { sharedProperties } from './shared-properties.ts';
 
 type Input = Readonly<Record<string, unknown>>;
 
@@ -96,9 +97,6 @@ const javaNames: ReadonlyMap<string, Name> = new Map([
   ['errorsDeadLetterQueueTopicName', 'deadLetter'],
 ]);
 
-/** Java settings that are part of the topology here. */
-const topologySettings = /^default\.(key\.serde|value\.serde|timestamp\.extractor)$|^topology\.optimization$/;
-
 const defaults = {
   stateCleanupDelay: 600_000,
   cacheMaxBytes: 10 * 1_024 * 1_024,
@@ -115,20 +113,19 @@ export type Settings = Partial<Values> &
     readonly isExactlyOnce: boolean;
     /** The SDK validates these options. */
     readonly client: ClientOptions;
+    /** The keys of a properties file that have no effect. */
+    readonly withoutEffect: readonly string[];
   };
 
 /** Throws a single `ConfigError` that lists all problems. */
 export function settingsOf(options: object): Settings {
   const own: Record<string, unknown> = {};
   const client: Record<string, unknown> = {};
-  const problems: string[] = [];
-  for (const [key, given] of Object.entries(nested(options as Input))) {
+  const shared = sharedProperties({ ...options }, (key) => Object.hasOwn(readers, ownName(key)));
+  const problems = [...shared.problems];
+  for (const [key, given] of Object.entries(nested(shared.options))) {
     const known = ownName(key);
     if (given === undefined) continue;
-    if (topologySettings.test(key)) {
-      problems.push(`'${key}' is not supported as a setting: pass it as an option of the operators, or of build()`);
-      continue;
-    }
     if (!Object.hasOwn(readers, known)) {
       const meant = closest(known, Object.keys(readers));
       if (meant === undefined || known === 'protocol') client[key] = given;
@@ -146,7 +143,8 @@ export function settingsOf(options: object): Settings {
     throw new TopologyError("Streams needs an 'applicationId' of letters, digits, '.', '_' and '-'");
   if (problems.length > 0) throw new ConfigError(problems.join('; '));
   const isExactlyOnce = own.processingGuarantee === 'exactly_once_v2';
-  return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, applicationId, isExactlyOnce, client };
+  const derived = { applicationId, isExactlyOnce, client, withoutEffect: shared.withoutEffect };
+  return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, ...derived };
 }
 
 function ownName(key: string): string {

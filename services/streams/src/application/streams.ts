@@ -74,6 +74,8 @@ export class Streams {
     this.#settings = settings;
     this.#runtime = settings.client.runtime ?? createClientRuntime();
     this.#logger = new Client(settings.client).logger;
+    if (settings.withoutEffect.length > 0)
+      this.#logger.warn({ settings: settings.withoutEffect }, 'these settings have no effect');
     if (topology instanceof URL) forThreads(settings);
     else if (!Array.isArray(topology?.nodes))
       throw new TopologyError('Streams requires a topology: pass the result of builder.build()');
