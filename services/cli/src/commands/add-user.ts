@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { readProperties } from '@naru/config';
 import { type Command, CommandError } from '../command.ts';
 import { keyValues, parseFlags, UsageError } from '../flags.ts';
-import { scramText } from '../scram-text.ts';
+import { addedUser } from '../scram-text.ts';
 
 const flags = {
   config: {
@@ -26,13 +26,7 @@ export const command: Command<typeof flags> = {
   flags,
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
-    const users = values['add-scram'].map((text) => {
-      const [, mechanism = '', fields = ''] = /^([^=]+)=\[(.*)\]$/s.exec(text) ?? [];
-      const { name, ...user } = scramText(mechanism || 'SCRAM-SHA-256', fields);
-      if (mechanism === '' || name === undefined)
-        throw new UsageError(`--add-scram must be ${flags['add-scram'].value}`);
-      return { name, mechanism, ...user };
-    });
+    const users = values['add-scram'].map(addedUser);
     if (users.length === 0) throw new UsageError(`missing required flag --add-scram`);
     const [{ addUser, parseBrokerConfig }, { createNodeRuntime }] = await Promise.all([
       import('@naru/broker'),
