@@ -47,7 +47,8 @@ export class Contents {
     const dist = join(common, 'dist');
     await writeProgram(dist, this.#source.commit);
     renameSync(join(dist, 'cli', 'NOTICE.txt'), join(common, 'NOTICE.txt'));
-    for (const file of [...filesOf('bin'), ...filesOf('deploy'), 'LICENSE']) copy(join(root, file), join(common, file));
+    for (const file of [...filesOf('bin'), ...filesOf('config'), ...filesOf('deploy'), 'LICENSE'])
+      copy(join(root, file), join(common, file));
     copy(join(import.meta.dirname, 'README.md'), join(common, 'README.md'));
     writeJson(join(common, 'package.json'), manifest(this.#source));
     this.#common = common;

@@ -89,6 +89,15 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Consume as a member of a group and print every event as JSON',
     load: () => import('./commands/verifiable-consumer.ts'),
   },
+  'preferred-replica-election': {
+    summary: 'Elect the preferred leaders, as before Kafka 3.0',
+    load: () => import('./commands/preferred-replica-election.ts'),
+  },
+  'run-class': { summary: "Run a tool by the name of Kafka's class", load: () => import('./commands/run-class.ts') },
+  completion: {
+    summary: 'Print a completion script for bash, zsh or fish',
+    load: () => import('./commands/completion.ts'),
+  },
   broker: {
     summary: 'Run one broker',
     load: () => import('./commands/servers.ts').then((m) => ({ command: m.brokerCommand })),
@@ -116,9 +125,11 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-get-offsets': 'get-offsets',
   'kafka-leader-election': 'leader-election',
   'kafka-log-dirs': 'log-dirs',
+  'kafka-preferred-replica-election': 'preferred-replica-election',
   'kafka-producer-perf-test': 'producer-perf-test',
   'kafka-reassign-partitions': 'reassign-partitions',
   'kafka-replica-verification': 'replica-verification',
+  'kafka-run-class': 'run-class',
   'kafka-server-start': 'broker start',
   'kafka-server-stop': 'broker stop',
   'kafka-streams-groups': 'streams-groups',
@@ -126,4 +137,6 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-transactions': 'transactions',
   'kafka-verifiable-consumer': 'verifiable-consumer',
   'kafka-verifiable-producer': 'verifiable-producer',
+  'zookeeper-server-start': 'coordinator start',
+  'zookeeper-server-stop': 'coordinator stop',
 };

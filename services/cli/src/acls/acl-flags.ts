@@ -6,7 +6,7 @@ import type {
   AclResourceType,
 } from '@naru/client';
 import { bootstrapFlags } from '../connection.ts';
-import { type FlagValues, UsageError } from '../flags.ts';
+import { type FlagValues, keyValues, UsageError } from '../flags.ts';
 
 export const flags = {
   ...bootstrapFlags,
@@ -15,7 +15,7 @@ export const flags = {
   list: { kind: 'switch', doc: 'Show the ACLs of the given resources, or all' },
   topic: { kind: 'list', value: 'name', doc: "Topic to which the ACLs apply; '*': all" },
   group: { kind: 'list', value: 'id', doc: "Consumer group to which the ACLs apply; '*': all" },
-  cluster: { kind: 'switch', doc: 'The ACLs apply to the cluster' },
+  cluster: { kind: 'optional', value: 'kafka-cluster', doc: 'The ACLs apply to the cluster' },
   'transactional-id': { kind: 'list', value: 'id', doc: "Transactional id to which the ACLs apply; '*': all" },
   'resource-pattern-type': {
     kind: 'value',
@@ -40,6 +40,13 @@ export const flags = {
   'bootstrap-controller': { kind: 'value', value: 'host:port', doc: 'Not supported; use --bootstrap-server' },
   'delegation-token': { kind: 'value', value: 'id', doc: 'Not supported: there are no delegation tokens' },
   'user-principal': { kind: 'value', value: 'User:name', doc: 'Not supported: there are no delegation tokens' },
+  'authorizer-properties': {
+    kind: 'list',
+    value: 'zookeeper.connect=host:port',
+    doc: 'Same as --zookeeper',
+    compatibility: 'former',
+  },
+  authorizer: { kind: 'value', value: 'class', doc: 'The brokers store the ACLs', compatibility: 'ignored' },
 } as const;
 
 export type Values = FlagValues<typeof flags>;
@@ -91,13 +98,43 @@ export function checkFlags(values: Values): void {
   }
 }
 
+/** Returns the coordinators that the flags name. Before Kafka 4.0, the tool could write ACLs to ZooKeeper. */
+export function coordinatorsOf(values: Values): string | undefined {
+  return values.zookeeper ?? keyValues('authorizer-properties', values['authorizer-properties'])['zookeeper.connect'];
+}
+
+/** Returns a line for each name that looks like a wildcard pattern, because only a lone `*` is a wildcard. */
+export function remarksOnNames(values: Values): string[] {
+  const isLiteral = values['resource-pattern-type'].toLowerCase() === 'literal';
+  const resources = (['topic', 'group', 'transactional-id'] as const).flatMap((flag) =>
+    values[flag].flatMap((name) => {
+      if (flag === 'topic' && name.includes(','))
+        return [`--topic '${name}' matches no topic; repeat --topic before each name`];
+      if (!name.includes('*') || (name.trim() === '*' && isLiteral)) return [];
+      const prefix = name.replace(/\.?\*.*/s, '');
+      const fix =
+        prefix === ''
+          ? `--${flag} '*' with the pattern type literal`
+          : `--${flag} '${prefix}' --resource-pattern-type prefixed`;
+      const effect = flag === 'topic' ? 'matches no topic' : 'matches only a name that contains the *';
+      return [`--${flag} '${name}' ${effect}, because this * is not a wildcard; use ${fix}`];
+    }),
+  );
+  const others = (['allow-principal', 'deny-principal', 'allow-host', 'deny-host'] as const).flatMap((flag) =>
+    values[flag]
+      .filter((name) => name.includes('*') && !/^(?:\w+:)?\*$/.test(name.trim()))
+      .map((name) => `--${flag} '${name}' is compared literally, because this * is not a wildcard`),
+  );
+  return [...resources, ...others];
+}
+
 /** The resources that the flags name. */
 export function patternsOf(values: Values): readonly PatternFilter[] {
   const patternType = patternTypeOf(values['resource-pattern-type']);
   const named = (['topic', 'group', 'transactional-id'] as const).flatMap((type) =>
     values[type].map((name) => ({ type, name: name.trim(), patternType })),
   );
-  return values.cluster ? [...named, theCluster] : named;
+  return values.cluster === undefined ? named : [...named, theCluster];
 }
 
 const theCluster: PatternFilter = { type: 'cluster', name: 'kafka-cluster', patternType: 'literal' };

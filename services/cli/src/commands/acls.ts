@@ -3,9 +3,11 @@ import { type AccessControlEntry, type AclBinding, type Admin, orThrow, type Res
 import { groupBy } from '@naru/runtime';
 import {
   checkFlags,
+  coordinatorsOf,
   flags,
   type PatternFilter,
   patternsOf,
+  remarksOnNames,
   type Selected,
   selectedOf,
   type Values,
@@ -13,7 +15,7 @@ import {
 import { bindingText, entryLines, patternText } from '../acls/acl-text.ts';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
-import { parseFlags, UsageError } from '../flags.ts';
+import { parseFlags, remark, UsageError } from '../flags.ts';
 
 export const command: Command<typeof flags> = {
   name: 'acls',
@@ -26,7 +28,7 @@ export const command: Command<typeof flags> = {
     checkFlags(values);
     const work = workOf(values);
     try {
-      return await withClient(values, {}, (client) => work(client.admin()));
+      return await withClient({ ...values, zookeeper: coordinatorsOf(values) }, {}, (client) => work(client.admin()));
     } catch (error) {
       if (error instanceof UsageError || error instanceof CommandError) throw error;
       throw new CommandError(`Error while executing ACL command: ${(error as Error).message}`, { cause: error });
@@ -49,6 +51,7 @@ function workOf(values: Values): (admin: Admin) => Promise<number> {
   if (selected.some(({ entries }) => entries.length === 0)) {
     throw new UsageError('--add needs --allow-principal or --deny-principal');
   }
+  for (const line of remarksOnNames(values)) remark(`WARNING: ${line}`);
   return (admin) => add(admin, selected);
 }
 

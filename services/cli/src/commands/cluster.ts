@@ -8,17 +8,21 @@ import {
   consoleUrl,
   coordinatorsMax,
   defaultDataDirectory,
+  readLayout,
 } from '../local-cluster/layout.ts';
 import { clientSettingsText, isSecured } from '../local-cluster/security-files.ts';
 import { Supervisor } from '../local-cluster/supervisor.ts';
 
 const flags = {
-  brokers: { kind: 'value', value: 'count', default: '3', doc: 'With start: number of brokers' },
+  brokers: {
+    kind: 'value',
+    value: 'count',
+    doc: 'With start: number of brokers (default: as at the last start, or 3)',
+  },
   coordinators: {
     kind: 'value',
     value: 'count',
-    default: '3',
-    doc: 'With start: number of coordinators, preferably odd',
+    doc: 'With start: number of coordinators, preferably odd (default: as at the last start, or 3)',
   },
   'data-dir': {
     kind: 'value',
@@ -29,8 +33,7 @@ const flags = {
   'port-offset': {
     kind: 'value',
     value: 'number',
-    default: '0',
-    doc: 'With start: added to every port (9092, 2181, …)',
+    doc: 'With start: added to every port, such as 9092 and 2181 (default: as at the last start, or 0)',
   },
   secure: { kind: 'switch', doc: 'With start: enable TLS and client authentication; only for a new data directory' },
   rolling: { kind: 'switch', doc: 'With restart: every node, one at a time, without an interruption for clients' },
@@ -46,6 +49,7 @@ export const command: Command<typeof flags> = {
        naru cluster restart --rolling [--data-dir .naru]
        naru cluster stop [--data-dir .naru]`,
   flags,
+  actions: ['start', 'status', 'restart', 'stop'],
   run: async (argv) => {
     const { values, positional } = parseFlags(flags, argv, Number.POSITIVE_INFINITY);
     // `--override a=1 b=2` is the same as `--override a=1 --override b=2`.
@@ -79,11 +83,12 @@ export const command: Command<typeof flags> = {
 
 async function start(values: FlagValues<typeof flags>): Promise<number> {
   const dataDirectory = values['data-dir'];
+  const { brokers = 3, coordinators = 3, portOffset = 0 } = readLayout(dataDirectory) ?? {};
   const layout: ClusterLayout = {
     version: 1,
-    brokers: wholeNumber('brokers', values.brokers, 1, brokersMax),
-    coordinators: wholeNumber('coordinators', values.coordinators, 1, coordinatorsMax),
-    portOffset: wholeNumber('port-offset', values['port-offset'], 0, 50_000),
+    brokers: wholeNumber('brokers', values.brokers ?? `${brokers}`, 1, brokersMax),
+    coordinators: wholeNumber('coordinators', values.coordinators ?? `${coordinators}`, 1, coordinatorsMax),
+    portOffset: wholeNumber('port-offset', values['port-offset'] ?? `${portOffset}`, 0, 50_000),
     // A cluster that was created with `--secure` remains secure without the flag.
     ...(values.secure || isSecured(dataDirectory) ? { isSecure: true } : {}),
   };
@@ -97,6 +102,10 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
     dataDirectory,
     layout,
     brokerSettings: keyValues('override', values.override),
+    onStarting: () => {
+      const nodes = `${layout.brokers} brokers, ${layout.coordinators} coordinators`;
+      process.stderr.write(`Starting Naru: ${nodes}, data in ${dataDirectory}. Ctrl-C stops the cluster.\n`);
+    },
     onDeath: (status) => {
       const { name, pid, reason } = status;
       process.stderr.write(

@@ -8,7 +8,7 @@ import {
 import { type Command, CommandError } from '../command.ts';
 import { configChange } from '../config-change.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
-import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { canonicalArguments, type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { clientFlags, isAboutClients, runForClients } from './configs-of-clients.ts';
 import { isAboutPasswords, runForPasswords } from './passwords.ts';
 
@@ -49,7 +49,12 @@ const flags = {
   'add-config-file': { kind: 'value', value: 'file', doc: 'With --alter: set the settings of this properties file' },
   'delete-config': { kind: 'list', value: 'key,…', doc: 'With --alter: reset these settings to their defaults' },
   force: { kind: 'switch', doc: 'No effect: there is no prompt to suppress' },
-  zookeeper: { kind: 'value', value: 'address', doc: 'Removed in Kafka 3.0; use --bootstrap-server' },
+  'bootstrap-controller': {
+    kind: 'value',
+    value: 'host:port',
+    doc: 'Not supported; use --bootstrap-server',
+    compatibility: 'rejected',
+  },
 } as const;
 
 type Values = FlagValues<typeof flags>;
@@ -65,13 +70,12 @@ export const command: Command<typeof flags> = {
   usage:
     'kafka-configs.sh --bootstrap-server <host:port> --describe|--alter --topic <name>|--broker <id>|--broker-defaults [--add-config <key=value,…>] [--delete-config <key,…>]',
   flags,
-  run: async (argv) => {
-    rejectUnsupportedTypes(argv);
+  run: async (typed) => {
+    rejectUnsupportedTypes(typed);
+    const argv = canonicalArguments(flags, typed).map(withFullEntityType);
     if (isAboutPasswords(argv)) return explained(() => runForPasswords(argv));
     if (isAboutClients(argv)) return explained(() => runForClients(argv));
     const { values } = parseFlags(flags, argv);
-    if (values.zookeeper !== undefined)
-      throw new UsageError('--zookeeper was removed in Kafka 3.0; use --bootstrap-server <host:port>');
     if (values.describe === values.alter) throw new UsageError('specify exactly one of --describe, --alter');
     const entity = entityOf(values);
     const change = configChange(values['add-config'], values['add-config-file'], values['delete-config']);
@@ -92,6 +96,11 @@ export const command: Command<typeof flags> = {
     return explained(() => withClient(values, {}, (client) => work(client.admin())));
   },
 };
+
+/** Tutorials often write the type in the singular. */
+function withFullEntityType(word: string): string {
+  return word.replace(/^--entity-type=(?:topic|broker|user|client|group|ip)$/, '$&s');
+}
 
 async function explained(run: () => Promise<number>): Promise<number> {
   try {

@@ -3,7 +3,6 @@ import { type Command, CommandError } from '../command.ts';
 import {
   bootstrapFlags,
   connectionSettings,
-  describeTopics,
   readClientSettings,
   readPropertiesFile,
   withClient,
@@ -11,7 +10,9 @@ import {
 import { formatPropertyNames, formatterNames, type RecordFormat, recordFormat } from '../console/record-format.ts';
 import { ConsumedOffsets } from '../consumed-offsets.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { createIfAllowed, topicsToRead } from '../missing-topic.ts';
 import { Output } from '../output.ts';
+import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -59,9 +60,22 @@ const flags = {
     value: 'id',
     doc: 'Consume as a member of this group and commit the offsets of printed records (default: no group, read all partitions)',
   },
+  'new-consumer': { kind: 'switch', doc: 'There is only one kind of consumer', compatibility: 'ignored' },
+  blacklist: {
+    kind: 'value',
+    value: 'regex',
+    doc: 'Removed in Kafka 2.0; name the wanted topics with --include',
+    compatibility: 'rejected',
+  },
+  'delete-consumer-offsets': {
+    kind: 'switch',
+    doc: 'Removed in Kafka 2.0; use kafka-consumer-groups.sh --reset-offsets',
+    compatibility: 'rejected',
+  },
 } as const;
 
 type Values = Omit<FlagValues<typeof flags>, 'whitelist'>;
+type Settings = Readonly<Record<string, string>>;
 
 export const command: Command<typeof flags> = {
   name: 'console-consumer',
@@ -86,8 +100,8 @@ export const command: Command<typeof flags> = {
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
       const consumer = client.consumer(settings);
       try {
-        if (group !== undefined) subscribe(consumer, values);
-        else await assign(client, consumer, values);
+        if (group !== undefined) await subscribe(client, consumer, values, settings);
+        else await assign(client, consumer, values, settings);
         const printed = new ConsumedOffsets();
         const limit = max < 0 ? Number.POSITIVE_INFINITY : max;
         const options = { max: limit, timeoutMs: timeoutMs < 0 ? Number.POSITIVE_INFINITY : timeoutMs, printed };
@@ -140,19 +154,10 @@ function checkStart(values: Values): void {
   if (values.partition !== undefined && values.include !== undefined) throw new UsageError('--partition needs --topic');
 }
 
-function subscribe(consumer: Consumer, values: Values): void {
-  if (values.include !== undefined) consumer.subscribe(patternOf(values.include));
-  else consumer.subscribe([values.topic as string]);
-}
-
-/** The pattern must match the whole name of a topic. */
-function patternOf(include: string): RegExp {
-  try {
-    return new RegExp(`^(?:${include})$`);
-  } catch (error) {
-    const reason = (error as Error).message.split(': ').at(-1);
-    throw new UsageError(`--include: '${include}' is not a valid regular expression: ${reason}`);
-  }
+async function subscribe(client: Client, consumer: Consumer, values: Values, settings: Settings): Promise<void> {
+  if (values.topic === undefined) return consumer.subscribe(topicPattern('include', values.include as string));
+  await createIfAllowed(client.admin(), values.topic, settings);
+  consumer.subscribe([values.topic]);
 }
 
 function consumerSettings(values: Values): Record<string, string> {
@@ -182,19 +187,12 @@ function consumerSettings(values: Values): Record<string, string> {
   };
 }
 
-async function assign(client: Client, consumer: Consumer, values: Values): Promise<void> {
-  const admin = client.admin();
-  let names = [values.topic as string];
-  if (values.include !== undefined) {
-    const pattern = patternOf(values.include);
-    names = (await admin.listTopics()).map((topic) => topic.name).filter((name) => pattern.test(name));
-  }
-  if (names.length === 0) throw new CommandError(`no topic matches ${values.include}`);
-  const topics = await describeTopics(admin, names);
+async function assign(client: Client, consumer: Consumer, values: Values, settings: Settings): Promise<void> {
+  const topics = await topicsToRead(client.admin(), values, settings);
   const all = topics.flatMap((topic) => topic.partitions.map(({ partition }) => ({ topic: topic.name, partition })));
   const only = values.partition === undefined ? undefined : wholeNumber('partition', values.partition, 0);
   const partitions = all.filter(({ partition }) => only === undefined || partition === only);
-  if (partitions.length === 0) throw new CommandError(`topic ${names.join(', ')} has no partition ${only}`);
+  if (partitions.length === 0) throw new CommandError(`topic ${values.topic} has no partition ${only}`);
   consumer.assign(partitions);
   if (values.offset === undefined) return;
   if (values.offset === 'earliest') consumer.seekToBeginning(partitions);

@@ -3,7 +3,6 @@ import type { Command } from '../command.ts';
 import {
   bootstrapFlags,
   connectionSettings,
-  describeTopics,
   producerSettingDoc,
   readClientSettings,
   readPropertiesFile,
@@ -12,6 +11,7 @@ import {
 import { inputLines } from '../console/input-lines.ts';
 import { lineParser, readerPropertyNames } from '../console/line-parser.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError } from '../flags.ts';
+import { describeOrCreate } from '../missing-topic.ts';
 import { Progress } from '../progress.ts';
 
 const flags = {
@@ -52,6 +52,8 @@ const flags = {
   'producer-property': { kind: 'list', value: 'key=value', doc: 'A setting of the producer' },
   'command-property': { kind: 'list', value: 'key=value', doc: 'Same as --producer-property' },
   'producer.config': { kind: 'value', value: 'file', doc: 'Properties file with settings of the producer' },
+  'new-producer': { kind: 'switch', doc: 'There is only one kind of producer', compatibility: 'ignored' },
+  'old-producer': { kind: 'switch', doc: 'There is only one kind of producer', compatibility: 'ignored' },
 } as const;
 
 type Values = FlagValues<typeof flags>;
@@ -78,7 +80,7 @@ export const command: Command<typeof flags> = {
       { ...values, 'command-config': undefined },
       { 'client.id': 'console-producer', ...connectionSettings(settings) },
       async (client) => {
-        await describeTopics(client.admin(), [values.topic]);
+        await describeOrCreate(client.admin(), values.topic);
         const producer = client.producer(settings);
         const report = new Outcome(values.topic);
         const input = values.file === undefined ? process.stdin : createReadStream(values.file);

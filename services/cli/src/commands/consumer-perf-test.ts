@@ -1,11 +1,12 @@
 import { type Command, CommandError } from '../command.ts';
-import { bootstrapFlags, connectionSettings, describeTopics, readPropertiesFile, withClient } from '../connection.ts';
+import { bootstrapFlags, connectionSettings, readPropertiesFile, withClient } from '../connection.ts';
 import { keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { topicsToRead } from '../missing-topic.ts';
 
 const flags = {
   ...bootstrapFlags,
   'broker-list': { kind: 'value', value: 'host:port', doc: 'Former name of --bootstrap-server' },
-  topic: { kind: 'value', value: 'name', required: true, doc: 'Topic to read' },
+  topic: { kind: 'value', value: 'name', doc: 'Topic to read (required without --include)' },
   'num-records': { kind: 'value', value: 'count', doc: 'Number of records to consume (required)' },
   messages: { kind: 'value', value: 'count', doc: 'Former name of --num-records' },
   group: {
@@ -32,6 +33,22 @@ const flags = {
   'hide-header': { kind: 'switch', doc: 'Do not print the header' },
   'consumer.config': { kind: 'value', value: 'file', doc: 'Properties file with settings of the consumer' },
   'command-property': { kind: 'list', value: 'key=value', doc: 'A setting of the consumer' },
+  include: { kind: 'value', value: 'regex', doc: 'Read every topic whose whole name matches, instead of --topic' },
+  'print-metrics': { kind: 'switch', doc: 'The result line has all measurements', compatibility: 'ignored' },
+  'date-format': {
+    kind: 'value',
+    value: 'format',
+    doc: 'Times are printed as yyyy-MM-dd HH:mm:ss:SSS',
+    compatibility: 'ignored',
+  },
+  threads: { kind: 'value', value: 'count', doc: 'One consumer reads all partitions', compatibility: 'ignored' },
+  'num-fetch-threads': {
+    kind: 'value',
+    value: 'count',
+    doc: 'One consumer reads all partitions',
+    compatibility: 'ignored',
+  },
+  'new-consumer': { kind: 'switch', doc: 'There is only one kind of consumer', compatibility: 'ignored' },
 } as const;
 
 const columns =
@@ -46,6 +63,8 @@ export const command: Command<typeof flags> = {
     const { values } = parseFlags(flags, argv);
     const wanted = values['num-records'] ?? values.messages;
     if (wanted === undefined) throw new UsageError('missing required flag --num-records');
+    if ((values.topic === undefined) === (values.include === undefined))
+      throw new UsageError('specify --topic or --include');
     const max = wholeNumber('num-records', wanted, 1);
     const timeoutMs = wholeNumber('timeout', values.timeout, 1);
     const intervalMs = wholeNumber('reporting-interval', values['reporting-interval'], 1);
@@ -58,16 +77,21 @@ export const command: Command<typeof flags> = {
       ...(values.group === undefined ? {} : { 'group.id': values.group }),
     };
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
-      const [topic] = await describeTopics(client.admin(), [values.topic]);
+      const topics = await topicsToRead(client.admin(), values, settings);
       const consumer = client.consumer(settings);
       if (!values['hide-header']) process.stdout.write(`${columns}\n`);
       const total = new Interval();
       let window = new Interval();
       if (values.group === undefined) {
-        consumer.assign((topic?.partitions ?? []).map(({ partition }) => ({ topic: values.topic, partition })));
+        consumer.assign(
+          topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition }))),
+        );
       } else {
         // rebalance.time.ms is the time until the last assignment before the first record.
-        consumer.subscribe([values.topic], { onPartitionsAssigned: () => total.onAssigned() });
+        consumer.subscribe(
+          topics.map(({ name }) => name),
+          { onPartitionsAssigned: () => total.onAssigned() },
+        );
       }
       let idleSince = performance.now();
       while (total.records < max && performance.now() - idleSince < timeoutMs) {

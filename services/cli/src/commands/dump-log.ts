@@ -28,6 +28,30 @@ const flags = {
     default: '2147483647',
     doc: 'Print only the batches within this number of bytes from the start of a segment',
   },
+  'max-message-size': {
+    kind: 'value',
+    value: 'bytes',
+    doc: 'Batches of any size are printed',
+    compatibility: 'ignored',
+  },
+  'key-decoder-class': {
+    kind: 'value',
+    value: 'class',
+    doc: 'Not supported; use --print-data-log',
+    compatibility: 'rejected',
+  },
+  'value-decoder-class': {
+    kind: 'value',
+    value: 'class',
+    doc: 'Not supported; use --print-data-log',
+    compatibility: 'rejected',
+  },
+  'transaction-log-decoder': { kind: 'switch', doc: 'Not supported; use --print-data-log', compatibility: 'rejected' },
+  'cluster-metadata-decoder': {
+    kind: 'switch',
+    doc: 'The coordinators store the metadata; use zookeeper-shell.sh',
+    compatibility: 'rejected',
+  },
 } as const;
 
 type Values = FlagValues<typeof flags>;

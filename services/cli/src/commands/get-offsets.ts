@@ -2,6 +2,7 @@ import type { OffsetSpec } from '@naru/client';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -24,6 +25,8 @@ const flags = {
     doc: 'Which offset: -1 or latest, -2 or earliest, -3 or max-timestamp, or the first one since a timestamp in milliseconds',
   },
   'exclude-internal-topics': { kind: 'switch', doc: 'Leave out internal topics' },
+  offsets: { kind: 'value', value: 'count', doc: 'One offset is printed for each partition', compatibility: 'ignored' },
+  'max-wait-ms': { kind: 'value', value: 'ms', doc: 'The client has its own timeout', compatibility: 'ignored' },
 } as const;
 
 export const command: Command<typeof flags> = {
@@ -95,7 +98,7 @@ function partitionFilter(
 }
 
 function topicFilter(pattern: string, partitionMatches: (partition: number) => boolean): Filter {
-  const expression = new RegExp(`^(?:${pattern || '.*'})$`);
+  const expression = topicPattern('topic', pattern || '.*');
   return (topic, partition) => expression.test(topic) && partitionMatches(partition);
 }
 

@@ -1,13 +1,19 @@
-import type { Admin } from '@naru/client';
+import type { Admin, TopicDescription } from '@naru/client';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, withClient } from '../connection.ts';
 import { printTable } from '../consumer-groups/table.ts';
-import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 
 const flags = {
   ...bootstrapFlags,
   config: { kind: 'value', value: 'file', doc: 'Former name of --command-config' },
   id: { kind: 'value', value: 'broker', doc: 'With unregister: id of the stopped broker that will not return' },
+  'bootstrap-controller': {
+    kind: 'value',
+    value: 'host:port',
+    doc: 'Not supported; use --bootstrap-server',
+    compatibility: 'rejected',
+  },
 } as const;
 
 const actions = ['cluster-id', 'unregister', 'list-endpoints'] as const;
@@ -18,6 +24,7 @@ export const command: Command<typeof flags> = {
     'Prints the cluster id or the running brokers, or unregisters a broker that will not return, so that it is assigned no replicas of new partitions.',
   usage: 'kafka-cluster.sh cluster-id|unregister|list-endpoints --bootstrap-server <host:port> [--id <broker>]',
   flags,
+  actions,
   run: async (argv) => {
     const { values, positional } = parseFlags(flags, argv, 1);
     const action = actions.find((name) => name === positional[0]);
@@ -39,6 +46,37 @@ export const command: Command<typeof flags> = {
 async function unregister(admin: Admin, id: number): Promise<void> {
   await admin.unregisterBroker(id);
   process.stdout.write(`Broker ${id} is no longer registered.\n`);
+  // The broker is unregistered even if this user may not describe the topics.
+  const topics = await admin.describeTopics().catch((error: Error) => {
+    remark(`cannot check whether broker ${id} still has replicas: ${error.message}`);
+    return [];
+  });
+  for (const line of remainingReplicas(
+    id,
+    topics.flatMap((topic) => ('error' in topic ? [] : [topic])),
+  ))
+    remark(line);
+}
+
+const namesShownMax = 20;
+
+/** Returns the warnings about partitions that are still assigned to an unregistered broker. */
+function remainingReplicas(id: number, topics: readonly TopicDescription[]): string[] {
+  const assigned = topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ replicas }) => replicas.includes(id))
+      .map(({ partition, replicas }) => ({ name: `${name}-${partition}`, isOnly: replicas.length === 1 })),
+  );
+  const warning = (isOnly: boolean, what: string, fix: string): string[] => {
+    const names = assigned.filter((one) => one.isOnly === isOnly).map(({ name }) => name);
+    const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more partitions` : '';
+    const shown = `${names.slice(0, namesShownMax).join(', ')}${more}`;
+    return names.length === 0 ? [] : [`WARNING: broker ${id} ${what} of ${shown}; ${fix}`];
+  };
+  return [
+    ...warning(true, 'has the only replica', 'these partitions are offline until the broker returns with its data'),
+    ...warning(false, 'still has a replica', 'move these replicas with kafka-reassign-partitions.sh'),
+  ];
 }
 
 async function listEndpoints(admin: Admin): Promise<void> {

@@ -20,8 +20,8 @@ export const command: Command<typeof flags> = {
     if (!values.describe) throw new UsageError('missing required flag --describe');
     const topics = new Set(listed(values['topic-list']));
     const requested = [...new Set(listed(values['broker-list']).map((id) => wholeNumber('broker-list', id, 0)))];
-    const { 'bootstrap-server': servers, 'command-config': config } = values;
-    return withClient({ 'bootstrap-server': servers, 'command-config': config }, {}, async (client) => {
+    // For this command, --broker-list contains broker ids rather than addresses to connect to.
+    return withClient({ ...values, 'broker-list': undefined }, {}, async (client) => {
       const admin = client.admin();
       const live = (await admin.describeCluster()).brokers.map(({ id }) => id);
       const missing = requested.filter((id) => !live.includes(id));

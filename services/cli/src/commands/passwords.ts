@@ -34,11 +34,32 @@ export async function runForPasswords(argv: readonly string[]): Promise<number> 
       .flatMap((text) => text.split(','))
       .map((name) => ({ user, mechanism: mechanismOf(name) })),
   ];
-  return withClient(values, {}, async (client) => {
-    orThrow(await client.admin().alterUserScramCredentials(changes));
-    process.stdout.write(`Completed updating config for user ${user}.\n`);
-    return 0;
+  const { zookeeper, 'bootstrap-server': servers } = values;
+  if (zookeeper !== undefined && servers === undefined && values['delete-config'].length === 0) {
+    await addAtCoordinators(zookeeper, values['zk-tls-config-file'], changes);
+  } else
+    await withClient(values, {}, async (client) => orThrow(await client.admin().alterUserScramCredentials(changes)));
+  process.stdout.write(`Completed updating config for user ${user}.\n`);
+  return 0;
+}
+
+/** With `--zookeeper`, Kafka's tool needs no broker. Tutorials create the first user that way. */
+async function addAtCoordinators(
+  connect: string,
+  tlsFile: string | undefined,
+  changes: readonly ScramCredentialAlteration[],
+): Promise<void> {
+  const [{ addUser, parseBrokerConfig }, { createNodeRuntime }, { coordinatorsIn, coordinatorTlsSettings }] =
+    await Promise.all([import('@naru/broker'), import('@naru/runtime/node'), import('../broker-discovery.ts')]);
+  const tls = coordinatorTlsSettings(tlsFile);
+  const config = parseBrokerConfig({
+    'broker.id': 0,
+    'coordinator.connect': coordinatorsIn(connect),
+    ...(tls === undefined ? {} : { ...tls, 'coordinator.security.protocol': 'SSL' }),
   });
+  for (const { user, password = '', ...credential } of changes) {
+    await addUser(createNodeRuntime(), config, { ...credential, name: user, password });
+  }
 }
 
 function passwordsIn(user: string, text: string): ScramCredentialAlteration[] {

@@ -50,7 +50,12 @@ const flags = {
     value: 'bytes/s',
     doc: 'No effect: a broker has one log directory',
   },
-  zookeeper: { kind: 'value', value: 'address', doc: 'Removed in Kafka 3.0; use --bootstrap-server' },
+  'bootstrap-controller': {
+    kind: 'value',
+    value: 'host:port',
+    doc: 'Not supported; use --bootstrap-server',
+    compatibility: 'rejected',
+  },
 } as const;
 
 type Values = FlagValues<typeof flags>;
@@ -78,9 +83,6 @@ function actionOf(values: Values): (typeof actions)[number] {
   const [action] = given;
   if (given.length !== 1 || action === undefined) {
     throw new UsageError('Command must include exactly one action: --generate, --execute, --verify, --cancel, --list');
-  }
-  if (values.zookeeper !== undefined) {
-    throw new UsageError('--zookeeper was removed in Kafka 3.0; use --bootstrap-server <host:port>');
   }
   if (throttleOf(values.throttle) !== undefined && action !== 'execute') {
     process.stderr.write('--throttle has no effect without --execute\n');

@@ -2,6 +2,7 @@ import { type Admin, type ConfigEntry, orThrow, type PartitionDescription, type 
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -28,7 +29,7 @@ const flags = {
   'replica-assignment': {
     kind: 'value',
     value: '1:2,2:3',
-    doc: 'With --create: broker ids of each partition, instead of --partitions and --replication-factor',
+    doc: 'Broker ids of each partition; with --create, instead of --partitions and --replication-factor',
   },
   config: { kind: 'list', value: 'key=value', doc: 'With --create: a setting of the topic' },
   'if-exists': { kind: 'switch', doc: 'With --alter, --delete and --describe: succeed if the topic does not exist' },
@@ -48,7 +49,25 @@ const flags = {
     kind: 'switch',
     doc: 'With --describe: only topics with settings of their own, without their partitions',
   },
-  zookeeper: { kind: 'value', value: 'address', doc: 'Removed in Kafka 3.0; use --bootstrap-server' },
+  'topic-id': { kind: 'value', value: 'id', doc: 'With --describe: the topic with this id', compatibility: 'former' },
+  'delete-config': {
+    kind: 'list',
+    value: 'key',
+    doc: 'With --alter and --zookeeper: reset a setting of the topic',
+    compatibility: 'former',
+  },
+  force: { kind: 'switch', doc: 'There is no prompt to suppress', compatibility: 'ignored' },
+  'disable-rack-aware': {
+    kind: 'switch',
+    doc: 'The brokers place the replicas; use --replica-assignment',
+    compatibility: 'ignored',
+  },
+  'partition-size-limit-per-response': {
+    kind: 'value',
+    value: 'count',
+    doc: 'Responses are not paged',
+    compatibility: 'ignored',
+  },
 } as const;
 
 type Values = FlagValues<typeof flags>;
@@ -63,8 +82,6 @@ export const command: Command<typeof flags> = {
     const actions = (['create', 'delete', 'describe', 'list', 'alter'] as const).filter((action) => values[action]);
     if (actions.length !== 1)
       throw new UsageError('specify exactly one of --create, --delete, --describe, --list, --alter');
-    if (values.zookeeper !== undefined)
-      throw new UsageError('--zookeeper was removed in Kafka 3.0; use --bootstrap-server <host:port>');
     checkCreateFlags(values);
     const action = { create, delete: remove, describe, list, alter }[actions[0] as 'create'];
     try {
@@ -78,8 +95,15 @@ export const command: Command<typeof flags> = {
 
 /** Rejects flags that would be ignored silently. */
 function checkCreateFlags(values: Values): void {
+  // Before Kafka 3.0, this tool changed settings if it was used with --zookeeper.
+  const altersSettings = values.alter && values.zookeeper !== undefined;
+  if (values['delete-config'].length > 0 && !altersSettings)
+    throw new UsageError('--delete-config was removed; kafka-configs.sh changes the settings of an existing topic');
+  if (values['topic-id'] !== undefined && !values.describe) throw new UsageError('--topic-id needs --describe');
   if (values.create) return;
-  if (values.config.length > 0)
+  if (values['replica-assignment'] !== undefined && !(values.alter && values.partitions !== undefined))
+    throw new UsageError('--replica-assignment needs --create, or --alter with --partitions');
+  if (values.config.length > 0 && !altersSettings)
     throw new UsageError('--config needs --create; kafka-configs.sh changes the settings of an existing topic');
   if (values['replication-factor'] !== undefined)
     throw new UsageError('--replication-factor needs --create; kafka-reassign-partitions.sh changes the replicas');
@@ -131,7 +155,7 @@ async function remove(admin: Admin, values: Values): Promise<number> {
 }
 
 async function list(admin: Admin, values: Values): Promise<number> {
-  const pattern = values.topic === undefined ? undefined : topicPattern(values.topic);
+  const pattern = values.topic === undefined ? undefined : topicPattern('topic', values.topic);
   for (const name of await topicNames(admin, !values['exclude-internal'])) {
     if (pattern === undefined || pattern.test(name)) process.stdout.write(`${name}\n`);
   }
@@ -139,16 +163,30 @@ async function list(admin: Admin, values: Values): Promise<number> {
 }
 
 async function alter(admin: Admin, values: Values): Promise<number> {
-  if (values.partitions === undefined) throw new UsageError('--alter needs --partitions');
-  const count = wholeNumber('partitions', values.partitions, 1);
+  const change = { set: keyValues('config', values.config), remove: values['delete-config'] };
+  const changesSettings = values.config.length + change.remove.length > 0;
+  if (values.partitions === undefined && !changesSettings) throw new UsageError('--alter needs --partitions');
+  const count = values.partitions === undefined ? undefined : wholeNumber('partitions', values.partitions, 1);
   const names = await matchingTopics(admin, values, requireTopic(values, '--alter'));
-  orThrow(await admin.createPartitions(names.map((topic) => ({ topic, count }))));
+  for (const name of changesSettings ? names : []) {
+    orThrow(await admin.incrementalAlterConfigs([{ resource: { type: 'topic', name }, ...change }]));
+    process.stdout.write(`Updated config for topic ${name}.\n`);
+  }
+  if (count === undefined) return 0;
+  const text = values['replica-assignment'];
+  // As in Kafka, the assignment lists all partitions, and only the entries of the new ones are used.
+  const topics =
+    text === undefined
+      ? names.map((topic) => ({ topic, count }))
+      : (await describeTopics(admin, names)).map(({ name, partitions }) => {
+          return { topic: name, count, assignments: parseAssignments(text).slice(partitions.length) };
+        });
+  orThrow(await admin.createPartitions(topics));
   return 0;
 }
 
 async function describe(admin: Admin, values: Values): Promise<number> {
-  const names =
-    values.topic === undefined ? await topicNames(admin) : await matchingTopics(admin, values, values.topic);
+  const names = await topicsToDescribe(admin, values);
   if (names.length === 0) return 0;
   const topics = (await describeTopics(admin, names)).filter(
     (topic) => !(values['exclude-internal'] && topic.internal),
@@ -177,6 +215,14 @@ async function describe(admin: Admin, values: Values): Promise<number> {
     }
   }
   return 0;
+}
+
+async function topicsToDescribe(admin: Admin, values: Values): Promise<string[]> {
+  const { topic, 'topic-id': id } = values;
+  if (id === undefined) return topic === undefined ? topicNames(admin) : matchingTopics(admin, values, topic);
+  const found = (await admin.listTopics({ includeInternal: true })).filter(({ topicId }) => topicId === id);
+  if (found.length === 0 && !values['if-exists']) throw new CommandError(`TopicId '${id}' does not exist as expected`);
+  return found.map(({ name }) => name);
 }
 
 function isReported(report: string, partition: PartitionDescription, minIsr: number): boolean {
@@ -214,18 +260,10 @@ async function topicNames(admin: Admin, includeInternal = true): Promise<string[
 }
 
 async function matchingTopics(admin: Admin, values: Values, topic: string): Promise<string[]> {
-  const pattern = topicPattern(topic);
+  const pattern = topicPattern('topic', topic);
   const names = (await topicNames(admin)).filter((name) => pattern.test(name));
   if (names.length === 0 && !values['if-exists']) throw new CommandError(`Topic '${topic}' does not exist as expected`);
   return names;
-}
-
-function topicPattern(text: string): RegExp {
-  try {
-    return new RegExp(`^(?:${text})$`);
-  } catch (error) {
-    throw new UsageError(`--topic is not a valid regular expression: ${(error as Error).message}`);
-  }
 }
 
 function requireTopic(values: Values, action: string): string {

@@ -3,7 +3,7 @@ import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
-import { type Action, actionOf, flags, required, type Values } from '../transactions/flags.ts';
+import { type Action, actionNames, actionOf, flags, required, type Values } from '../transactions/flags.ts';
 import { coordinated, type OpenTransaction, openTransactions } from '../transactions/hanging.ts';
 
 const minuteMs = 60_000;
@@ -16,11 +16,11 @@ export const command: Command<typeof flags> = {
     'kafka-transactions.sh --bootstrap-server <host:port> list|describe|describe-producers|abort|find-hanging|forceTerminateTransaction [flags]',
   flags,
   positionalMax: 1,
+  actions: actionNames,
   run: async (argv) => {
     const { values, positional } = parseFlags(flags, argv, 1);
     const work = actions[actionOf(positional[0], values)](values);
-    const connection = { 'bootstrap-server': values['bootstrap-server'], 'command-config': values['command-config'] };
-    await withClient(connection, {}, (client) => work(client.admin()));
+    await withClient(values, {}, (client) => work(client.admin()));
     return 0;
   },
 };

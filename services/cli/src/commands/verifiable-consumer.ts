@@ -4,6 +4,7 @@ import { bootstrapFlags, connectionSettings, readClientSettings, withClient } fr
 import { ConsumedOffsets } from '../consumed-offsets.ts';
 import { printEvent } from '../event-line.ts';
 import { type FlagValues, keyValues, parseFlags, wholeNumber } from '../flags.ts';
+import { createIfAllowed } from '../missing-topic.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -61,6 +62,7 @@ const flags = {
     doc: 'Properties file with settings of the consumer; flags override them',
   },
   'command-property': { kind: 'list', value: 'key=value', doc: 'A setting of the consumer; flags override it' },
+  'close-timeout': { kind: 'value', value: 'ms', doc: 'The consumer has its own timeout', compatibility: 'ignored' },
 } as const;
 
 type Values = FlagValues<typeof flags>;
@@ -76,6 +78,7 @@ export const command: Command<typeof flags> = {
     const limit = wholeNumber('max-messages', values['max-messages'], -1);
     const settings = consumerSettings(values);
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
+      await createIfAllowed(client.admin(), values.topic, settings);
       return new VerifiableConsumer(
         client.consumer(settings),
         values,

@@ -1,6 +1,7 @@
 import type { ProducerRecord } from '@naru/client';
 import { CommandError } from '../command.ts';
 import { UsageError } from '../flags.ts';
+import { checkProperties } from './known-properties.ts';
 
 const readerProperties = {
   'parse.key': 'false',
@@ -80,10 +81,7 @@ function headerPairs(text: string, property: ReaderProperties, lineNumber: numbe
 }
 
 function validProperties(given: Readonly<Record<string, string>>): ReaderProperties {
-  for (const key of Object.keys(given)) {
-    if (!Object.hasOwn(readerProperties, key))
-      throw new UsageError(`unknown reader property '${key}'; available: ${readerPropertyNames}`);
-  }
+  checkProperties('reader', Object.keys(given), Object.keys(readerProperties));
   const property = { ...readerProperties, ...given };
   for (const [one, other] of distinct) {
     if (property[one] === property[other]) throw new UsageError(`${one} and ${other} must not be equal`);

@@ -1,6 +1,7 @@
 import { type ConsumerRecord, type Deserializer, serdeNamed } from '@naru/client';
 import { UsageError } from '../flags.ts';
 import { type GroupRecordText, groupRecordText } from '../group-record-text.ts';
+import { checkProperties } from './known-properties.ts';
 import { isTrue } from './line-parser.ts';
 
 export type Formatted = readonly (string | Uint8Array)[];
@@ -41,10 +42,7 @@ export const formatterNames = Object.keys(formatters).join(', ');
 
 /** `formatter` is the name of Kafka's class, with any package. */
 export function recordFormat(given: Readonly<Record<string, string>>, formatter?: string): RecordFormat {
-  for (const key of Object.keys(given)) {
-    if (!Object.hasOwn(defaults, key))
-      throw new UsageError(`unknown formatter property '${key}'; available: ${formatPropertyNames}`);
-  }
+  checkProperties('formatter', Object.keys(given), Object.keys(defaults));
   const name = formatter?.split(/[.$]/).at(-1) ?? 'DefaultMessageFormatter';
   const make = Object.hasOwn(formatters, name) ? formatters[name] : undefined;
   if (make === undefined) {

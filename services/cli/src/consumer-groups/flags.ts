@@ -57,6 +57,7 @@ export const flags = {
     doc: 'Reset to the first record that is at most this old, for example PT1H30M',
   },
   'from-file': { kind: 'value', value: 'file', doc: 'Reset to the offsets in a CSV file of --export' },
+  'new-consumer': { kind: 'switch', doc: 'There is only one kind of consumer', compatibility: 'ignored' },
 } as const;
 
 export type Values = FlagValues<typeof flags>;

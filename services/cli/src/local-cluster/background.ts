@@ -1,12 +1,12 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, fstatSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, fstatSync, mkdirSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseBrokerConfig } from '@naru/broker';
 import { readProperties } from '@naru/config';
 import { CommandError } from '../command.ts';
 import { withProviders } from '../config-providers.ts';
 import { keyValues, parseFlags, UsageError } from '../flags.ts';
+import { readBytes } from '../text-file.ts';
 
 const flags = {
   config: { kind: 'value', value: 'file', required: true, doc: 'Properties file of the broker' },
@@ -25,21 +25,38 @@ const stopTimeoutMs = 35_000;
 /** The path of this program. Brokers of other installations have a different path. */
 const program = (): string => process.argv[1] as string;
 
-/**
- * Runs `kafka-server-start.sh -daemon FILE` and returns the exit status. Returns when the broker is ready or has
- * printed the condition that it is waiting for.
- */
+type Kind = 'broker' | 'coordinator';
+
+const stopTools = { broker: 'kafka-server-stop.sh', coordinator: 'zookeeper-server-stop.sh' } as const;
+
+/** Runs `kafka-server-start.sh -daemon FILE` and returns the exit status. */
 export async function startInBackground(argv: readonly string[]): Promise<number> {
   const { values } = parseFlags(flags, argv);
-  const properties = readProperties(readFileSync(values.config)).values;
+  const { parseBrokerConfig } = await import('@naru/broker');
+  const properties = readProperties(readBytes(values.config)).values;
   const config = parseBrokerConfig(withProviders({ ...properties, ...keyValues('override', values.override) }));
-  const directory = resolve(config['node.dir'] ?? config['log.dirs']);
+  return detach('broker', config['broker.id'], config['node.dir'] ?? config['log.dirs'], argv);
+}
+
+/** Runs `zookeeper-server-start.sh -daemon FILE`. `argv` starts a coordinator with `settings` in the foreground. */
+export async function startCoordinatorInBackground(
+  settings: Readonly<Record<string, string>>,
+  argv: readonly string[],
+): Promise<number> {
+  const { parseCoordinatorConfig } = await import('@naru/coordinator');
+  const config = parseCoordinatorConfig(withProviders(settings));
+  return detach('coordinator', config['node.id'], config['data.dir'], argv);
+}
+
+/** Starts a node, and returns when it is ready, has failed or has printed the condition that it is waiting for. */
+async function detach(kind: Kind, id: number, folder: string, argv: readonly string[]): Promise<number> {
+  const directory = resolve(folder);
   mkdirSync(directory, { recursive: true });
   const output = join(directory, 'node.out');
   const file = openSync(output, 'a');
   const sizeBefore = fstatSync(file).size;
   const newOutput = (): string => readFileSync(output).subarray(sizeBefore).toString();
-  const child = spawn(process.execPath, [program(), 'broker', ...argv], {
+  const child = spawn(process.execPath, [...process.execArgv, program(), kind, ...argv], {
     stdio: ['ignore', file, file],
     detached: true,
   });
@@ -48,40 +65,57 @@ export async function startInBackground(argv: readonly string[]): Promise<number
     hasEnded = true;
   });
   const endMs = performance.now() + startTimeoutMs;
-  // Messages about the settings start with `broker:`, and conditions that the broker is waiting for start with
+  // Messages about the settings start with `broker:`, and conditions that the node is waiting for start with
   // `broker-1:`.
-  while (!hasEnded && performance.now() < endMs && !/^(?:ready |broker-\d+: )/m.test(newOutput())) {
+  while (!hasEnded && performance.now() < endMs && !/^(?:ready |(?:broker|coordinator)-\d+: )/m.test(newOutput())) {
     await sleep(pollMs);
   }
   process.stderr.write(newOutput().replace(/^ready .*\n/m, ''));
   if (hasEnded) return 1;
   child.unref();
   process.stdout.write(
-    `broker ${config['broker.id']} runs in the background (pid ${child.pid}); its log is ${join(directory, 'node.log')}, its output ${output}; kafka-server-stop.sh stops it\n`,
+    `${kind} ${id} runs in the background (pid ${child.pid}); its log is ${join(directory, 'node.log')}, its output ${output}; ${stopTools[kind]} stops it\n`,
   );
   return 0;
 }
 
+const stopFlags = {
+  'node-id': { kind: 'value', value: 'id', doc: 'Only the broker with this id' },
+  'process-role': { kind: 'value', value: 'broker|controller', doc: 'controller: stop the coordinators instead' },
+} as const;
+
 /**
- * Runs `kafka-server-stop.sh [FILE]`: stops the broker with this file, or every broker of this installation that does
- * not belong to a local cluster. Returns the exit status.
+ * Runs `kafka-server-stop.sh` or `zookeeper-server-stop.sh`: stops the node with the given file or id, or every node of
+ * this kind and installation that does not belong to a local cluster. Returns the exit status.
  */
-export async function stopBrokers(file: string | undefined): Promise<number> {
-  if (file?.startsWith('-')) throw new UsageError(`the only argument is the properties file of a broker, not ${file}`);
-  const running = standaloneBrokers(file);
-  if (running.length === 0) throw new CommandError(`no broker to stop${file === undefined ? '' : ` with ${file}`}`);
+export async function stopNodes(usual: Kind, argv: readonly string[]): Promise<number> {
+  const { values, positional } = parseFlags(stopFlags, argv, 1);
+  const { 'node-id': id, 'process-role': role } = values;
+  if (role !== undefined && role !== 'broker' && role !== 'controller')
+    throw new UsageError(`--process-role must be broker or controller, not '${role}'`);
+  const kind = role === 'controller' ? 'coordinator' : (role ?? usual);
+  const [file] = positional;
+  const running = standaloneNodes(kind).filter(
+    (node) => (file === undefined || filesOf(node).includes(resolve(file))) && (id === undefined || idOf(node) === id),
+  );
+  const selection = `${file === undefined ? '' : ` with ${file}`}${id === undefined ? '' : ` with id ${id}`}`;
+  if (running.length === 0) throw new CommandError(`no ${kind} to stop${selection}`);
   for (const { pid } of running) process.kill(pid, 'SIGTERM');
   const endMs = performance.now() + stopTimeoutMs;
   for (const { pid } of running) {
-    while (standaloneBrokers(file).some((broker) => broker.pid === pid)) {
+    while (standaloneNodes(kind).some((node) => node.pid === pid)) {
       if (performance.now() > endMs) {
-        throw new CommandError(`the broker with pid ${pid} has not stopped within ${stopTimeoutMs / 1_000} s`);
+        throw new CommandError(`the ${kind} with pid ${pid} has not stopped within ${stopTimeoutMs / 1_000} s`);
       }
       await sleep(pollMs);
     }
-    process.stdout.write(`the broker with pid ${pid} has stopped\n`);
+    process.stdout.write(`the ${kind} with pid ${pid} has stopped\n`);
   }
   return 0;
+}
+
+export function stopBrokers(file: string | undefined): Promise<number> {
+  return stopNodes('broker', file === undefined ? [] : [file]);
 }
 
 interface Process {
@@ -89,14 +123,32 @@ interface Process {
   readonly argv: readonly string[];
 }
 
-/** The brokers of this installation that do not belong to a local cluster, or the one with this file. */
-function standaloneBrokers(file: string | undefined): readonly Process[] {
-  return processes().filter(({ argv }) => {
+/** The nodes of this installation that do not belong to a local cluster, with the arguments after their kind. */
+function standaloneNodes(kind: Kind): readonly Process[] {
+  return processes().flatMap(({ pid, argv }) => {
     const at = argv.indexOf(program());
-    const isBroker = at !== -1 && argv[at + 1] === 'broker' && argv[at + 2] !== 'stop';
-    if (!isBroker || argv.includes('--supervised')) return false;
-    return file === undefined || argv.some((word) => resolve(word) === resolve(file));
+    const rest = argv.slice(at + 2);
+    const isNode = at !== -1 && argv[at + 1] === kind && !['stop', 'replace', 'elect'].includes(rest[0] ?? '');
+    return isNode && !rest.includes('--supervised') ? [{ pid, argv: rest }] : [];
   });
+}
+
+/** The arguments of a node as paths. The node may have been started in another directory. */
+function filesOf({ pid, argv }: Process): string[] {
+  let directory = '.';
+  try {
+    directory = readlinkSync(`/proc/${pid}/cwd`);
+  } catch {
+    // Without /proc, the current directory is the best guess.
+  }
+  return argv.map((word) => resolve(directory, word.replace(/^--config=/, '')));
+}
+
+function idOf(node: Process): string | undefined {
+  const override = node.argv.map((word) => /(?:^|[-=])(?:broker|node)\.id=(\d+)$/.exec(word)?.[1]).findLast(Boolean);
+  const file = filesOf(node).find((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  const values = file === undefined ? {} : readProperties(readBytes(file)).values;
+  return override ?? (values['broker.id'] ?? values['node.id'])?.trim();
 }
 
 /**

@@ -24,6 +24,8 @@ export interface SupervisorOptions {
   readonly layout: ClusterLayout;
   /** Settings of every broker. They override the defaults of a local cluster. */
   readonly brokerSettings?: Readonly<Record<string, string>>;
+  /** Called when the directory is prepared, before the first node starts. */
+  readonly onStarting?: () => void;
   /** A running node has exited unexpectedly, or a coordinator could not start. */
   readonly onDeath?: (status: NodeStatus) => void;
   /** A node reports that a condition has started, persists or has ended. */
@@ -72,6 +74,7 @@ export class Supervisor {
     const supervisor = new Supervisor(options);
     await supervisor.#prepareDirectory();
     supervisor.#control = await serveControl(options.dataDirectory, (request) => supervisor.#handle(request));
+    options.onStarting?.();
     setTimeout(() => supervisor.#reportStartNotices(), startGraceMs).unref();
     try {
       await supervisor.#startAll();

@@ -21,14 +21,14 @@ export class ProducerStats {
     this.#window = new Window(now);
   }
 
-  printTotal(): void {
+  printTotal(subject = 'records'): void {
     const elapsedSeconds = (performance.now() - this.#began) / 1000;
     const sorted = Float64Array.from(this.#latencies).sort();
     const count = sorted.length;
     const quantile = (q: number) => Math.round(sorted[Math.min(count - 1, Math.floor(q * count))] ?? 0);
     const average = count === 0 ? 0 : sorted.reduce((sum, value) => sum + value, 0) / count;
     process.stdout.write(
-      `${count} records sent, ${(count / elapsedSeconds).toFixed(1)} records/sec (${megabytes(this.#bytes / elapsedSeconds)} MB/sec), ` +
+      `${count} ${subject} sent, ${(count / elapsedSeconds).toFixed(1)} records/sec (${megabytes(this.#bytes / elapsedSeconds)} MB/sec), ` +
         `${average.toFixed(2)} ms avg latency, ${(sorted[count - 1] ?? 0).toFixed(2)} ms max latency, ` +
         `${quantile(0.5)} ms 50th, ${quantile(0.95)} ms 95th, ${quantile(0.99)} ms 99th, ${quantile(0.999)} ms 99.9th.\n`,
     );

@@ -2,7 +2,7 @@ import { closest } from '@naru/config';
 import { bootstrapFlags } from '../connection.ts';
 import { type FlagValues, UsageError } from '../flags.ts';
 
-/** The commands of `kafka-transactions.sh`, with the flags that each command accepts. */
+/** The commands of `kafka-transactionNames.sh`, with the flags that each command accepts. */
 const flagsOf = {
   list: ['duration-filter', 'transactional-id-pattern'],
   describe: ['transactional-id', 'transactionalId'],
@@ -36,15 +36,15 @@ export const flags = {
 
 export type Values = FlagValues<typeof flags>;
 
-const actions = Object.keys(flagsOf) as readonly Action[];
+export const actionNames = Object.keys(flagsOf) as readonly Action[];
 
 /** Throws a `UsageError` for a flag that the command would ignore. */
 export function actionOf(name: string | undefined, values: Values): Action {
-  const action = actions.find((one) => one === name);
+  const action = actionNames.find((one) => one === name);
   if (action === undefined) {
-    const suggestion = name === undefined ? undefined : closest(name, actions);
+    const suggestion = name === undefined ? undefined : closest(name, actionNames);
     const given = name === undefined ? 'a command is missing' : `unknown command '${name}'`;
-    throw new UsageError(`${given}; ${suggestion ? `did you mean '${suggestion}'?` : `use ${actions.join(', ')}`}`);
+    throw new UsageError(`${given}; ${suggestion ? `did you mean '${suggestion}'?` : `use ${actionNames.join(', ')}`}`);
   }
   const allowed: readonly string[] = [...Object.keys(bootstrapFlags), ...flagsOf[action]];
   const ignored = Object.entries(values).find(([flag, value]) => value !== undefined && !allowed.includes(flag));
