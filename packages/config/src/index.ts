@@ -13,3 +13,4 @@ export * from './ssl-settings.ts';
 export * from './suggestion.ts';
 export * from './text-file.ts';
 export { cannotBeUsed, formatValue } from './values.ts';
+export * from './zookeeper-connect.ts';

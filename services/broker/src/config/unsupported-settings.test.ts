@@ -51,7 +51,7 @@ share.coordinator.state.topic.min.isr=1
   ]);
 });
 
-test("Kafka 3's own server.properties, if it names the coordinators, too", () => {
+test("Kafka 3's own server.properties names the coordinators with zookeeper.connect", () => {
   const text = `${common}
 broker.id=0
 zookeeper.connect=localhost:2181
@@ -59,9 +59,10 @@ zookeeper.connection.timeout.ms=18000
 group.initial.rebalance.delay.ms=0
 `;
   const settings = parseProperties(text);
-  expect(() => parseBrokerConfig(settings)).toThrow(
-    "configuration 'zookeeper.connect' cannot be used: name the coordinators with 'coordinator.connect', such as 127.0.0.1:2181; then this key is ignored",
-  );
+  expect(parseBrokerConfig(settings)['coordinator.connect']).toEqual(['localhost:2181']);
+  const withChroot = parseBrokerConfig({ ...settings, 'zookeeper.connect': 'a,b:2182/kafka' });
+  expect(withChroot['coordinator.connect']).toEqual(['a:2181', 'b:2182']);
+  expect(withChroot.remarks[0]).toContain('the chroot /kafka has no effect');
   const config = parseBrokerConfig({ ...settings, ...coordinators });
   expect(config).toMatchObject({ 'broker.id': 0, 'group.initial.rebalance.delay.ms': 0 });
   expect(config.remarks.at(-1)).toBe(

@@ -1,9 +1,16 @@
-import { type ConfigError, type ConfigInput, cannotBeUsed, closest, ProblemCollector } from '@naru/config';
+import {
+  type ConfigError,
+  type ConfigInput,
+  cannotBeUsed,
+  closest,
+  ProblemCollector,
+  parseZooKeeperConnect,
+} from '@naru/config';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { matchesKey, refusedKeys, type UnsupportedKeys, unusedKeys } from './unsupported-keys.ts';
 
 /** Settings with the addresses of Kafka's metadata service. In Naru, the coordinators have that role. */
-const metadataAddresses = ['zookeeper.connect', 'controller.quorum.bootstrap.servers', 'controller.quorum.voters'];
+const metadataAddresses = ['controller.quorum.bootstrap.servers', 'controller.quorum.voters'];
 
 /** Older names of settings in Kafka. The value of an older name applies if the newer name is not specified. */
 export const olderNames: ReadonlyMap<string, readonly string[]> = new Map([
@@ -30,11 +37,22 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
   const settings: Record<string, unknown> = {};
   const unused = new Map<string, string[]>();
   const refused = new ProblemCollector();
+  const remarks: string[] = [];
   for (const [key, value] of Object.entries(input)) {
     const newer = olderNames.get(key);
     for (const name of newer ?? []) settings[name] = input[name] ?? value;
     if (newer !== undefined) continue;
     refused.attempt(() => {
+      if (
+        key === 'zookeeper.connect' &&
+        String(value ?? '').trim() !== '' &&
+        input['coordinator.connect'] === undefined
+      ) {
+        const connect = parseZooKeeperConnect(String(value));
+        settings['coordinator.connect'] = connect.servers;
+        remarks.push(...connect.remarks);
+        return;
+      }
       const reason = ownKeys.includes(key) ? undefined : reasonUnused(key, String(value ?? '').trim(), input);
       if (reason === undefined && !isPluginKey(key, ownKeys)) settings[key] = value;
       else {
@@ -47,7 +65,7 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
   const controllers = itemsOf(input['controller.listener.names']);
   return {
     settings: controllers.length === 0 ? settings : withoutListeners(settings, controllers),
-    remarks: Array.from(unused, ([reason, keys]) => `without effect: ${keys.join(', ')} (${reason})`),
+    remarks: [...remarks, ...Array.from(unused, ([reason, keys]) => `without effect: ${keys.join(', ')} (${reason})`)],
     refused: refused.problems,
   };
 }
