@@ -56,6 +56,7 @@ const copied = [
   'README.md',
   'LICENSE',
   'bin',
+  'config',
   'docs',
   'packages',
   'services',
