@@ -25,6 +25,10 @@ export interface NewUser {
   readonly mechanism: string;
   /** Default: 4,096. */
   readonly iterations?: number | undefined;
+  /** Default: random bytes. */
+  readonly salt?: Uint8Array;
+  /** The result of salting the password, which then is not needed. */
+  readonly saltedPassword?: Uint8Array;
 }
 
 /**
@@ -47,16 +51,19 @@ export async function addUser(runtime: Runtime, config: BrokerConfig, user: NewU
 
 function credentialOf(
   runtime: Runtime,
-  { name, password, mechanism, iterations = scramIterations.min }: NewUser,
+  { name, password, mechanism, iterations = scramIterations.min, salt, saltedPassword }: NewUser,
 ): string {
   const { min, max } = scramIterations;
   if (!isScramMechanism(mechanism))
     throw new RangeError(`there is no ${mechanism}, only ${scramMechanismNames.join(', ')}`);
   if (name === '' || !name.isWellFormed() || name.includes('\0')) throw new RangeError('the user needs a name');
-  if (password === '') throw new RangeError(`user ${name} needs a password`);
+  if (password === '' && saltedPassword === undefined) throw new RangeError(`user ${name} needs a password`);
   if (!(iterations >= min && iterations <= max)) throw new RangeError(`iterations must be from ${min} to ${max}`);
-  const salted = { salt: runtime.random.nextBytes(scramSaltBytes), iterations };
-  return formatCredential({ ...scramKeys(mechanism, saltPassword(mechanism, password, salted)), ...salted });
+  const salted = { salt: salt ?? runtime.random.nextBytes(scramSaltBytes), iterations };
+  return formatCredential({
+    ...scramKeys(mechanism, saltedPassword ?? saltPassword(mechanism, password, salted)),
+    ...salted,
+  });
 }
 
 async function setUser(session: CoordinatorSession, { name, mechanism }: NewUser, value: string): Promise<void> {
