@@ -20,19 +20,6 @@ export function nodeCommand(
   };
 }
 
-const runBroker = nodeCommand('broker', () => import('@naru/broker/main') as never);
-
-/** `--daemon` and `stop` are used by `kafka-server-start.sh` and `kafka-server-stop.sh`. */
-export const brokerCommand: Command = {
-  ...runBroker,
-  run: async (argv) => {
-    const [action, ...rest] = argv;
-    if (action !== '--daemon' && action !== 'stop') return runBroker.run(argv);
-    const { startInBackground, stopBrokers } = await import('../local-cluster/background.ts');
-    return action === 'stop' ? stopBrokers(rest[0]) : startInBackground(rest);
-  },
-};
-
 const runCoordinator = nodeCommand('coordinator', () => import('@naru/coordinator/main') as never);
 
 export const coordinatorCommand: Command = {
