@@ -33,19 +33,6 @@ export const oauthBearerSettings = {
     isSecret: true,
     doc: 'Secret of the client at sasl.oauthbearer.token.endpoint.url, instead of clientSecret in sasl.jaas.config',
   },
-  'sasl.oauthbearer.client.id': {
-    type: 'string',
-    doc: "librdkafka's name for sasl.oauthbearer.client.credentials.client.id",
-  },
-  'sasl.oauthbearer.client.secret': {
-    type: 'string',
-    isSecret: true,
-    doc: "librdkafka's name for sasl.oauthbearer.client.credentials.client.secret",
-  },
-  'sasl.oauthbearer.method': {
-    type: 'string',
-    doc: "librdkafka's switch for the token endpoint. The endpoint is used whenever its URL is set, whatever this value is",
-  },
   'sasl.oauthbearer.extensions': {
     type: 'string',
     doc: 'SASL extensions that are sent with every token, as name=value,name=value. Options named extension_NAME in sasl.jaas.config have the same effect',
@@ -133,8 +120,8 @@ function originOf(values: OauthBearerSettings): TokenOrigin {
     throw new ConfigError(urlKey, `'${urlKey}' is '${text}': write https://… or file:///path`);
   }
   const options = optionsOf(values['sasl.jaas.config']);
-  const clientId = values[idKey] || values['sasl.oauthbearer.client.id'] || options.get('clientId');
-  const clientSecret = values[secretKey] || values['sasl.oauthbearer.client.secret'] || options.get('clientSecret');
+  const clientId = values[idKey] || options.get('clientId');
+  const clientSecret = values[secretKey] || options.get('clientSecret');
   if (!clientId) throw new ConfigError(idKey, `'${urlKey}' needs '${idKey}', or clientId in 'sasl.jaas.config'`);
   if (!clientSecret) {
     throw new ConfigError(secretKey, `'${urlKey}' needs '${secretKey}', or clientSecret in 'sasl.jaas.config'`);

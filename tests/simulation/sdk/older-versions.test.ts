@@ -97,6 +97,29 @@ test.each(Object.entries(administrationScenarios))('the newest versions: %s', (_
   withService({ brokerConfig }, (stage) => scenario(stage, 'orders')),
 );
 
+test('without leader epochs, a producer and a group follow new leaders and a new coordinator', () =>
+  withService({ versions: eventHubsEarly, brokers: 3 }, async (stage) => {
+    const { client, cluster } = stage;
+    await createTopic(stage, 'in', 1);
+    const producer = client.producer();
+    const consumer = client.consumer({ ...text, groupId: 'g', autoOffsetReset: 'earliest' });
+    consumer.subscribe(['in']);
+    const seen: unknown[] = [];
+    for (const [round, topic] of ['in', '__consumer_offsets', undefined].entries()) {
+      await producer.send({ topic: 'in', value: String(round) });
+      while (seen.length <= round) seen.push(...(await consumer.poll(100)).map(({ value }) => value));
+      await consumer.commitSync();
+      if (topic === undefined) break;
+      await eventually(stage, () => assert.equal(cluster.isrOf(topic, 0).length, 3));
+      const leader = cluster.leaderOf(topic, 0) as number;
+      cluster.crashBroker(leader);
+      await eventually(stage, () => assert.ok(![leader, -1, undefined].includes(cluster.leaderOf(topic, 0))));
+      cluster.restartLater(leader);
+    }
+    expect(seen).toEqual(numbers(3));
+    expect(await client.admin().listGroupOffsets('g')).toMatchObject([{ offset: 3n }]);
+  }));
+
 test('a feature that needs a newer version fails at once, and the error names the feature', () => {
   const place = { topic: 'orders', partition: 0 };
   const poll = (client: Client, options: object): Promise<unknown> => {

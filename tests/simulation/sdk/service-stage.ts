@@ -7,6 +7,7 @@ import { behindProxy, type Service } from './service-proxy.ts';
 export interface ServiceStage extends Stage {
   /** A client that bypasses the proxy and uses gRPC. */
   readonly direct: Client;
+  readonly cluster: SimulatedCluster;
   readonly runtime: Runtime;
   readonly warnings: readonly string[];
   nowMs(): number;
@@ -21,13 +22,19 @@ const defaults = {
   'group.initial.rebalance.delay.ms': 0,
 };
 
-/** Runs `work` with the SDK against one simulated broker behind the mock of a service. */
+/** Runs `work` with the SDK against simulated brokers, by default one, behind the mock of a service. */
 export async function withService(
-  service: Service & { readonly brokerConfig?: Readonly<Record<string, unknown>> },
+  service: Service & { readonly brokers?: number; readonly brokerConfig?: Readonly<Record<string, unknown>> },
   work: (stage: ServiceStage) => Promise<void>,
 ): Promise<void> {
   const brokerConfig = { ...defaults, ...service.brokerConfig };
-  const { sim, client: node } = await SimulatedCluster.start({ seed: 1, brokers: 1, coordinators: 1, brokerConfig });
+  const cluster = await SimulatedCluster.start({
+    seed: 1,
+    brokers: service.brokers ?? 1,
+    coordinators: 1,
+    brokerConfig,
+  });
+  const { sim, client: node } = cluster;
   const runtime = behindProxy(node.runtime, service);
   const warnings: string[] = [];
   const log = (_fields: object, message: string): void => void warnings.push(message);
@@ -37,6 +44,7 @@ export async function withService(
   const stage: ServiceStage = {
     client: connect({}),
     direct: new Client({ ...common, runtime: node.runtime }),
+    cluster,
     runtime,
     warnings,
     connect,

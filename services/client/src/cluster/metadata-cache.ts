@@ -226,7 +226,12 @@ export class MetadataCache {
       return (
         old?.topicId === topic.topicId &&
         old.partitions.length === topic.partitions.length &&
-        topic.partitions.every((p, i) => p.leaderEpoch === old.partitions[i]?.leaderEpoch)
+        // Older brokers report no leader epochs.
+        topic.partitions.every(
+          (p, i) =>
+            p.leaderEpoch === old.partitions[i]?.leaderEpoch &&
+            (p.leaderEpoch >= 0 || p.leaderId === old.partitions[i]?.leaderId),
+        )
       );
     });
     this.#unchangedRefreshes = isSame ? this.#unchangedRefreshes + 1 : 0;
