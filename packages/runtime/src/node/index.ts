@@ -12,7 +12,7 @@ export { type HttpRequest, type HttpResponse, httpRequest } from './http-request
 export { countBuffersInHeapLimit } from './memory.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
-export { readText } from './read-text.ts';
+export { readBytes } from './read-bytes.ts';
 
 /** The runtime of a node in production. */
 export function createNodeRuntime(): Runtime {

@@ -1,5 +1,8 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createSimulation } from '@naru/runtime/simulated';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { AuthenticationError, NetworkError } from '../errors.ts';
 import { silentLogger } from '../logger.ts';
 import type { OauthBearerProvider } from '../oauth-option.ts';
@@ -61,3 +64,15 @@ test.each([[undefined], [''], ['Bearer a.b.c'], [{ jwt: 'a.b.c' }], ['a\x01b=c']
     await expect(tokens.current()).rejects.toThrow("'oauthBearerProvider' must provide a bearer token as text");
   },
 );
+
+test.each([
+  ['UTF-8 with a byte-order mark', Buffer.from('\ufeffa.b.c\r\n')],
+  ['UTF-16, as Windows PowerShell writes it', Buffer.from('\ufeffa.b.c\r\n', 'utf16le')],
+])('a token file may be saved as %s', async (_, bytes) => {
+  const directory = await mkdtemp(join(tmpdir(), 'naru-token-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const path = join(directory, 'token');
+  await writeFile(path, bytes);
+  const { runtime } = createSimulation({ seed: 1 }).addNode('client');
+  expect((await new Tokens({ kind: 'file', path }, runtime, silentLogger).current()).value).toBe('a.b.c');
+});

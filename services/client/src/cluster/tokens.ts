@@ -1,7 +1,8 @@
+import { decodeText } from '@naru/config';
 import { extensionsProblem, type SaslExtensions } from '@naru/kafka-protocol';
 import { NetworkError as ConnectionError, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { RenewableTls, SslError } from '@naru/runtime/certificates';
-import { httpRequest, readText } from '@naru/runtime/node';
+import { httpRequest, readBytes } from '@naru/runtime/node';
 import { AuthenticationError, ConfigError, NetworkError } from '../errors.ts';
 import type { ClientLogger } from '../logger.ts';
 import type { TokenOrigin } from '../oauth-option.ts';
@@ -117,7 +118,7 @@ function getterOf(origin: TokenOrigin, logger: ClientLogger): () => Promise<Rece
   const [name, get] =
     origin.kind === 'provider'
       ? ["'oauthBearerProvider'", async () => origin.provider()]
-      : [origin.path, () => readText(origin.path)];
+      : [origin.path, async () => decodeText(await readBytes(origin.path))];
   return async () => {
     let given: unknown;
     try {
