@@ -7,11 +7,15 @@ import type { ConsumerConfig } from '../../config.ts';
 import { DisconnectError, type KafkaError, NetworkError } from '../../errors.ts';
 import { errorFromCode } from '../../errors-from-wire.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
+import { joinProblemOptions } from './join-problems.ts';
 
 /** An allowance for network delay. The broker responds to a join within the rebalance timeout. */
 const joinGraceMs = 5_000;
-/** A join normally takes up to the brokers' `group.initial.rebalance.delay.ms`, 3 s by default. */
-const joinNormalMs = 4_000;
+/**
+ * A new group waits for the brokers' `group.initial.rebalance.delay.ms`, 3 s by default, and once more if a second
+ * member has joined meanwhile.
+ */
+const joinNormalMs = 7_000;
 /**
  * A heartbeat waits at the coordinator for up to the session timeout divided by this number, so that two late responses
  * do not expire the session.
@@ -136,9 +140,9 @@ export class ClassicMembership implements GroupMembership {
     if (this.#closing.signal.aborted) joining.abort(this.#closing.signal.reason);
     this.#joining = joining;
     this.#watchSession();
-    this.#awaitMembers();
     try {
       for (let attempt = 1; ; attempt++) {
+        this.#awaitMembers();
         const outcome = await this.#joinOnce(plan(), attempt).catch((error: KafkaError) => {
           if (this.#isEnding || this.#closing.signal.aborted) throw error;
           if (joining.signal.aborted) return 'again' as const;
@@ -175,7 +179,9 @@ export class ClassicMembership implements GroupMembership {
     this.#cluster.logger.debug({ err: error, group }, 'retrying to join the group');
     // An unreachable cluster is reported as a separate problem.
     const problem = error instanceof NetworkError ? undefined : `cannot join group ${group} yet: ${error.message}`;
-    this.#cluster.problems.report('join', () => problem);
+    this.#cluster.problems.report('join', () => problem, joinProblemOptions(error));
+    // The wait for other members begins only when a coordinator has accepted the request.
+    this.#cluster.problems.clear('members');
   }
 
   /** Handles a membership-related error code from an offset commit or offset fetch. */
@@ -264,6 +270,7 @@ export class ClassicMembership implements GroupMembership {
         return this.#sync(plan, response);
       case errorCodes.MEMBER_ID_REQUIRED:
         this.#memberId = response.memberId;
+        this.#cluster.problems.clear('join');
         return 'at-once';
       case errorCodes.UNKNOWN_MEMBER_ID:
         return this.#onUnknownMember();

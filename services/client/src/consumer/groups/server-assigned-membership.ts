@@ -12,6 +12,7 @@ import {
 import { errorFromCode, errorFromRpc } from '../../errors-from-wire.ts';
 import type { GroupMembership, MemberIdentity } from './group-host.ts';
 import { type HeartbeatFields, type HeartbeatResponse, type Heartbeats, joinEpoch } from './heartbeats.ts';
+import { joinProblemOptions } from './join-problems.ts';
 
 export interface ServerAssignedMembershipParts {
   readonly heartbeats: Heartbeats;
@@ -222,7 +223,7 @@ export class ServerAssignedMembership implements GroupMembership {
     this.#cluster.logger.debug({ err: error, group }, what);
     // An unreachable cluster is reported as a separate problem.
     const problem = error instanceof NetworkError ? undefined : `group ${group}: ${what}: ${error.message}`;
-    this.#cluster.problems.report('group', () => problem);
+    this.#cluster.problems.report('group', () => problem, this.#epoch === joinEpoch ? joinProblemOptions(error) : {});
   }
 
   #onPollTimeout(): void {
