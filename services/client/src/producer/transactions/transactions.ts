@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { Waiters } from '../../cluster/waiters.ts';
 import type { ProducerConfig } from '../../config.ts';
@@ -27,6 +28,15 @@ export interface TransactionHost {
   readonly abandon: (error: KafkaError) => void;
 }
 
+/** The transactions whose functions have made the current call. */
+const enclosing = new AsyncLocalStorage<readonly OpenTransaction[]>();
+
+/**
+ * How long a transaction that was requested by the function of another one waits for that function to return. If the
+ * function awaits the request, each is waiting for the other.
+ */
+const nestedWaitMs = 1_000;
+
 /** One transaction, from its begin to its end. */
 export class OpenTransaction {
   /** Whether the transaction belongs to a `Transaction` object, which has exclusive use of it. */
@@ -46,6 +56,8 @@ export class OpenTransaction {
   /** Calls of `sendMany` that may still add records. */
   readonly lists = new Set<Promise<void>>();
   readonly failed: Promise<void>;
+  /** Whether the function of `Producer.transaction` is running. */
+  isWorking = false;
   #onFailed = (): void => {};
 
   constructor(isOwned: boolean) {
@@ -53,6 +65,17 @@ export class OpenTransaction {
     this.failed = new Promise((resolve) => {
       this.#onFailed = resolve;
     });
+  }
+
+  /** Runs the application's function, so that calls from within it can be recognized. */
+  async runWork<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    const outer = (enclosing.getStore() ?? []).filter(({ isWorking }) => isWorking);
+    this.isWorking = true;
+    try {
+      return await enclosing.run([...outer, this], work);
+    } finally {
+      this.isWorking = false;
+    }
   }
 
   /** Makes the commit wait for a `sendMany` and fail if it fails, because a partial list must not be committed. */
@@ -199,8 +222,20 @@ export class Transactions {
     const message =
       'the producer is still in another transaction after max.block.ms; the transactions of a producer run sequentially, so one must not wait for another';
     const timeoutError = (): KafkaError => new TimeoutError(message, { outcome: 'definite' });
-    const deadlineMs = this.#cluster.nowMs() + this.#config['max.block.ms'];
-    return this.#waiters.waitUntil(take, { deadlineMs, timeoutError });
+    const nowMs = this.#cluster.nowMs();
+    const deadlineMs = nowMs + this.#config['max.block.ms'];
+    const wait = (): Promise<OpenTransaction> => this.#waiters.waitUntil(take, { deadlineMs, timeoutError });
+    const outer = this.#open;
+    if (outer === undefined || !enclosing.getStore()?.includes(outer)) return wait();
+    const nested = new TimeoutError(
+      'transactions cannot be nested: the transactions of a producer run sequentially, so one must not wait for another; pass the open transaction on, or use a second producer',
+      { outcome: 'definite' },
+    );
+    const limit = { deadlineMs: Math.min(deadlineMs, nowMs + nestedWaitMs), timeoutError: () => nested };
+    return this.#waiters.waitUntil(take, limit).catch((error: unknown) => {
+      if (error !== nested || (outer.isWorking && outer.state === 'open')) throw error;
+      return wait();
+    });
   }
 
   /** Adds offsets of a consumer group to the transaction. */
