@@ -62,6 +62,7 @@ export class AssignedPartitions<K, V> {
     const state = this.get(partition);
     state.seek(offset);
     state.source = 'application';
+    state.isTouched = true;
   }
 
   /** Throws `IllegalStateError` for a partition that is not assigned. */
@@ -114,10 +115,14 @@ export class AssignedPartitions<K, V> {
   /** Marks all delivered records as processed, up to the record that `firstUnprocessed` returns. */
   markProcessed(firstUnprocessed = this.#parts.firstUnprocessed): void {
     for (const state of this.#states.values()) {
-      if (!state.hasPosition) continue;
-      const open = firstUnprocessed(state.topic, state.partition);
-      state.processed = open === undefined ? state.position : Number(open.offset);
-      state.processedEpoch = open === undefined ? state.positionEpoch : open.leaderEpoch;
+      if (state.hasPosition) markUpTo(state, firstUnprocessed(state.topic, state.partition));
+    }
+  }
+
+  /** Same as `markProcessed`, for the partitions whose position has passed transaction markers or aborted records. */
+  markSkipped(): void {
+    for (const state of this.#states.values()) {
+      if (state.hasSkipped) markUpTo(state, this.#parts.firstUnprocessed(state.topic, state.partition));
     }
   }
 
@@ -147,11 +152,29 @@ export class AssignedPartitions<K, V> {
     return offsets;
   }
 
+  /**
+   * Returns the positions of those partitions in which the committed offset covers every record that the application
+   * has received, and is followed only by offsets without such records. With `includeNew`, a partition without a
+   * committed offset qualifies if it has had no such record yet.
+   */
+  skipped(includeNew: boolean): OffsetToCommit[] {
+    const offsets: OffsetToCommit[] = [];
+    for (const state of this.#states.values()) {
+      if (!state.hasSkipped) continue;
+      const { topic, partition, committed, position, positionEpoch, committedMetadata: metadata } = state;
+      const isCovered = committed < 0 ? includeNew && !state.isTouched : committed >= state.skippedFrom;
+      if (!isCovered || committed >= position) continue;
+      offsets.push({ topic, partition, offset: position, leaderEpoch: positionEpoch, metadata });
+    }
+    return offsets;
+  }
+
   onCommitted(offsets: readonly OffsetToCommit[]): void {
-    for (const { topic, partition, offset, leaderEpoch } of offsets) {
+    for (const { topic, partition, offset, leaderEpoch, metadata } of offsets) {
       const state = this.find(topic, partition);
       if (state === undefined || state.isOfFormerTopic(Number(offset))) continue;
       state.committed = Number(offset);
+      state.committedMetadata = metadata;
       // Committing an offset declares the records before it processed, so an automatic commit must not commit an
       // earlier offset.
       if (state.committed <= state.processed) continue;
@@ -180,7 +203,7 @@ export class AssignedPartitions<K, V> {
 
   /** Sets the start positions from the committed offsets. A position that was set meanwhile is kept. */
   applyCommitted(offsets: readonly CommittedOffset[]): void {
-    for (const { topic, partition, offset, leaderEpoch } of offsets) {
+    for (const { topic, partition, offset, leaderEpoch, metadata } of offsets) {
       const state = this.find(topic, partition);
       if (!state?.isAwaitingCommitted) continue;
       if (offset === undefined && state.startWithoutOffset !== undefined) {
@@ -191,6 +214,7 @@ export class AssignedPartitions<K, V> {
         state.seek(Number(offset), leaderEpoch);
         state.source = 'group';
         state.committed = Number(offset);
+        state.committedMetadata = metadata;
         state.processed = state.committed;
         state.processedEpoch = leaderEpoch ?? -1;
       }
@@ -206,4 +230,9 @@ export class AssignedPartitions<K, V> {
     state.isPaused = this.#pausedBefore.has(partitionKey(topic, partition));
     return state;
   }
+}
+
+function markUpTo<K, V>(state: PartitionState<K, V>, open: UnprocessedRecord | undefined): void {
+  state.processed = open === undefined ? state.position : Number(open.offset);
+  state.processedEpoch = open === undefined ? state.positionEpoch : open.leaderEpoch;
 }

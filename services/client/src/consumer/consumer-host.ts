@@ -23,9 +23,10 @@ export function groupHostOf<K, V>(
       announceAssignment(name, partitions.list(), why);
     },
     processed: (asked) => {
-      if (delivery.runs.isActive) partitions.markProcessed();
+      delivery.markProcessed();
       return partitions.processed(asked);
     },
+    skipped: (includeNew) => (delivery.runs.isTransactional ? [] : partitions.skipped(includeNew)),
     onCommitted: (offsets) => {
       partitions.onCommitted(offsets);
       delivery.onCommitted(offsets);

@@ -16,6 +16,11 @@ export interface PollOptions {
 export interface BatchesOptions extends PollOptions {
   /** Maximum number of records in one batch; default: `max.poll.records`. */
   readonly maxRecords?: number | undefined;
+  /**
+   * Also returns a batch without records when only transaction markers or aborted records have arrived, so that a loop
+   * with `sendOffsets` can commit its `nextOffset()`; default: false.
+   */
+  readonly includeEmpty?: boolean | undefined;
 }
 
 /** An offset in a partition. */

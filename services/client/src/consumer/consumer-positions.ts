@@ -56,7 +56,9 @@ export class ConsumerPositions<K, V> {
     this.#lifecycle.checkOpen();
     checkPartitions(call, partitions);
     for (const partition of partitions.length === 0 ? this.#partitions.list() : partitions) {
-      this.#partitions.get(partition).resetTo(parseResetPolicy(policy));
+      const state = this.#partitions.get(partition);
+      state.resetTo(parseResetPolicy(policy));
+      state.isTouched = true;
       this.#delivery.dropUndelivered(partition.topic, partition.partition);
     }
     this.#fetcher.wake();

@@ -1,5 +1,6 @@
 import { type ErrorOptions, SerializationError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
+import type { OffsetToCommit } from './groups/committed-offset.ts';
 
 /** A header of a consumed record. A null value differs from an empty one. */
 export type ConsumedHeader = readonly [name: string, value: Buffer | null];
@@ -53,14 +54,20 @@ export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {
   readonly records: readonly ConsumerRecord<K, V>[];
   /** The end of the readable records, as of the fetch response that returned the last record. */
   readonly highWatermark: bigint;
-  /** Commits the offset after the batch's last record. Throws the errors of `commitSync`. */
+  /**
+   * Returns the offset to commit when the batch is processed, for example with `sendOffsets`. It lies after the last
+   * record and after the transaction markers and aborted records that follow it. If the application has sought back
+   * since it received the batch, the result is the new position.
+   */
+  nextOffset(): OffsetToCommit & { readonly offset: bigint };
+  /** Commits `nextOffset()`. Throws the errors of `commitSync`. */
   commit(): Promise<void>;
 }
 
 /**
  * Converts a fetched record to the application's record, or returns undefined to skip it. Throws
- * `RecordDeserializationError`.
+ * `RecordDeserializationError`. Returns a promise if a deserializer has returned one.
  */
 export interface Deserializers<K, V> {
-  apply(raw: ConsumerRecord): ConsumerRecord<K, V> | undefined;
+  apply(raw: ConsumerRecord): ConsumerRecord<K, V> | undefined | Promise<ConsumerRecord<K, V> | undefined>;
 }

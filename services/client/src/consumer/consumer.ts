@@ -28,6 +28,7 @@ import type { ApplicationMember } from './groups/application-member.ts';
 import type { CommittedOffset, OffsetToCommit } from './groups/committed-offset.ts';
 import { ConsumerGroup } from './groups/consumer-group.ts';
 import type { ConsumerHealth, MemberIdentity, RebalanceListener } from './groups/group-host.ts';
+import { without } from './groups/handover.ts';
 import { RecordDelivery } from './record-delivery.ts';
 import type { ExactlyOnceOptions, RecordHandler, RunOptions, TransactionalHandler } from './record-runner.ts';
 
@@ -89,8 +90,8 @@ export class Consumer<K = Buffer, V = Buffer> {
 
   /**
    * Joins the group `group.id` and subscribes to these topics, or to all topics that match the pattern. The group
-   * distributes the partitions among its members. The call replaces an earlier subscription and takes effect with the
-   * next poll or iteration. Throws `IllegalStateError` while partitions are assigned with `assign`.
+   * distributes the partitions among its members. The call replaces an earlier subscription, whose other topics
+   * return no further records. Throws `IllegalStateError` while partitions are assigned with `assign`.
    */
   subscribe(topics: readonly string[] | RegExp, listener?: RebalanceListener): void {
     this.#lifecycle.checkOpen();
@@ -121,9 +122,12 @@ export class Consumer<K = Buffer, V = Buffer> {
    */
   async unsubscribe(): Promise<void> {
     this.#lifecycle.checkOpen();
-    if (this.#group?.isSubscribed) await this.#group.unsubscribe(closeTimeoutMs);
-    this.#partitions.replace([], false);
-    this.#partitions.forgetPaused();
+    if (!this.#group?.isSubscribed) return this.#replaceAssignment([]);
+    try {
+      await this.#group.unsubscribe(closeTimeoutMs);
+    } finally {
+      this.#partitions.forgetPaused();
+    }
   }
 
   /**
@@ -134,7 +138,16 @@ export class Consumer<K = Buffer, V = Buffer> {
   assign(partitions: readonly TopicPartition[]): void {
     this.#lifecycle.checkOpen();
     if (this.#group?.isSubscribed) throw new IllegalStateError('the group assigns the partitions; unsubscribe first');
+    void this.#replaceAssignment(partitions);
+  }
+
+  /** Resolves when the processed offsets of the removed partitions are committed. */
+  #replaceAssignment(partitions: readonly TopicPartition[]): Promise<void> | undefined {
+    const removed = without(this.assignment(), [...partitions]);
+    const committed = removed.length > 0 ? this.#group?.release(removed) : undefined;
     this.#partitions.replace(partitions, this.#group !== undefined);
+    if (this.#delivery.polling.isPolling) this.#group?.loadCommitted();
+    return committed;
   }
 
   /** Returns the assigned partitions. */
@@ -185,8 +198,9 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /**
-   * Stops returning records from these partitions, or from all assigned partitions by default. Records that were
-   * already fetched are kept. A partition remains paused if the consumer retains it in a rebalance.
+   * Stops returning records from these partitions, or from all assigned partitions by default. A loop or `run`
+   * receives no further record of them, and continues with the next record after `resume`. A partition remains paused
+   * if the consumer retains it in a rebalance.
    */
   pause(partitions: readonly TopicPartition[] = this.assignment()): void {
     this.#positions.pause(partitions);
@@ -301,6 +315,7 @@ export class Consumer<K = Buffer, V = Buffer> {
     options: RunOptions<K, V> | ExactlyOnceOptions<never, never>,
     handler: RecordHandler<K, V> | TransactionalHandler<K, V, never, never>,
   ): Promise<void> {
+    this.#delivery.endIteration();
     return this.#delivery.runs.run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
   }
 

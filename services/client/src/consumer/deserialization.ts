@@ -1,6 +1,6 @@
 import { channels } from '../diagnostics/channels.ts';
 import type { ClientLogger } from '../logger.ts';
-import type { Deserializer } from '../serialization/serde.ts';
+import type { AsyncDeserializer } from '../serialization/serde.ts';
 import { type ConsumerRecord, type Deserializers, RecordDeserializationError } from './consumer-record.ts';
 
 /**
@@ -35,10 +35,12 @@ export interface RecordBytes {
   readonly value: Buffer | null;
 }
 
+type Applied<K, V> = ReturnType<Deserializers<K, V>['apply']>;
+
 /** Applies the application's deserializers, and its policy when they fail. */
 export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
-  readonly #key: Deserializer<K> | undefined;
-  readonly #value: Deserializer<V> | undefined;
+  readonly #key: AsyncDeserializer<K> | undefined;
+  readonly #value: AsyncDeserializer<V> | undefined;
   readonly #onError: DeserializationPolicy | DeserializationErrorHandler;
   readonly #logger: ClientLogger;
   readonly #name: { readonly clientId: string; readonly groupId: string };
@@ -50,7 +52,7 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
   #bytes: WeakMap<object, RecordBytes> | undefined;
 
   constructor(
-    parts: { readonly key?: Deserializer<K> | undefined; readonly value?: Deserializer<V> | undefined },
+    parts: { readonly key?: AsyncDeserializer<K> | undefined; readonly value?: AsyncDeserializer<V> | undefined },
     onError: DeserializationPolicy | DeserializationErrorHandler,
     { logger, ...name }: { readonly logger: ClientLogger; readonly clientId: string; readonly groupId: string },
   ) {
@@ -70,26 +72,39 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
     return this.#bytes?.get(record);
   }
 
-  apply(raw: ConsumerRecord): ConsumerRecord<K, V> | undefined {
+  apply(raw: ConsumerRecord): Applied<K, V> {
     if (this.#key === undefined && this.#value === undefined) return raw as unknown as ConsumerRecord<K, V>;
-    const { topic, headers } = raw;
-    let part: 'key' | 'value' = 'key';
+    let key: unknown;
     try {
-      const key =
-        raw.key === null || this.#key === undefined
-          ? raw.key
-          : this.#key.deserialize(raw.key, { topic, part, headers });
-      part = 'value';
-      const value =
-        raw.value === null || this.#value === undefined
-          ? raw.value
-          : this.#value.deserialize(raw.value, { topic, part, headers });
-      this.#bytes?.set(raw, { key: raw.key, value: raw.value });
-      // Changes the record in place, which saves an object per record.
-      return Object.assign(raw as ConsumerRecord<never, never>, { key, value }) as ConsumerRecord<K, V>;
+      key = deserialized(this.#key, raw, 'key');
     } catch (error) {
-      return this.#failed(raw, part, error);
+      return this.#failed(raw, 'key', error);
     }
+    if (!isThenable(key)) return this.#withKey(raw, key);
+    return Promise.resolve(key).then(
+      (awaited) => this.#withKey(raw, awaited),
+      (error: unknown) => this.#failed(raw, 'key', error),
+    );
+  }
+
+  #withKey(raw: ConsumerRecord, key: unknown): Applied<K, V> {
+    let value: unknown;
+    try {
+      value = deserialized(this.#value, raw, 'value');
+    } catch (error) {
+      return this.#failed(raw, 'value', error);
+    }
+    if (!isThenable(value)) return this.#completed(raw, key, value);
+    return Promise.resolve(value).then(
+      (awaited) => this.#completed(raw, key, awaited),
+      (error: unknown) => this.#failed(raw, 'value', error),
+    );
+  }
+
+  #completed(raw: ConsumerRecord, key: unknown, value: unknown): ConsumerRecord<K, V> {
+    this.#bytes?.set(raw, { key: raw.key, value: raw.value });
+    // Changes the record in place, which saves an object per record.
+    return Object.assign(raw as ConsumerRecord<never, never>, { key, value }) as ConsumerRecord<K, V>;
   }
 
   #failed(raw: ConsumerRecord, part: 'key' | 'value', cause: unknown): ConsumerRecord<K, V> | undefined {
@@ -122,4 +137,18 @@ export class GuardedDeserializers<K, V> implements Deserializers<K, V> {
         return Object.assign(Object.create(Object.getPrototypeOf(raw)), raw, { error });
     }
   }
+}
+
+function deserialized<T>(
+  deserializer: AsyncDeserializer<T> | undefined,
+  raw: ConsumerRecord,
+  part: 'key' | 'value',
+): unknown {
+  const bytes = raw[part];
+  if (bytes === null || deserializer === undefined) return bytes;
+  return deserializer.deserialize(bytes, { topic: raw.topic, part, headers: raw.headers });
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function';
 }

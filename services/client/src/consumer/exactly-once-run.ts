@@ -16,6 +16,7 @@ import type { ConsumerRecord } from './consumer-record.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
+import type { PartitionState } from './partition-state.ts';
 import { iterationPollMs } from './poll-loop.ts';
 import { type ExactlyOnceOptions, RecordRunner, type TransactionalHandler } from './record-runner.ts';
 
@@ -25,6 +26,25 @@ export interface RunnerHost<K, V> {
   /** Rewinds the consumer, so that unprocessed records are read again. */
   readonly end: () => void;
 }
+
+/** The part of a transaction that concerns one partition. */
+interface Share<K, V> {
+  readonly state: PartitionState<K, V>;
+  /** Differs from the generation of the state after a seek. */
+  readonly generation: number;
+  readonly firstOffset: number;
+  /** The highest offset whose handler has started; -1 if there is none. */
+  lastStarted: number;
+}
+
+/** The input of a transaction. It has no records if only transaction markers or aborted records have arrived. */
+interface Input<K, V> {
+  readonly records: readonly ConsumerRecord<K, V>[];
+  readonly shares: ReadonlyMap<string, Share<K, V>>;
+}
+
+/** No offsets describe exactly the records that were handled, so the transaction must be aborted. */
+class InterruptedError extends Error {}
 
 /** The target time for handling the records of one transaction, unless the commit takes longer. */
 const targetMs = 100;
@@ -59,6 +79,7 @@ export class ExactlyOnceRun<K, V> {
   /** Adapts to the load, so that results become visible quickly and commits take only a small share of the time. */
   #recordsMax = 1;
   #attempt = 1;
+  #hasPolled = false;
 
   constructor(
     parts: HandlerRunsParts<K, V>,
@@ -84,20 +105,36 @@ export class ExactlyOnceRun<K, V> {
       // At the start and after an unknown outcome, a transaction may be open. The committed offsets are known only once
       // it ends.
       if (!(await this.#tryAgain(() => exactlyOnce.initTransactions()))) continue;
-      const records = await this.#poll();
-      if (records === undefined) return;
-      if (records.length > 0 && (await this.#tryAgain(() => this.#process(records)))) this.#attempt = 1;
+      const input = await this.#poll();
+      if (input === undefined) return;
+      if (input.shares.size > 0 && (await this.#tryAgain(() => this.#process(input)))) this.#attempt = 1;
     }
   }
 
   /** Returns undefined when the run has ended. */
-  async #poll(): Promise<ConsumerRecord<K, V>[] | undefined> {
+  async #poll(): Promise<Input<K, V> | undefined> {
+    const { config, polling, partitions, gate, isClosed } = this.#parts;
     const { signal } = this.#options;
-    const max = Math.min(this.#recordsMax, this.#parts.config['max.poll.records']);
+    const max = Math.min(this.#recordsMax, config['max.poll.records']);
+    const skipping = (): PartitionState<K, V>[] => gate.skipping(partitions.values());
+    const shares = new Map<string, Share<K, V>>();
+    const include = (state: PartitionState<K, V>, firstOffset: number): void => {
+      const key = partitionKey(state.topic, state.partition);
+      if (!shares.has(key)) shares.set(key, { state, generation: state.generation, firstOffset, lastStarted: -1 });
+    };
     try {
-      return await this.#parts.polling.poll({ timeoutMs: iterationPollMs, max, signal });
+      const records = await polling.poll({
+        ...{ timeoutMs: iterationPollMs, max, signal, isContinued: this.#hasPolled },
+        isEnough: () => skipping().length > 0,
+        onRecords: (polled) => {
+          for (const record of polled) include(partitions.get(record), Number(record.offset));
+        },
+      });
+      this.#hasPolled = true;
+      for (const state of skipping()) include(state, state.skippedFrom);
+      return { records, shares };
     } catch (error) {
-      if (signal?.aborted || this.#parts.isClosed()) return undefined;
+      if (signal?.aborted || isClosed()) return undefined;
       throw error;
     }
   }
@@ -110,6 +147,10 @@ export class ExactlyOnceRun<K, V> {
       await work();
       return true;
     } catch (error) {
+      if (error instanceof InterruptedError) {
+        this.#recordsMax = 1;
+        return false;
+      }
       // Closing the client closes the producer as well.
       if (isClosed() && error instanceof KafkaError) return false;
       const attempt = this.#attempt++;
@@ -122,33 +163,37 @@ export class ExactlyOnceRun<K, V> {
     }
   }
 
-  async #process(records: readonly ConsumerRecord<K, V>[]): Promise<void> {
+  async #process(input: Input<K, V>): Promise<void> {
     const { cluster, partitions, progress } = this.#parts;
     const { memberId, life } = this.#group.identity;
     const beganMs = cluster.nowMs();
     let handledMs = beganMs;
+    let offsets: OffsetToCommit[] = [];
     progress.isWorking = true;
     try {
+      const handle = this.#prepare(input);
       await this.#options.exactlyOnce.transaction(async (transaction) => {
-        await this.#handle(records, transaction);
+        await handle(transaction);
         handledMs = cluster.nowMs();
+        offsets = await this.#offsetsAfter(input);
         const { identity } = this.#group;
         const isSameMember = identity.memberId === memberId && identity.life === life;
         if (!isSameMember) throw new CommitFailedError('the group has removed this member in the meantime');
         // The commit waits for the offsets together with the records.
-        const group = { groupId: this.#parts.config['group.id'], ...identity };
-        void transaction.sendOffsets(this.#offsetsAfter(records), group);
+        void transaction.sendOffsets(offsets, { groupId: this.#parts.config['group.id'], ...identity });
       });
-      partitions.onCommitted(this.#offsetsAfter(records));
+      partitions.onCommitted(offsets);
+      for (const { topic, partition, offset } of offsets) partitions.find(topic, partition)?.onTaken(Number(offset));
       this.#host.end();
     } catch (error) {
       this.#host.end();
-      partitions.restart(firstOffsets(records));
+      const retained = [...input.shares].filter(([, { state }]) => state.isAssigned);
+      partitions.restart(new Map(retained.map(([key, { firstOffset }]) => [key, firstOffset])));
       throw error;
     } finally {
       progress.finish();
     }
-    this.#adapt(records.length, handledMs - beganMs, cluster.nowMs() - handledMs);
+    if (input.records.length > 0) this.#adapt(input.records.length, handledMs - beganMs, cluster.nowMs() - handledMs);
   }
 
   /** The longer a commit takes, the more records a transaction contains. */
@@ -157,59 +202,79 @@ export class ExactlyOnceRun<K, V> {
     this.#recordsMax = Math.min(2 * this.#recordsMax, fitting, this.#parts.config['max.poll.records']);
   }
 
-  /** Resolves when the handlers have finished. If time runs out, the remaining records move to the next transaction. */
-  async #handle(records: readonly ConsumerRecord<K, V>[], transaction: Transaction<unknown, unknown>): Promise<void> {
-    const { cluster, isClosed } = this.#parts;
+  /**
+   * Queues the records, and returns a function that resolves when their handlers have finished. If time runs out, the
+   * remaining records move to the next transaction.
+   */
+  #prepare({ records, shares }: Input<K, V>): (transaction: Transaction<unknown, unknown>) => Promise<void> {
+    const { cluster, gate, isClosed } = this.#parts;
     const { concurrency, orderBy, signal: ownSignal } = this.#options;
     const stop = new AbortController();
     const signal = ownSignal === undefined ? stop.signal : AbortSignal.any([stop.signal, ownSignal]);
-    let batch: ConsumerRecord<K, V>[] = [...records];
+    let isFirst = true;
     let wake = (): void => {};
     signal.addEventListener('abort', () => wake(), { once: true });
-    const poll = async (_: number, isEnough: () => boolean, ended: AbortSignal): Promise<ConsumerRecord<K, V>[]> => {
-      if (batch.length > 0) return batch.splice(0);
-      if (!runner.isDone && !isEnough() && !ended.aborted) {
+    const poll = async (_: number, isEnough: () => boolean, ended: AbortSignal): Promise<void> => {
+      if (!isFirst && !runner.isDone && !isEnough() && !ended.aborted) {
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
       }
+      isFirst = false;
       if (runner.isDone) stop.abort();
-      return [];
     };
+    const shareOf = ({ topic, partition }: ConsumerRecord<K, V>): Share<K, V> =>
+      shares.get(partitionKey(topic, partition)) as Share<K, V>;
     const handler: TransactionalHandler<K, V> = this.#handler;
     const attempt = this.#attempt;
+    let transaction: Transaction<unknown, unknown>;
     const runner: RecordRunner<K, V> = new RecordRunner<K, V>(
       cluster,
       { concurrency, orderBy, signal },
-      (record, context) => handler(record, { ...context, attempt, transaction }),
-      { poll, wakePoll: () => wake(), isClosed, deadLetter: undefined },
+      (record, context) => {
+        const share = shareOf(record);
+        share.lastStarted = Math.max(share.lastStarted, Number(record.offset));
+        return handler(record, { ...context, attempt, transaction });
+      },
+      { poll, gate, wakePoll: () => wake(), isClosed, deadLetter: undefined },
     );
+    runner.add(records.filter((record) => !hasMoved(shareOf(record))));
     this.#host.begin(runner);
-    const timer = cluster.runtime.timers.after(transaction.timeoutMs * timeoutShare, () => stop.abort());
-    try {
-      await runner.run();
-    } finally {
-      timer.cancel();
-      batch = [];
-    }
+    return async (begun) => {
+      transaction = begun;
+      const timer = cluster.runtime.timers.after(begun.timeoutMs * timeoutShare, () => stop.abort());
+      try {
+        await runner.run();
+      } finally {
+        timer.cancel();
+      }
+    };
   }
 
-  /** The next offsets of the partitions in which records were processed. */
-  #offsetsAfter(records: readonly ConsumerRecord<K, V>[]): OffsetToCommit[] {
-    const touched = firstOffsets(records);
-    return this.#parts.partitions
-      .positions()
-      .filter(({ topic, partition }) => touched.has(partitionKey(topic, partition)));
+  /** Returns the next offsets of the transaction's partitions. Throws if a handled record would be read again. */
+  async #offsetsAfter({ shares }: Input<K, V>): Promise<OffsetToCommit[]> {
+    const { cluster, config, partitions, polling, isClosed } = this.#parts;
+    const deadlineMs = cluster.nowMs() + config['request.timeout.ms'];
+    // After `seekToBeginning` or `seekToEnd`, the position is being looked up.
+    const isInLookup = ({ state }: Share<K, V>): boolean =>
+      state.isAssigned && !state.hasPosition && state.failure === undefined;
+    while ([...shares.values()].some(isInLookup) && cluster.nowMs() < deadlineMs && !isClosed()) {
+      await polling.arrival(deadlineMs, undefined);
+    }
+    const positions = new Map(partitions.positions().map((next) => [partitionKey(next.topic, next.partition), next]));
+    return [...shares].flatMap(([key, share]) => {
+      const next = share.state.isAssigned ? positions.get(key) : undefined;
+      // With `orderBy: 'key'`, a record may have been handled before an earlier record that is now left over.
+      const isComplete =
+        next === undefined ? share.lastStarted < 0 : hasMoved(share) || next.offset > share.lastStarted;
+      if (!isComplete) throw new InterruptedError();
+      return next ?? [];
+    });
   }
 }
 
-function firstOffsets(records: readonly ConsumerRecord<unknown, unknown>[]): ReadonlyMap<string, number> {
-  const first = new Map<string, number>();
-  for (const { topic, partition, offset } of records) {
-    const key = partitionKey(topic, partition);
-    if (!first.has(key)) first.set(key, Number(offset));
-  }
-  return first;
+function hasMoved<K, V>({ state, generation }: Share<K, V>): boolean {
+  return state.generation !== generation;
 }
 
 function problemOf(config: ConsumerConfig, options: object): string | undefined {

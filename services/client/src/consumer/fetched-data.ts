@@ -17,11 +17,14 @@ import { ConsumerRecord as ReadRecord } from './read-record.ts';
 /** Maximum number of records that one read skips. In between, heartbeats, aborts and rebalances are handled. */
 export const skippedRecordsMax = 1_000;
 
-/** The partition that is read, with the offset of the next record for the application. */
+/** The partition that is read, with the offset of the next record to decode. */
 export interface ReadPosition extends TopicPartition {
-  readonly position: number;
+  readonly readOffset: number;
   advanceTo(offset: number, leaderEpoch: number): void;
 }
+
+/** The result of a read. After a promise has resolved, the next read continues with the record that it waited for. */
+export type ReadOutcome = 'more' | 'done' | KafkaError | Promise<void>;
 
 /** Returns the header of the last complete batch in the bytes; undefined when there is none. */
 export function lastBatch(bytes: Uint8Array): BatchHeader | undefined {
@@ -49,6 +52,8 @@ export class FetchedData<K, V> {
   #reader: RecordReader | undefined;
   /** The reader is at a record that was not returned yet. */
   #isRecordPending = false;
+  /** Returns or throws the result of an asynchronous deserializer for the pending record. */
+  #settled: (() => ConsumerRecord<K, V> | undefined) | undefined;
 
   constructor(
     partition: ReadPosition,
@@ -78,16 +83,22 @@ export class FetchedData<K, V> {
   /**
    * Appends up to `max` records to `into` and advances the partition's position. Returns `more` or `done`, or the error
    * of the next record or batch, in which case the position stays before it. `more` is also returned after many skipped
-   * records or when the budget is exhausted.
+   * records or when the budget is exhausted. The position also passes the markers and aborted records that follow the
+   * last record, so that a commit of the position leaves no lag.
    */
-  read(into: ConsumerRecord<K, V>[], max: number, budget?: DecodeBudget): 'more' | 'done' | KafkaError {
+  read(into: ConsumerRecord<K, V>[], max: number, budget?: DecodeBudget): ReadOutcome {
     const partition = this.#partition;
     const end = into.length + max;
     let skippedCount = 0;
     try {
-      while (into.length < end && skippedCount < skippedRecordsMax) {
+      while (skippedCount < skippedRecordsMax) {
         if (this.#reader === undefined && budget?.isSpent && this.remainingBytes > 0) return 'more';
-        if (this.#reader === undefined && !this.#openBatch(budget)) return 'done';
+        if (this.#reader === undefined) {
+          const header = this.#skipToRecords();
+          if (header === undefined) return 'done';
+          if (into.length >= end) return 'more';
+          this.#openBatch(header, budget);
+        }
         const reader = this.#reader as RecordReader;
         if (!this.#isRecordPending && !reader.next()) {
           partition.advanceTo(reader.header.lastOffset + 1, reader.header.partitionLeaderEpoch);
@@ -96,8 +107,10 @@ export class FetchedData<K, V> {
         }
         this.#isRecordPending = true;
         // A batch may start before the requested offset.
-        if (reader.offset >= partition.position) {
+        if (reader.offset >= partition.readOffset) {
+          if (into.length >= end) return 'more';
           const record = this.#recordAt(reader);
+          if (record instanceof Promise) return this.#settle(record);
           if (record === undefined) skippedCount++;
           else into.push(record);
           partition.advanceTo(reader.offset + 1, reader.header.partitionLeaderEpoch);
@@ -110,24 +123,31 @@ export class FetchedData<K, V> {
     }
   }
 
-  /** Opens the next batch that contains records for the application; returns false when there is none. */
-  #openBatch(budget: DecodeBudget | undefined): boolean {
+  /** Returns the header of the next batch that contains records for the application; undefined when there is none. */
+  #skipToRecords(): BatchHeader | undefined {
     const partition = this.#partition;
     for (;;) {
       const size = batchSizeAt(this.#bytes, this.#bytesRead);
-      if (size === undefined || this.#bytesRead + size > this.#bytes.length) return false;
+      if (size === undefined || this.#bytesRead + size > this.#bytes.length) return undefined;
       const header = readBatchHeader(this.#bytes, this.#bytesRead);
       const batch = this.#bytes.subarray(this.#bytesRead, this.#bytesRead + size);
       const isAborted = this.#committed?.isAborted(header, batch) ?? false;
-      if (header.lastOffset >= partition.position && !header.isControl && !isAborted) {
+      if (header.lastOffset >= partition.readOffset && !header.isControl && !isAborted) {
+        if (header.recordsCount !== 0) return header;
+        // Compaction leaves empty batches. A damaged count must not pass for one.
         if (this.#checkCrcs) this.#checkCrc(header, batch);
-        this.#reader = new RecordReader(batch, budget);
-        this.#bytesRead += size;
-        return true;
       }
       this.#bytesRead += size;
       partition.advanceTo(header.lastOffset + 1, header.partitionLeaderEpoch);
     }
+  }
+
+  #openBatch(header: BatchHeader, budget: DecodeBudget | undefined): void {
+    const end = this.#bytesRead + (batchSizeAt(this.#bytes, this.#bytesRead) as number);
+    const batch = this.#bytes.subarray(this.#bytesRead, end);
+    if (this.#checkCrcs) this.#checkCrc(header, batch);
+    this.#reader = new RecordReader(batch, budget);
+    this.#bytesRead = end;
   }
 
   #checkCrc(header: BatchHeader, batch: Buffer): void {
@@ -142,14 +162,28 @@ export class FetchedData<K, V> {
     );
   }
 
-  #recordAt(reader: RecordReader): ConsumerRecord<K, V> | undefined {
-    return this.#deserializers.apply(new ReadRecord(this.#partition, reader));
+  #recordAt(reader: RecordReader): ReturnType<Deserializers<K, V>['apply']> {
+    const settled = this.#settled;
+    if (settled === undefined) return this.#deserializers.apply(new ReadRecord(this.#partition, reader));
+    this.#settled = undefined;
+    return settled();
+  }
+
+  async #settle(pending: Promise<ConsumerRecord<K, V> | undefined>): Promise<void> {
+    try {
+      const record = await pending;
+      this.#settled = () => record;
+    } catch (error) {
+      this.#settled = () => {
+        throw error;
+      };
+    }
   }
 
   #failure(error: unknown): KafkaError {
-    const { topic, partition, position } = this.#partition;
+    const { topic, partition, readOffset } = this.#partition;
     if (error instanceof KafkaError) return error;
-    const offset = this.#isRecordPending ? (this.#reader?.offset ?? position) : position;
+    const offset = this.#isRecordPending ? (this.#reader?.offset ?? readOffset) : readOffset;
     const reason = error instanceof Error ? error.message : String(error);
     const context = { topic, partition, cause: error };
     if (error instanceof RecordError && error.code === 'corrupt') {

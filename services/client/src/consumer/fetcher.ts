@@ -107,8 +107,9 @@ export class Fetcher<K, V> {
     for (const state of this.#parts.partitions()) {
       const ownBytes = state.bufferedBytes;
       bufferedBytes += ownBytes;
-      if (state.session !== undefined || state.isInLookup || state.isPaused || state.isAwaitingCommitted) continue;
-      if (state.failure !== undefined) continue;
+      if (state.session !== undefined || state.isInLookup || state.isAwaitingCommitted) continue;
+      // The position of a paused partition is still looked up, so that `seekToEnd` does not wait for `resume`.
+      if (state.failure !== undefined || (state.isPaused && state.reset === undefined)) continue;
       if (state.retryAtMs > nowMs) nextMs = Math.min(nextMs, state.retryAtMs);
       else if (state.reset !== undefined) toReset.push(state);
       else if (ownBytes < this.#config['max.partition.fetch.bytes']) this.#assignToLeader(state, byLeader);
@@ -326,7 +327,7 @@ export class Fetcher<K, V> {
     }
     const { topic, partition, fetchOffset } = state;
     // The records before the position are still valid, and the application reads them first.
-    if (state.buffered.length > 0) {
+    if (state.buffered.length + state.decoded.length > 0) {
       state.retryAtMs = this.#cluster.nowMs() + this.#cluster.retryPauseMs(1);
       return false;
     }

@@ -1,6 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerConfig } from '../config.ts';
 import type { AssignedPartitions } from './assigned-partitions.ts';
+import type { DeliveryGate } from './delivery-gate.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import type { LoopProgress } from './loop-progress.ts';
 import type { PollLoop } from './poll-loop.ts';
@@ -12,6 +13,7 @@ export interface HandlerRunsParts<K, V> {
   readonly config: ConsumerConfig;
   readonly partitions: AssignedPartitions<K, V>;
   readonly polling: PollLoop<K, V>;
+  readonly gate: DeliveryGate<K, V>;
   readonly group: () => ConsumerGroup | undefined;
   readonly progress: LoopProgress;
   readonly isClosed: () => boolean;

@@ -2,7 +2,6 @@ import { IllegalStateError } from '../errors.ts';
 import type { TopicPartition } from '../topic-partition.ts';
 import { isObject, mustBe } from '../usage.ts';
 import type { UnprocessedRecord } from './assigned-partitions.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 import { ExactlyOnceRun } from './exactly-once-run.ts';
 import type { HandlerRunsParts } from './handler-runs-parts.ts';
 import { busyPollMs, iterationPollMs } from './poll-loop.ts';
@@ -20,6 +19,7 @@ export class HandlerRuns<K, V> {
   readonly #parts: HandlerRunsParts<K, V>;
   #runner: RecordRunner<K, V> | undefined;
   #isActive = false;
+  #isTransactional = false;
 
   constructor(parts: HandlerRunsParts<K, V>) {
     this.#parts = parts;
@@ -28,6 +28,15 @@ export class HandlerRuns<K, V> {
   /** While a run is active, handlers finish at any time rather than only at polls. */
   get isActive(): boolean {
     return this.#isActive;
+  }
+
+  /** Whether the active run commits its offsets in transactions. */
+  get isTransactional(): boolean {
+    return this.#isTransactional;
+  }
+
+  drop(topic: string, partition: number): void {
+    this.#runner?.drop(topic, partition);
   }
 
   firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
@@ -39,7 +48,9 @@ export class HandlerRuns<K, V> {
   }
 
   async drain(partitions: readonly TopicPartition[]): Promise<void> {
-    await this.#runner?.drain(partitions);
+    const isDrained = await this.#runner?.drain(partitions);
+    // The open transaction can commit its offsets only while the consumer owns the partitions.
+    if (isDrained !== false && this.#isTransactional) await this.#parts.progress.finished();
   }
 
   async run(
@@ -50,25 +61,32 @@ export class HandlerRuns<K, V> {
       'run takes options and a handler, which receives one record: run({ concurrency: 4 }, async (record) => { … })';
     mustBe(isObject(options) && typeof handler === 'function', form);
     if (this.#isActive) throw new IllegalStateError('another run is already active');
-    const run =
-      'exactlyOnce' in options && options.exactlyOnce !== undefined
-        ? this.#inTransactions(options, handler as TransactionalHandler<K, V>)
-        : () => this.#run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
+    const isTransactional = 'exactlyOnce' in options && options.exactlyOnce !== undefined;
+    const run = isTransactional
+      ? this.#inTransactions(options, handler as TransactionalHandler<K, V>)
+      : () => this.#run(options as RunOptions<K, V>, handler as RecordHandler<K, V>);
     this.#isActive = true;
+    this.#isTransactional = isTransactional;
     try {
       await run();
     } finally {
       this.#isActive = false;
+      this.#isTransactional = false;
     }
   }
 
   async #run(options: RunOptions<K, V>, handler: RecordHandler<K, V>): Promise<void> {
-    const { cluster, polling, isClosed } = this.#parts;
+    const { cluster, polling, gate, isClosed } = this.#parts;
     const { deadLetter } = options;
-    const poll = (max: number, isEnough: () => boolean, signal: AbortSignal): Promise<ConsumerRecord<K, V>[]> =>
-      polling.poll({ timeoutMs: max === 0 ? busyPollMs : iterationPollMs, max, isEnough, signal });
-    const runner = new RecordRunner<K, V>(cluster, options, handler, {
+    let isContinued = false;
+    const poll = async (max: number, isEnough: () => boolean, signal: AbortSignal): Promise<void> => {
+      const request = { timeoutMs: max === 0 ? busyPollMs : iterationPollMs, max, isEnough, signal, isContinued };
+      await polling.poll({ ...request, onRecords: (records) => runner.add(records) });
+      isContinued = true;
+    };
+    const runner: RecordRunner<K, V> = new RecordRunner<K, V>(cluster, options, handler, {
       poll,
+      gate,
       wakePoll: () => polling.wake(),
       isClosed,
       deadLetter: typeof deadLetter === 'string' ? this.#deadLetterTo(deadLetter) : deadLetter,
@@ -105,7 +123,10 @@ export class HandlerRuns<K, V> {
     const { partitions } = this.#parts;
     for (const { topic, partition } of partitions.list()) {
       const open = this.#runner?.firstUnprocessed(topic, partition);
-      if (open !== undefined) partitions.find(topic, partition)?.seek(Number(open.offset), open.leaderEpoch);
+      const state = partitions.get({ topic, partition });
+      if (open === undefined) continue;
+      if (state.decoded.length > 0 && state.position < open.offset) state.seek(state.position, state.positionEpoch);
+      else state.seek(Number(open.offset), open.leaderEpoch);
     }
   }
 

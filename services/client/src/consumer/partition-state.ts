@@ -1,5 +1,6 @@
 import type { ResetPolicy } from '../config.ts';
 import type { KafkaError } from '../errors.ts';
+import type { ConsumerRecord } from './consumer-record.ts';
 import type { FetchedData } from './fetched-data.ts';
 
 /** The fetch session that contains a partition. */
@@ -17,8 +18,8 @@ export interface FormerTopic {
 }
 
 /**
- * The state of one assigned partition. `position` advances as records are returned to the application, and
- * `fetchOffset` advances as responses arrive. The responses between the two offsets wait in `buffered`.
+ * The state of one assigned partition. `fetchOffset` advances as responses arrive, `readOffset` as they are decoded,
+ * and `position` as records are returned to the application. Responses wait in `buffered`, and records in `decoded`.
  */
 export class PartitionState<K, V> {
   readonly topic: string;
@@ -28,10 +29,21 @@ export class PartitionState<K, V> {
   /** The origin of the position. Only `leader` proves that the position belongs to the topic with this id. */
   source: 'application' | 'group' | 'leader' = 'application';
   former: FormerTopic | undefined;
-  /** Offset of the next record for the application. Valid only while `hasPosition`. */
-  position = -1;
-  /** The leader epoch of the record before the position; -1 if unknown. */
-  positionEpoch = -1;
+  /** Offset of the next record to decode. */
+  readOffset = -1;
+  /** The leader epoch of the record before `readOffset`; -1 if unknown. */
+  readEpoch = -1;
+  /** Records that a loop has put back or that an asynchronous deserializer has completed, in the order of offsets. */
+  decoded: ConsumerRecord<K, V>[] = [];
+  /** An asynchronous deserializer is working on the record at `readOffset`. */
+  isDecoding = false;
+  /**
+   * No record from this offset up to the position was returned or passed by a seek. That range holds only transaction
+   * markers, aborted records, skipped records and gaps.
+   */
+  skippedFrom = -1;
+  /** Whether the application has received a record or has moved the position. */
+  isTouched = false;
   fetchOffset = -1;
   /** The leader epoch of the record before the fetch offset; -1 if unknown. */
   fetchEpoch = -1;
@@ -49,7 +61,9 @@ export class PartitionState<K, V> {
   processedEpoch = -1;
   /** The last committed offset that is known; -1 when there is none. */
   committed = -1;
+  committedMetadata: string | undefined;
   isPaused = false;
+  isAssigned = true;
   /** The session that fetches the partition, from the moment it is added. */
   session: FetchSession<K, V> | undefined;
   /** The position is being looked up. */
@@ -70,6 +84,22 @@ export class PartitionState<K, V> {
   constructor(topic: string, partition: number) {
     this.topic = topic;
     this.partition = partition;
+  }
+
+  /** Offset of the next record for the application. Valid only while `hasPosition`. */
+  get position(): number {
+    const first = this.decoded[0];
+    return first === undefined ? this.readOffset : Number(first.offset);
+  }
+
+  /** The leader epoch at the position; -1 if unknown. */
+  get positionEpoch(): number {
+    return this.decoded[0]?.leaderEpoch ?? this.readEpoch;
+  }
+
+  /** Whether the position has moved over offsets that hold no record for the application. */
+  get hasSkipped(): boolean {
+    return this.hasPosition && this.position > this.skippedFrom;
   }
 
   /** Whether the position is known. */
@@ -93,11 +123,30 @@ export class PartitionState<K, V> {
     return BigInt(Math.max(0, end - Number(from ?? this.position)));
   }
 
-  /** Records up to `offset` were returned or skipped. */
+  /** Records up to `offset` were decoded or skipped. */
   advanceTo(offset: number, leaderEpoch: number): void {
-    if (offset <= this.position) return;
-    this.position = offset;
-    this.positionEpoch = leaderEpoch;
+    if (offset <= this.readOffset) return;
+    this.readOffset = offset;
+    this.readEpoch = leaderEpoch;
+  }
+
+  /** Called when the application has become responsible for committing the offsets before `offset`. */
+  onTaken(offset: number): void {
+    this.skippedFrom = Math.max(this.skippedFrom, offset);
+    this.isTouched = true;
+  }
+
+  /** Takes back records that left the buffer but did not reach the application. The position returns to the first. */
+  putBack(records: readonly ConsumerRecord<K, V>[]): void {
+    this.decoded = [...records, ...this.decoded].sort((a, b) => Number(a.offset - b.offset));
+  }
+
+  /** Stops at the record that cannot be decoded. The records before it are still returned. */
+  failAtReadOffset(failure: KafkaError): void {
+    this.#forgetFetched();
+    this.fetchOffset = this.readOffset;
+    this.fetchEpoch = this.readEpoch;
+    this.failure = failure;
   }
 
   /** Continues from `offset`. Buffered records and open fetches are discarded. */
@@ -105,10 +154,14 @@ export class PartitionState<K, V> {
     this.#forget();
     this.isAwaitingCommitted = false;
     this.reset = undefined;
-    this.position = offset;
-    this.positionEpoch = leaderEpoch;
+    this.readOffset = offset;
+    this.readEpoch = leaderEpoch;
     this.fetchOffset = offset;
     this.fetchEpoch = leaderEpoch;
+    this.skippedFrom = Math.max(this.skippedFrom, offset);
+    if (offset >= this.processed) return;
+    this.processed = offset;
+    this.processedEpoch = leaderEpoch;
   }
 
   /** Continues from the group's committed offset, or from this one if there is none. */
@@ -128,6 +181,7 @@ export class PartitionState<K, V> {
 
   /** Called when the partition is revoked. Fetches and lookups in flight are ignored. */
   leave(): void {
+    this.isAssigned = false;
     this.#forget();
   }
 
@@ -136,7 +190,7 @@ export class PartitionState<K, V> {
     this.#forget();
     this.isAwaitingCommitted = false;
     this.reset = policy;
-    this.positionEpoch = -1;
+    this.readEpoch = -1;
     this.source = 'application';
   }
 
@@ -145,6 +199,7 @@ export class PartitionState<K, V> {
     this.processed = -1;
     this.processedEpoch = -1;
     this.committed = -1;
+    this.skippedFrom = -1;
     this.highWatermark = -1;
     this.lastStableOffset = -1;
     this.logStartOffset = -1;
@@ -157,6 +212,12 @@ export class PartitionState<K, V> {
 
   #forget(): void {
     this.generation++;
+    this.decoded = [];
+    this.#forgetFetched();
+  }
+
+  #forgetFetched(): void {
+    this.isDecoding = false;
     this.session?.forget(this);
     this.isInLookup = false;
     this.buffered.length = 0;

@@ -29,7 +29,7 @@ export interface PollLoopParts<K, V> {
   readonly checkOpen: () => void;
 }
 
-export interface PollRequest {
+export interface PollRequest<K, V> {
   readonly timeoutMs: number;
   readonly max: number;
   readonly signal: AbortSignal | undefined;
@@ -37,6 +37,10 @@ export interface PollRequest {
   readonly budget?: DecodeBudget | undefined;
   /** Returns true when the caller has other work to do. */
   readonly isEnough?: () => boolean;
+  /** The poll continues a wait, so it does not fail if the application has unsubscribed in the meantime. */
+  readonly isContinued?: boolean;
+  /** Receives the records before any other code runs, so that no seek or commit can overlook them. */
+  readonly onRecords?: (records: ConsumerRecord<K, V>[]) => void;
 }
 
 /** Waits for records, for the consumer's group and for wakeups. Only one poll can run at a time. */
@@ -44,7 +48,9 @@ export class PollLoop<K, V> {
   readonly #parts: PollLoopParts<K, V>;
   #isPolling = false;
   #isWakeupPending = false;
-  #wake: (() => void) | undefined;
+  /** The waiting poll, and calls that wait for a position. */
+  readonly #waiting = new Set<() => void>();
+  #soon: Timer | undefined;
 
   constructor(parts: PollLoopParts<K, V>) {
     this.#parts = parts;
@@ -52,19 +58,31 @@ export class PollLoop<K, V> {
 
   /** Makes a waiting poll check its conditions again. */
   wake(): void {
-    this.#wake?.();
+    if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done();
+  }
+
+  /** Wakes the poll in the next turn of the event loop, so that it returns all records that are ready by then. */
+  wakeSoon(): void {
+    this.#soon ??= this.#parts.cluster.runtime.timers.after(0, () => {
+      this.#soon = undefined;
+      this.wake();
+    });
+  }
+
+  get isPolling(): boolean {
+    return this.#isPolling;
   }
 
   /** Fails the waiting poll, or the next one, with a `WakeupError`. */
   interrupt(): void {
     this.#isWakeupPending = true;
-    this.#wake?.();
+    this.wake();
   }
 
-  async poll(request: PollRequest): Promise<ConsumerRecord<K, V>[]> {
+  async poll(request: PollRequest<K, V>): Promise<ConsumerRecord<K, V>[]> {
     const { max, signal, isEnough, budget, partitionsMax = Number.POSITIVE_INFINITY } = request;
-    const { cluster, name, buffered } = this.#parts;
-    const group = this.#enter();
+    const { cluster, name, buffered, partitions } = this.#parts;
+    const group = this.#enter(request.isContinued ?? false);
     try {
       const beganMs = cluster.nowMs();
       const deadlineMs = beganMs + request.timeoutMs;
@@ -74,11 +92,15 @@ export class PollLoop<K, V> {
           this.#checkBeforeRead(signal);
           const mayRead = group?.mayRead() ?? true;
           const records = mayRead ? this.#collect(max, partitionsMax, budget) : [];
-          if (records.length > 0 || isEnough?.() || budget?.isSpent || cluster.nowMs() >= deadlineMs) {
+          // The position may have passed transaction markers, which the next automatic commit must include.
+          if (records.length === 0) partitions.markSkipped();
+          else request.onRecords?.(records);
+          const isIdle = records.length === 0 && !isEnough?.();
+          const commitCheckMs = (isIdle ? group?.commitIfDue() : undefined) ?? Number.POSITIVE_INFINITY;
+          if (!isIdle || budget?.isSpent || cluster.nowMs() >= deadlineMs) {
             announceReceived(name, records, beganMs, cluster.runtime.clock);
             return records;
           }
-          const commitCheckMs = group?.commitIfDue() ?? Number.POSITIVE_INFINITY;
           const isMore = mayRead && buffered.isInterrupted;
           await this.arrival(isMore ? 0 : Math.min(deadlineMs, commitCheckMs), signal);
         } else {
@@ -91,12 +113,12 @@ export class PollLoop<K, V> {
     }
   }
 
-  #enter(): ConsumerGroup | undefined {
+  #enter(isContinued: boolean): ConsumerGroup | undefined {
     const { checkOpen, partitions } = this.#parts;
     const group = this.#parts.group();
     checkOpen();
     if (this.#isPolling) throw new IllegalStateError('another poll is waiting');
-    if (partitions.size === 0 && !group?.isSubscribed) {
+    if (partitions.size === 0 && !group?.isSubscribed && !isContinued) {
       throw new IllegalStateError('no partition is assigned and nothing is subscribed to');
     }
     this.#isPolling = true;
@@ -147,13 +169,13 @@ export class PollLoop<K, V> {
       const done = (): void => {
         timer.cancel();
         signal?.removeEventListener('abort', done);
-        if (this.#wake === done) this.#wake = undefined;
+        this.#waiting.delete(done);
         resolve();
       };
       const delayMs = Math.max(0, deadlineMs - cluster.nowMs());
       const timer: Timer = cluster.runtime.timers.after(delayMs, done);
       signal?.addEventListener('abort', done, { once: true });
-      this.#wake = done;
+      this.#waiting.add(done);
     });
   }
 }

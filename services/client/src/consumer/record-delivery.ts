@@ -1,6 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ConsumerConfig } from '../config.ts';
-import type { TopicPartition } from '../topic-partition.ts';
 import type { AssignedPartitions, UnprocessedRecord } from './assigned-partitions.ts';
 import { BufferedRecords } from './buffered-records.ts';
 import { checkPollTimeout } from './checked-arguments.ts';
@@ -8,11 +7,13 @@ import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
 import type { BatchesOptions, ConsumerParts, PollOptions } from './consumer-options.ts';
 import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts';
 import { type DecodingPollOptions, withinLimits } from './decode-limits.ts';
+import { DeliveryGate } from './delivery-gate.ts';
 import type { Fetcher } from './fetcher.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { ConsumerGroup } from './groups/consumer-group.ts';
 import { HandlerRuns } from './handler-runs.ts';
 import { LoopProgress } from './loop-progress.ts';
+import type { PartitionState } from './partition-state.ts';
 import { iterationPollMs, PollLoop } from './poll-loop.ts';
 import { RecordIterator } from './record-iterator.ts';
 
@@ -35,62 +36,54 @@ export class RecordDelivery<K, V> {
   readonly progress = new LoopProgress();
   readonly #lifecycle: ConsumerLifecycle;
   readonly #partitions: AssignedPartitions<K, V>;
-  readonly #group: () => ConsumerGroup | undefined;
+  readonly #gate: DeliveryGate<K, V>;
   readonly #maxPollRecords: number;
   #iterator: RecordIterator<K, V> | undefined;
 
   constructor({ cluster, config, lifecycle, partitions, fetcher, group, deadLetterTo }: DeliveryParts<K, V>) {
     this.#lifecycle = lifecycle;
     this.#partitions = partitions;
-    this.#group = group;
     this.#maxPollRecords = config['max.poll.records'];
-    // The records of a partition that is being revoked are left to its next owner.
-    const isRevoking = (state: TopicPartition): boolean => group()?.isRevoking(state) ?? false;
-    const buffered = new BufferedRecords(() => [...partitions.values()].filter((state) => !isRevoking(state)));
+    const isClosed = (): boolean => lifecycle.isClosed;
+    const gate = new DeliveryGate<K, V>({
+      find: (topic, partition) => partitions.find(topic, partition),
+      isLeaving: (partition) => group()?.isLeaving(partition) ?? false,
+      isClosed,
+    });
+    this.#gate = gate;
+    const onDecoded = (): void => this.polling.wakeSoon();
+    const buffered = new BufferedRecords({ partitions: () => partitions.values(), gate, onDecoded });
     const name = { clientId: config['client.id'], groupId: config['group.id'] };
     const checkOpen = (): void => lifecycle.checkOpen();
     this.polling = new PollLoop({ cluster, name, partitions, buffered, fetcher, group, checkOpen });
     const { polling, progress } = this;
-    const isClosed = (): boolean => lifecycle.isClosed;
-    this.runs = new HandlerRuns({ cluster, config, partitions, polling, group, progress, isClosed, deadLetterTo });
+    const parts = { cluster, config, partitions, polling, gate, group, progress, isClosed, deadLetterTo };
+    this.runs = new HandlerRuns(parts);
   }
 
   async poll(timeoutMs: number, options: DecodingPollOptions): Promise<ConsumerRecord<K, V>[]> {
     checkPollTimeout(timeoutMs);
-    if (this.#iterator !== undefined) {
-      // The application left an iteration before its last record. The delivered records count as processed, and a
-      // rebalance may revoke the remaining records.
-      const group = this.#group();
-      if (group?.needsPoll) await this.polling.serveGroup(group);
-      this.#partitions.markProcessed();
-      const undelivered = this.#iterator.takeUndelivered();
-      this.#iterator = undefined;
-      if (undelivered.length > 0) {
-        group?.onActive();
-        return undelivered;
-      }
-    }
+    this.endIteration();
     const request = { timeoutMs, max: this.#maxPollRecords, signal: options.signal };
     if (options.decodeLimits === undefined) return this.polling.poll(request);
     return withinLimits(options.decodeLimits, (budget) => this.polling.poll({ ...request, budget }));
   }
 
-  records(options: PollOptions): AsyncIterableIterator<ConsumerRecord<K, V>> {
+  records({ signal }: PollOptions): AsyncIterableIterator<ConsumerRecord<K, V>> {
     this.#lifecycle.checkOpen();
-    const left = this.#iterator?.takeUndelivered() ?? [];
+    this.endIteration();
     const max = this.#maxPollRecords;
-    const poll = (): Promise<ConsumerRecord<K, V>[]> =>
-      this.polling.poll({ timeoutMs: iterationPollMs, max, signal: options.signal });
-    this.#iterator = new RecordIterator(
-      {
-        poll,
-        beforeRecord: () => this.polling.beforeRecord(),
-        isClosed: () => this.#lifecycle.isClosed,
-        progress: this.progress,
-      },
-      left,
-    );
-    return this.#iterator;
+    const iterator = new RecordIterator<K, V>({
+      poll: (request) => this.polling.poll({ ...request, timeoutMs: iterationPollMs, max, signal }),
+      gate: this.#gate,
+      signal,
+      beforeRecord: () => this.polling.beforeRecord(),
+      isClosed: () => this.#lifecycle.isClosed,
+      progress: this.progress,
+    });
+    // While another poll is waiting, this iteration can only fail, and must not displace the one that is running.
+    if (!this.polling.isPolling) this.#iterator = iterator;
+    return iterator;
   }
 
   async *batches(
@@ -98,39 +91,72 @@ export class RecordDelivery<K, V> {
     commitSync: (offsets: readonly OffsetToCommit[]) => Promise<void>,
   ): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
     const max = options.maxRecords ?? this.#maxPollRecords;
-    const request = { timeoutMs: iterationPollMs, max, signal: options.signal, partitionsMax: 1 };
-    for (;;) {
-      const records = await this.polling.poll(request).catch((error: unknown) => {
-        if (this.#lifecycle.isClosed) return undefined;
+    const skipping = (): PartitionState<K, V> | undefined =>
+      options.includeEmpty ? this.#gate.skipping(this.#partitions.values())[0] : undefined;
+    const isEnough = (): boolean => skipping() !== undefined;
+    const request = { timeoutMs: iterationPollMs, max, signal: options.signal, partitionsMax: 1, isEnough };
+    for (let isContinued = false; ; ) {
+      this.endIteration();
+      let batch: ConsumerBatch<K, V> | undefined;
+      let isCurrent = (): boolean => true;
+      const onRecords = (records: ConsumerRecord<K, V>[]): void => {
+        const state = this.#partitions.get(records[0] as ConsumerRecord<K, V>);
+        const { generation } = state;
+        batch = batchOf(state, records, commitSync);
+        isCurrent = () => state.generation === generation;
+      };
+      try {
+        await this.polling.poll({ ...request, isContinued, onRecords });
+      } catch (error) {
+        if (this.#lifecycle.isClosed) return;
         throw error;
-      });
-      if (records === undefined) return;
-      const last = records.at(-1);
-      if (last === undefined) continue;
-      const { topic, partition, offset, leaderEpoch } = last;
-      const highWatermark = this.#partitions.find(topic, partition)?.highWatermark ?? -1;
-      const commit = (): Promise<void> => commitSync([{ topic, partition, offset: offset + 1n, leaderEpoch }]);
+      }
+      const skipped = batch === undefined ? skipping() : undefined;
+      if (skipped !== undefined) batch = batchOf(skipped, [], commitSync);
+      isContinued = true;
+      if (batch === undefined || !isCurrent()) continue;
+      if (!this.#gate.admits(batch)) {
+        this.#gate.putBack(batch.records);
+        continue;
+      }
+      isContinued = false;
+      if (options.includeEmpty) this.#partitions.get(batch).onTaken(Number(batch.nextOffset().offset));
       this.progress.isWorking = true;
       try {
-        yield { topic, partition, records, highWatermark: BigInt(highWatermark), commit };
+        yield batch;
       } finally {
         this.progress.finish();
       }
     }
   }
 
+  /** Called before the application reads in another way, which continues with the iteration's next record. */
+  endIteration(): void {
+    if (this.polling.isPolling) return;
+    this.#iterator?.end();
+    this.#iterator = undefined;
+  }
+
   /** Ends the waiting poll, because the consumer is closing. */
   stop(): void {
     this.polling.wake();
-    const iterator = this.#iterator;
-    // When the application leaves a loop, it is unknown whether the loop body finished the last record.
-    if (iterator !== undefined)
-      this.#partitions.markProcessed((topic, partition) => iterator.firstUnprocessed(topic, partition));
+    this.markProcessed();
   }
 
-  /** Discards the records of a partition that an iteration has polled but not yet delivered. */
+  /** Brings the processed offsets up to date. Iterations and runs also make progress between two polls. */
+  markProcessed(): void {
+    const iterator = this.#iterator;
+    if (iterator === undefined && !this.runs.isActive) return;
+    // It is unknown whether the loop body has finished the last record.
+    this.#partitions.markProcessed(
+      (topic, partition) => iterator?.firstUnprocessed(topic, partition) ?? this.firstUnprocessed(topic, partition),
+    );
+  }
+
+  /** Discards the records of a partition that were polled but not yet delivered, because its position has changed. */
   dropUndelivered(topic: string, partition: number): void {
     this.#iterator?.drop(topic, partition);
+    this.runs.drop(topic, partition);
   }
 
   onCommitted(offsets: readonly OffsetToCommit[]): void {
@@ -139,6 +165,25 @@ export class RecordDelivery<K, V> {
 
   /** Returns the first record that was taken from the partition's buffer but has not been processed. */
   firstUnprocessed(topic: string, partition: number): UnprocessedRecord | undefined {
-    return this.#iterator?.firstUndelivered(topic, partition) ?? this.runs.firstUnprocessed(topic, partition);
+    const open = this.#iterator?.firstUndelivered(topic, partition) ?? this.runs.firstUnprocessed(topic, partition);
+    if (open === undefined) return undefined;
+    // With `orderBy: 'key'`, a record that was put back can precede a record whose handler is running.
+    const putBack = this.#partitions.find(topic, partition)?.decoded[0];
+    return putBack !== undefined && putBack.offset < open.offset ? putBack : open;
   }
+}
+
+function batchOf<K, V>(
+  state: PartitionState<K, V>,
+  records: readonly ConsumerRecord<K, V>[],
+  commitSync: (offsets: readonly OffsetToCommit[]) => Promise<void>,
+): ConsumerBatch<K, V> {
+  const { topic, partition, position, positionEpoch, former } = state;
+  const nextOffset = (): ReturnType<ConsumerBatch['nextOffset']> => {
+    const isRewound = state.isAssigned && state.former === former && state.hasPosition && state.position < position;
+    if (isRewound) return { topic, partition, offset: BigInt(state.position), leaderEpoch: state.positionEpoch };
+    return { topic, partition, offset: BigInt(position), leaderEpoch: positionEpoch };
+  };
+  const highWatermark = BigInt(state.highWatermark);
+  return { topic, partition, records, highWatermark, nextOffset, commit: () => commitSync([nextOffset()]) };
 }

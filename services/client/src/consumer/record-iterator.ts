@@ -1,9 +1,13 @@
 import type { ConsumerRecord } from './consumer-record.ts';
+import type { DeliveryGate } from './delivery-gate.ts';
 import type { OffsetToCommit } from './groups/committed-offset.ts';
 import type { LoopProgress } from './loop-progress.ts';
+import type { PollRequest } from './poll-loop.ts';
 
 export interface RecordIteratorParts<K, V> {
-  readonly poll: () => Promise<ConsumerRecord<K, V>[]>;
+  readonly poll: (request: Pick<PollRequest<K, V>, 'isContinued' | 'onRecords'>) => Promise<unknown>;
+  readonly gate: DeliveryGate<K, V>;
+  readonly signal: AbortSignal | undefined;
   /** Called before each record. Returns a promise if something must be done first. */
   readonly beforeRecord: () => Promise<void> | undefined;
   /** Closing the consumer is the normal end of an iteration. */
@@ -17,15 +21,14 @@ export interface RecordIteratorParts<K, V> {
  */
 export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecord<K, V>> {
   readonly #parts: RecordIteratorParts<K, V>;
-  #records: ConsumerRecord<K, V>[];
+  #records: ConsumerRecord<K, V>[] = [];
   #at = 0;
   /** The record that was delivered last; the application may still be processing it. */
   #current: ConsumerRecord<K, V> | undefined;
   #isEnded = false;
 
-  constructor(parts: RecordIteratorParts<K, V>, left: ConsumerRecord<K, V>[]) {
+  constructor(parts: RecordIteratorParts<K, V>) {
     this.#parts = parts;
-    this.#records = left;
   }
 
   [Symbol.asyncIterator](): this {
@@ -37,18 +40,31 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
     if (this.#isEnded || this.#parts.isClosed()) return Promise.resolve({ done: true, value: undefined });
     // Requesting the next record means that this one is processed.
     this.#current = undefined;
+    const { signal } = this.#parts;
+    if (signal?.aborted) return Promise.reject(signal.reason);
     const pause = this.#parts.beforeRecord();
-    if (pause !== undefined) return pause.then(() => this.#deliver());
+    if (pause !== undefined) return this.#wait(pause);
     return this.#deliver();
   }
 
   #deliver(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
-    const value = this.#records[this.#at];
-    if (value === undefined) return this.#refill();
-    this.#at++;
-    this.#current = value;
-    this.#parts.progress.isWorking = true;
-    return Promise.resolve({ done: false, value });
+    const value = this.#take();
+    return value === undefined ? this.#wait(undefined) : Promise.resolve({ done: false, value });
+  }
+
+  /** Returns the next record that may be delivered, and puts back the records of partitions that may not. */
+  #take(): ConsumerRecord<K, V> | undefined {
+    const { gate, progress } = this.#parts;
+    for (let record = this.#records[this.#at]; record !== undefined; record = this.#records[this.#at]) {
+      if (gate.admits(record)) {
+        this.#at++;
+        this.#current = record;
+        progress.isWorking = true;
+        return record;
+      }
+      gate.putBack(this.#remove(record.topic, record.partition));
+    }
+    return undefined;
   }
 
   return(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
@@ -57,21 +73,23 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  async #refill(): Promise<IteratorResult<ConsumerRecord<K, V>>> {
-    while (this.#at >= this.#records.length) {
-      this.#records = [];
-      this.#at = 0;
-      try {
-        this.#records = await this.#parts.poll();
-      } catch (error) {
-        if (this.#parts.isClosed()) return { done: true, value: undefined };
-        throw error;
+  async #wait(pause: Promise<void> | undefined): Promise<IteratorResult<ConsumerRecord<K, V>>> {
+    const onRecords = (records: ConsumerRecord<K, V>[]): void => {
+      this.#records = records;
+    };
+    try {
+      if (pause !== undefined) await pause;
+      for (let isContinued = pause !== undefined; ; isContinued = true) {
+        const value = this.#take();
+        if (value !== undefined) return { done: false, value };
+        this.#records = [];
+        this.#at = 0;
+        await this.#parts.poll({ isContinued, onRecords });
       }
+    } catch (error) {
+      if (this.#parts.isClosed()) return { done: true, value: undefined };
+      throw error;
     }
-    const value = this.#records[this.#at++] as ConsumerRecord<K, V>;
-    this.#current = value;
-    this.#parts.progress.isWorking = true;
-    return { done: false, value };
   }
 
   /** The first record of the partition that was polled and not delivered. */
@@ -106,17 +124,24 @@ export class RecordIterator<K, V> implements AsyncIterableIterator<ConsumerRecor
   /** Discards the partition's records, because its position has changed. */
   drop(topic: string, partition: number): void {
     if (this.#current?.partition === partition && this.#current.topic === topic) this.#current = undefined;
-    const left = this.#records.slice(this.#at);
-    this.#records = left.filter((record) => record.partition !== partition || record.topic !== topic);
-    this.#at = 0;
+    this.#remove(topic, partition);
   }
 
-  /** Ends the iteration and returns its undelivered records. */
-  takeUndelivered(): ConsumerRecord<K, V>[] {
-    const left = this.#records.slice(this.#at);
+  /** Ends the iteration and puts its undelivered records back. */
+  end(): void {
+    this.#parts.gate.putBack(this.#records.slice(this.#at));
     this.#isEnded = true;
     this.#records = [];
     this.#at = 0;
-    return left;
+  }
+
+  /** Removes and returns the undelivered records of the partition. */
+  #remove(topic: string, partition: number): ConsumerRecord<K, V>[] {
+    const left = this.#records.slice(this.#at);
+    const isOfPartition = (record: ConsumerRecord<K, V>): boolean =>
+      record.partition === partition && record.topic === topic;
+    this.#records = left.filter((record) => !isOfPartition(record));
+    this.#at = 0;
+    return left.filter(isOfPartition);
   }
 }

@@ -1,11 +1,14 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { sleep } from '@naru/runtime';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { KafkaError } from '../errors.ts';
+import { KafkaError } from '../errors.ts';
 import type { Producer } from '../producer/producer.ts';
 import type { Transaction } from '../producer/transactions/transaction.ts';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import type { UnprocessedRecord } from './assigned-partitions.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
+import type { DeliveryGate } from './delivery-gate.ts';
+import { until } from './groups/processed-commits.ts';
 
 /** How `run` retries a record whose handler failed. */
 export interface RetryOptions {
@@ -86,8 +89,9 @@ export type TransactionalHandler<K, V, PK = unknown, PV = unknown> = (
 export type RecordHandler<K, V> = (record: ConsumerRecord<K, V>, context: HandlerContext) => unknown;
 
 export interface RunnerParts<K, V> {
-  /** Returns up to `max` records. Returns early without records when `isEnough` returns true. */
-  readonly poll: (max: number, isEnough: () => boolean, signal: AbortSignal) => Promise<ConsumerRecord<K, V>[]>;
+  /** Passes up to `max` records to `add`. Returns early without records when `isEnough` returns true. */
+  readonly poll: (max: number, isEnough: () => boolean, signal: AbortSignal) => Promise<unknown>;
+  readonly gate: DeliveryGate<K, V>;
   readonly wakePoll: () => void;
   /** Closing the consumer ends the run normally. */
   readonly isClosed: () => boolean;
@@ -100,21 +104,31 @@ export interface RunnerParts<K, V> {
  */
 const waitingPerHandler = 16;
 
+/**
+ * How long `close` and `unsubscribe` wait for the handler that has called them. If that handler awaits the call, each
+ * is waiting for the other.
+ */
+const callingHandlerMs = 1_000;
+
+/** The record whose handler has made the current call. */
+const callingEntry = new AsyncLocalStorage<Entry<unknown, unknown>>();
+
 interface Entry<K, V> {
   readonly record: ConsumerRecord<K, V>;
   readonly work: PartitionWork<K, V>;
   readonly lane: Lane<K, V>;
-  isDone: boolean;
+  /** `dropped` means that the record no longer counts, because it was put back or the position has moved. */
+  state: 'waiting' | 'running' | 'done' | 'dropped';
 }
 
 /** The unprocessed records of one partition, in the order of their offsets. */
 interface PartitionWork<K, V> {
-  readonly entries: Entry<K, V>[];
+  entries: Entry<K, V>[];
   readonly lost: AbortController;
-  /** Aborted when no further handler or attempt may start. */
-  readonly stopped: AbortController;
-  runningCount: number;
-  onIdle: (() => void)[];
+  /** Aborted when the records that are being handled get no further attempt. */
+  stopped: AbortController;
+  /** The handlers that are running, each with a function to call when it ends. */
+  readonly running: Map<Entry<K, V>, (() => void)[]>;
 }
 
 /** Records that must be handled sequentially. */
@@ -139,6 +153,8 @@ export class RecordRunner<K, V> {
   readonly #ready: Lane<K, V>[] = [];
   readonly #concurrency: number;
   readonly #stop = new AbortController();
+  /** The failed attempts of records that were put back between two attempts. */
+  readonly #failedAttempts = new WeakMap<object, number>();
   #openCount = 0;
   #runningCount = 0;
   #failure: { readonly error: unknown } | undefined;
@@ -181,29 +197,46 @@ export class RecordRunner<K, V> {
     return this.#partitions.get(partitionKey(topic, partition))?.entries[0]?.record;
   }
 
-  /** Starts no further handlers for these partitions. Resolves when the running handlers have finished. */
-  async drain(partitions: readonly TopicPartition[]): Promise<void> {
-    const waits: Promise<void>[] = [];
+  /** Queues polled records. Their handlers start when the poll has returned. */
+  add(records: readonly ConsumerRecord<K, V>[]): void {
+    for (const record of records) this.#enqueue(record);
+  }
+
+  /**
+   * Resolves when the running handlers of these partitions have finished, and returns false if the caller is one of
+   * them and is still running. The gate is already closed, so no further handler starts.
+   */
+  async drain(partitions: readonly TopicPartition[]): Promise<boolean> {
+    const caller = callingEntry.getStore();
+    const waits: Promise<unknown>[] = [];
     for (const { topic, partition } of partitions) {
       const work = this.#partitions.get(partitionKey(topic, partition));
-      if (work === undefined) continue;
-      work.stopped.abort();
-      if (work.runningCount > 0) waits.push(new Promise((resolve) => work.onIdle.push(resolve)));
+      work?.stopped.abort();
+      for (const [entry, onEnd] of work?.running ?? []) {
+        const ended = new Promise<void>((resolve) => onEnd.push(resolve));
+        waits.push(entry === caller ? until(this.#cluster, ended, this.#cluster.nowMs() + callingHandlerMs) : ended);
+      }
     }
     await Promise.all(waits);
+    return !caller?.work.running.has(caller);
+  }
+
+  /** Called when the position has moved. Running handlers finish, but their records no longer affect the position. */
+  drop(topic: string, partition: number): void {
+    const work = this.#partitions.get(partitionKey(topic, partition));
+    if (work === undefined) return;
+    work.stopped.abort();
+    work.stopped = new AbortController();
+    this.#remove(work, () => true);
+    this.#parts.wakePoll();
   }
 
   /** Called when the partition is revoked. Aborts the signal of its running handlers. */
   forget(topic: string, partition: number): void {
     const key = partitionKey(topic, partition);
-    const work = this.#partitions.get(key);
-    if (work === undefined) return;
+    this.drop(topic, partition);
+    this.#partitions.get(key)?.lost.abort(new Error(`${topic}-${partition} was revoked`));
     this.#partitions.delete(key);
-    work.stopped.abort();
-    work.lost.abort(new Error(`${topic}-${partition} was revoked`));
-    for (const entry of work.entries) if (!entry.isDone) this.#openCount--;
-    work.entries.length = 0;
-    this.#parts.wakePoll();
   }
 
   async #dispatch(): Promise<void> {
@@ -212,29 +245,32 @@ export class RecordRunner<K, V> {
       const room = Math.max(0, openMax - this.#openCount);
       const isEnough = (): boolean =>
         this.#failure !== undefined || this.#stop.signal.aborted || (room === 0 && this.#openCount <= openMax / 2);
-      let records: ConsumerRecord<K, V>[];
       try {
-        records = await this.#parts.poll(room, isEnough, this.#stop.signal);
+        await this.#parts.poll(room, isEnough, this.#stop.signal);
       } catch (error) {
         if (this.#stop.signal.aborted || this.#parts.isClosed()) return;
+        // The records that precede the error of a partition are handled first.
+        if (error instanceof KafkaError && error.partition !== undefined) await this.#allHandlersEnded();
         throw error;
       }
-      for (const record of records) this.#add(record);
       this.#start();
     }
   }
 
-  #add(record: ConsumerRecord<K, V>): void {
+  #enqueue(record: ConsumerRecord<K, V>): void {
     const { topic, partition } = record;
     const key = partitionKey(topic, partition);
     let work = this.#partitions.get(key);
     if (work === undefined) {
-      work = { entries: [], lost: new AbortController(), stopped: new AbortController(), runningCount: 0, onIdle: [] };
+      work = { entries: [], lost: new AbortController(), stopped: new AbortController(), running: new Map() };
       this.#partitions.set(key, work);
     }
     const lane = this.#laneOf(this.#options.orderBy === 'key' ? `${key}/${keyText(record.key)}` : key);
-    const entry: Entry<K, V> = { record, work, lane, isDone: false };
-    work.entries.push(entry);
+    const entry: Entry<K, V> = { record, work, lane, state: 'waiting' };
+    // A record that was put back can precede records that are running or done.
+    const before = work.entries.findLastIndex((other) => other.record.offset < record.offset);
+    work.entries.splice(before + 1, 0, entry);
+    if (work.stopped.signal.aborted) work.stopped = new AbortController();
     lane.waiting.push(entry);
     this.#openCount++;
     if (lane.waiting.length === 1 && !lane.isRunning) this.#ready.push(lane);
@@ -255,9 +291,28 @@ export class RecordRunner<K, V> {
       if (lane === undefined) return;
       const entry = lane.waiting.shift();
       if (entry === undefined) this.#lanes.delete(lane.key);
-      else if (entry.work.stopped.signal.aborted) this.#continue(lane);
-      else void this.#work(entry);
+      else if (entry.state === 'waiting' && this.#admit(entry)) void this.#work(entry);
+      else this.#continue(lane);
     }
+  }
+
+  /** If the partition may not be read now, puts back this record and all waiting records of the partition. */
+  #admit(entry: Entry<K, V>): boolean {
+    const { gate, wakePoll } = this.#parts;
+    if (gate.admits(entry.record)) return true;
+    const removed = this.#remove(entry.work, (other) => other === entry || other.state === 'waiting');
+    gate.putBack(removed.map(({ record }) => record));
+    wakePoll();
+    return false;
+  }
+
+  #remove(work: PartitionWork<K, V>, isRemoved: (entry: Entry<K, V>) => boolean): Entry<K, V>[] {
+    const removed = work.entries.filter((entry) => entry.state !== 'done' && isRemoved(entry));
+    for (const entry of removed) entry.state = 'dropped';
+    this.#openCount -= removed.length;
+    work.entries = work.entries.filter((entry) => entry.state !== 'dropped');
+    while (work.entries[0]?.state === 'done') work.entries.shift();
+    return removed;
   }
 
   /** Called at the end of the lane's turn. A lane that has more records is queued again. */
@@ -270,7 +325,8 @@ export class RecordRunner<K, V> {
   async #work(entry: Entry<K, V>): Promise<void> {
     const { work, lane } = entry;
     lane.isRunning = true;
-    work.runningCount++;
+    entry.state = 'running';
+    work.running.set(entry, []);
     this.#runningCount++;
     try {
       if (await this.#handle(entry)) this.#complete(entry);
@@ -278,9 +334,9 @@ export class RecordRunner<K, V> {
       // If the partition was revoked, the revocation is the reason why the handler failed.
       if (!work.lost.signal.aborted) this.#failure ??= { error };
     }
-    work.runningCount--;
     this.#runningCount--;
-    if (work.runningCount === 0) for (const resolve of work.onIdle.splice(0)) resolve();
+    for (const resolve of work.running.get(entry) ?? []) resolve();
+    work.running.delete(entry);
     this.#continue(lane);
     this.#start();
     if (this.#runningCount === 0) this.#onIdle?.();
@@ -288,31 +344,38 @@ export class RecordRunner<K, V> {
   }
 
   #complete(entry: Entry<K, V>): void {
-    entry.isDone = true;
+    if (entry.state === 'dropped') return;
+    entry.state = 'done';
+    this.#openCount--;
     const { entries } = entry.work;
-    if (entries.length > 0) this.#openCount--;
-    while (entries[0]?.isDone) entries.shift();
+    while (entries[0]?.state === 'done') entries.shift();
   }
 
-  /** Returns true when the record is processed, false when the run or the partition ended first. */
-  async #handle({ record, work }: Entry<K, V>): Promise<boolean> {
+  /** Returns true when the record is processed, false when the run ended or the partition was steered first. */
+  async #handle(entry: Entry<K, V>): Promise<boolean> {
+    const { record, work } = entry;
+    const stopped = work.stopped.signal;
     const attemptsMax = Math.max(1, this.#options.retry?.attempts ?? 1);
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1 + (this.#failedAttempts.get(record) ?? 0); ; attempt++) {
       try {
-        await this.#handler(record, { attempt, signal: work.lost.signal });
+        await callingEntry.run(entry, this.#handler, record, { attempt, signal: work.lost.signal });
         return true;
       } catch (error) {
         if (work.lost.signal.aborted) return false;
         if (attempt >= attemptsMax) {
           if (this.#parts.deadLetter === undefined) throw error;
-          return this.#writeDeadLetter(record, error, AbortSignal.any([work.stopped.signal, this.#stop.signal]));
+          const ended = AbortSignal.any([work.stopped.signal, work.lost.signal, this.#stop.signal]);
+          if (await this.#writeDeadLetter(record, error, ended)) return true;
+          if (entry.state !== 'dropped') this.#admit(entry);
+          return false;
         }
         this.#cluster.logger.warn({ err: error, ...placeOf(record), attempt }, 'handler failed, retrying');
         const { backoffMs } = this.#options.retry ?? {};
         const pauseMs = backoffMs === undefined ? this.#cluster.retryPauseMs(attempt) : backoffMs * 2 ** (attempt - 1);
-        const ended = AbortSignal.any([work.stopped.signal, this.#stop.signal]);
+        const ended = AbortSignal.any([stopped, this.#stop.signal]);
         await sleep(this.#cluster.runtime.timers, pauseMs, ended).catch(() => undefined);
-        if (ended.aborted) return false;
+        this.#failedAttempts.set(record, attempt);
+        if (entry.state === 'dropped' || !this.#admit(entry) || this.#stop.signal.aborted) return false;
       }
     }
   }

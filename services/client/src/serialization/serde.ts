@@ -29,5 +29,11 @@ export interface Deserializer<T> {
   deserialize(bytes: Buffer, context: DeserializeContext): T;
 }
 
+/** A deserializer that may return a promise, for example because it consults a schema registry. */
+export interface AsyncDeserializer<T> {
+  /** Returns the value of these bytes. Throws or rejects when they are invalid. */
+  deserialize(bytes: Buffer, context: DeserializeContext): T | PromiseLike<T>;
+}
+
 /** A serializer and deserializer in one object. */
 export interface Serde<T> extends Serializer<T>, Deserializer<T> {}

@@ -23,6 +23,7 @@ import { OffsetCommits } from './offset-commits.ts';
 import { PollGate } from './poll-gate.ts';
 import { ProcessedCommits, until } from './processed-commits.ts';
 import { ServerAssignedRebalancer } from './server-assigned-rebalancer.ts';
+import { SkippedCommits } from './skipped-commits.ts';
 import { StreamsRebalancer } from './streams-rebalancer.ts';
 import { SubscribedTopics } from './subscribed-topics.ts';
 
@@ -39,6 +40,8 @@ interface Session {
   listener: RebalanceListener;
   /** Whether the application has polled since it subscribed. */
   hasPolled: boolean;
+  /** Topics of earlier subscriptions. Their partitions stay assigned until the next rebalance. */
+  droppedTopics: ReadonlySet<string>;
 }
 
 /**
@@ -54,9 +57,14 @@ export class ConsumerGroup {
   readonly #link: CoordinatorLink;
   readonly #commits: OffsetCommits;
   readonly #processed: ProcessedCommits;
+  readonly #skipped: SkippedCommits;
   readonly #gate: PollGate;
   readonly #closing = new AbortController();
   #session: Session | undefined;
+  #isEnding = false;
+  #unsubscribing: Promise<void> | undefined;
+  /** A subscription that begins when the previous one has ended. */
+  #subscribeNext: (() => void) | undefined;
   #failure: KafkaError | undefined;
   #onFailureTaken: (() => void) | undefined;
   #isLoading = false;
@@ -79,12 +87,18 @@ export class ConsumerGroup {
       onGroupError: (code, identity) => this.#session?.membership.onGroupError(code, identity),
       signal: this.#closing.signal,
     });
-    this.#processed = new ProcessedCommits(cluster, config, {
+    const commit: ConsumerGroup['commit'] = (offsets, deadlineMs) => this.#commit(offsets, deadlineMs);
+    const mayCommit = (): boolean => !this.isSubscribed || this.identity.generation >= 0;
+    const isManual = (): boolean => !config['enable.auto.commit'] && this.#session?.application === undefined;
+    const skipped = new SkippedCommits(cluster, {
       host,
-      commit: (offsets, deadlineMs) => this.commit(offsets, deadlineMs),
-      mayCommit: () => !this.isSubscribed || this.identity.generation >= 0,
-      signal: this.#closing.signal,
+      commit,
+      mayCommit: () => isManual() && this.#commits.isIdle && mayCommit(),
+      isOwner: () => this.isSubscribed,
     });
+    this.#skipped = skipped;
+    const { signal } = this.#closing;
+    this.#processed = new ProcessedCommits(cluster, config, { host, commit, mayCommit, skipped, signal });
   }
 
   get identity(): MemberIdentity {
@@ -98,12 +112,16 @@ export class ConsumerGroup {
   /** Whether records may be returned to the application. */
   mayRead(): boolean {
     this.#session?.membership.checkSession();
-    return !this.#gate.isBusy && !(this.#session?.membership.isLost ?? false);
+    return !this.#gate.isBusy && !this.#skipped.holdsRecords && !(this.#session?.membership.isLost ?? false);
   }
 
-  /** Whether the partition is being revoked, in which case none of its records may be returned. */
-  isRevoking(partition: TopicPartition): boolean {
-    return this.#session?.handover.isRevoking(partition) ?? false;
+  /** Whether the consumer is about to give up the partition, in which case none of its records may be returned. */
+  isLeaving(partition: TopicPartition): boolean {
+    const session = this.#session;
+    if (session === undefined) return false;
+    const { membership, handover, droppedTopics } = session;
+    if (this.#isEnding || membership.isLost) return true;
+    return droppedTopics.has(partition.topic) || handover.isRevoking(partition);
   }
 
   /** Whether a rebalance is changing the assignment, in which case a poll must not return yet. */
@@ -116,6 +134,7 @@ export class ConsumerGroup {
    * is due.
    */
   get needsPoll(): boolean {
+    if (this.#isEnding) return false;
     const isLost = this.#session?.membership.isLost ?? false;
     const isRevokingAny = this.#session?.handover.isRevokingAny ?? false;
     return isLost || this.#gate.isAwaited || isRevokingAny || this.#processed.isDue;
@@ -126,12 +145,18 @@ export class ConsumerGroup {
   }
 
   subscribe(subscription: readonly string[] | RegExp, listener: RebalanceListener | undefined): void {
+    if (this.#isEnding) {
+      this.#subscribeNext = () => this.subscribe(subscription, listener);
+      return;
+    }
     const isNew = this.#session === undefined;
     const session = this.#session ?? this.#newSession();
     if (!session.hasPolled) this.#warnOfReplacedTopics(session.topics.topics, subscription);
     this.#session = session;
     session.listener = listener ?? session.listener;
+    const former = [...session.droppedTopics, ...session.topics.topics];
     session.topics.set(subscription);
+    session.droppedTopics = new Set(former.filter((topic) => !session.topics.matches(topic)));
     if (isNew) void this.#run(session);
     else session.rebalancer.subscriptionChanged('the subscription changed');
   }
@@ -165,7 +190,25 @@ export class ConsumerGroup {
   /** Revokes all partitions, calls the listener and leaves the group, within `timeoutMs`. */
   async unsubscribe(timeoutMs: number): Promise<void> {
     const session = this.#session;
+    this.#subscribeNext = undefined;
     if (session === undefined) return;
+    this.#isEnding = true;
+    this.#unsubscribing ??= this.#end(session, timeoutMs).finally(() => {
+      const subscribe = this.#subscribeNext;
+      this.#isEnding = false;
+      this.#unsubscribing = undefined;
+      this.#subscribeNext = undefined;
+      subscribe?.();
+    });
+    await this.#unsubscribing;
+  }
+
+  /** Commits the processed offsets of partitions that `assign` is about to remove. */
+  release(partitions: readonly TopicPartition[]): Promise<void> {
+    return this.#processed.commitLast(partitions, this.#cluster.nowMs() + this.#config['default.api.timeout.ms']);
+  }
+
+  async #end(session: Session, timeoutMs: number): Promise<void> {
     const deadlineMs = this.#cluster.nowMs() + timeoutMs;
     const ended = new IllegalStateError('the subscription has ended');
     session.stop.abort(ended);
@@ -193,9 +236,7 @@ export class ConsumerGroup {
     const deadlineMs = this.#cluster.nowMs() + timeoutMs;
     try {
       if (this.#session !== undefined) await this.unsubscribe(timeoutMs);
-      else if (this.#config['enable.auto.commit']) {
-        await this.#processed.beforeRevoke(this.#host.assignment(), deadlineMs);
-      }
+      else await this.#processed.beforeRevoke(this.#host.assignment(), deadlineMs);
       await until(this.#cluster, this.#commits.settled(), deadlineMs);
     } finally {
       this.#closing.abort(new IllegalStateError('the consumer is closed'));
@@ -217,9 +258,9 @@ export class ConsumerGroup {
     this.#gate.open();
   }
 
-  /** Commits the offsets of processed records when this is due. Returns the monotonic time of the next check. */
+  /** Commits the offsets that are due, and returns the monotonic time of the next check. */
   commitIfDue(): number {
-    return this.#processed.commitIfDue();
+    return Math.min(this.#processed.commitIfDue(), this.#skipped.commitIfDue());
   }
 
   leavePoll(): void {
@@ -237,6 +278,11 @@ export class ConsumerGroup {
   }
 
   async commit(offsets: readonly OffsetToCommit[], deadlineMs: number): Promise<void> {
+    await this.#commit(offsets, deadlineMs);
+    this.#skipped.onApplicationCommit();
+  }
+
+  async #commit(offsets: readonly OffsetToCommit[], deadlineMs: number): Promise<void> {
     if (this.isSubscribed && this.identity.generation < 0 && offsets.length > 0) {
       throw new CommitFailedError('this consumer is not a member of its group at the moment; poll, then commit again');
     }
@@ -324,6 +370,7 @@ export class ConsumerGroup {
       application,
       listener: {},
       hasPolled: false,
+      droppedTopics: new Set(),
     };
     return session;
   }
@@ -376,6 +423,8 @@ export class ConsumerGroup {
 
   async #load(): Promise<void> {
     while (!this.#closing.signal.aborted) {
+      // A partition that `assign` has removed and added again starts at the offset of its last commit.
+      if (!this.isSubscribed && !this.#commits.isIdle) await this.#commits.settled();
       const partitions = this.#host.awaitingCommitted();
       if (partitions.length === 0) return;
       try {

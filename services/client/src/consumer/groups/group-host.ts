@@ -41,6 +41,8 @@ export interface GroupHost {
   replaceAssignment(partitions: readonly TopicPartition[], why: 'assigned' | 'revoked' | 'lost'): void;
   /** The processed offsets of these partitions that were not committed yet. */
   processed(partitions: readonly TopicPartition[]): OffsetToCommit[];
+  /** The positions that differ from the committed offsets only by offsets without records for the application. */
+  skipped(includeNew: boolean): OffsetToCommit[];
   onCommitted(offsets: readonly OffsetToCommit[]): void;
   /** Resolves when no handler is processing records of these partitions. */
   drain(partitions: readonly TopicPartition[]): Promise<void>;

@@ -89,6 +89,10 @@ export class OffsetCommits {
     return done;
   }
 
+  get isIdle(): boolean {
+    return this.#waitingCount === 0;
+  }
+
   /** Resolves when all commits requested so far have completed. */
   settled(): Promise<void> {
     return this.#lastCommit;

@@ -4,12 +4,14 @@ import type { ConsumerConfig } from '../../config.ts';
 import type { TopicPartition } from '../../topic-partition.ts';
 import type { OffsetToCommit } from './committed-offset.ts';
 import type { GroupHost } from './group-host.ts';
+import type { SkippedCommits } from './skipped-commits.ts';
 
 export interface ProcessedCommitsParts {
   readonly host: Pick<GroupHost, 'assignment' | 'processed' | 'drain'>;
   readonly commit: (offsets: readonly OffsetToCommit[], deadlineMs: number) => Promise<void>;
   /** Whether the consumer may commit, because it is a member of the group or has no subscription. */
   readonly mayCommit: () => boolean;
+  readonly skipped: SkippedCommits;
   readonly signal: AbortSignal;
 }
 
@@ -48,7 +50,12 @@ export class ProcessedCommits {
   /** If the commit fails, the new owner processes some records again. The failure must not stop the rebalance. */
   async beforeRevoke(partitions: readonly TopicPartition[], deadlineMs: number): Promise<void> {
     await until(this.#cluster, this.#parts.host.drain(partitions), deadlineMs);
-    if (!this.#config['enable.auto.commit']) return;
+    await this.commitLast(partitions, deadlineMs);
+  }
+
+  /** Commits the offsets that are processed at the time of the call. A failure is only logged. */
+  async commitLast(partitions: readonly TopicPartition[], deadlineMs: number): Promise<void> {
+    if (!this.#config['enable.auto.commit']) return this.#parts.skipped.commit(deadlineMs);
     const offsets = this.#parts.host.processed(partitions);
     if (offsets.length === 0) return;
     await this.#parts.commit(offsets, deadlineMs).catch((error: unknown) => {

@@ -63,6 +63,11 @@ export class SubscribedTopics {
     }
   }
 
+  /** Whether the subscription names or matches the topic. */
+  matches(topic: string): boolean {
+    return this.#pattern?.test(topic) ?? this.#topics.includes(topic);
+  }
+
   /** Looks up the topics that match the pattern. Retries forever. */
   async resolve(): Promise<void> {
     if (this.#pattern === undefined) {
