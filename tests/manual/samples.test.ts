@@ -27,6 +27,23 @@ declare global {
 }
 `;
 
+/** Declares the parts of other packages that samples use. The project does not install these packages. */
+const otherPackages = `
+declare module '@nestjs/common' {
+  export function Injectable(): (target: unknown, context: unknown) => void;
+  export function Module(parts: Record<string, unknown[]>): (target: unknown, context: unknown) => void;
+  export class Logger {
+    constructor(context: string);
+    error(message: unknown): void;
+  }
+}
+declare module '@nestjs/core' {
+  export const NestFactory: {
+    createApplicationContext(module: unknown): Promise<{ enableShutdownHooks(): void; init(): Promise<unknown> }>;
+  };
+}
+`;
+
 /** The package `naru` exists only after a build, so the samples import its sources. */
 const paths = {
   naru: [join(root, 'services/client/src/index.ts')],
@@ -53,6 +70,7 @@ test('every TypeScript sample compiles', { timeout: timeoutMs }, async () => {
   const project = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*.ts'], exclude: [] };
   const files = new Map(samples)
     .set('context.ts', context)
+    .set('other-packages.d.ts', otherPackages)
     .set('tsconfig.json', JSON.stringify(project))
     .set('package.json', '{"type":"module"}');
   for (const [name, text] of files) await writeFile(join(directory, name), text);
