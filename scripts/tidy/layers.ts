@@ -170,7 +170,11 @@ export const layers: Readonly<Record<string, Layer>> = {
     node: ['node:process'],
   },
 
-  'services/client/src': { packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'], within: 'anything' },
+  'services/client/src': {
+    packages: ['runtime', 'rpc', 'record', 'config', 'kafka-protocol'],
+    within: 'anything',
+    node: ['node:async_hooks'],
+  },
   'services/client/src/files': {
     packages: ['config'],
     within: ['errors.ts', 'logger.ts'],

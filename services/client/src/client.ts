@@ -28,7 +28,7 @@ import { type ClientLogger, loggerOf } from './logger.ts';
 import type { PartitionFunction } from './producer/partitioner.ts';
 import { Producer } from './producer/producer.ts';
 import type { CloseOptions } from './producer/producer-options.ts';
-import type { Deserializer, Serde, Serializer } from './serialization/serde.ts';
+import type { AsyncDeserializer, Serde, Serializer } from './serialization/serde.ts';
 import { serdeNamed } from './serialization/serde-names.ts';
 import { SettingsReview } from './settings-review.ts';
 import { checkOptions, isObject, mustBe } from './usage.ts';
@@ -64,9 +64,9 @@ export interface ProducerOptions<K, V> extends ProducerConfigInput {
  */
 export interface ConsumerOptions<K, V> extends ConsumerConfigInput {
   /** Deserializer of keys, instead of `key.deserializer`. Default: keys are returned as bytes. */
-  readonly key?: Deserializer<K> | undefined;
+  readonly key?: AsyncDeserializer<K> | undefined;
   /** Deserializer of values, instead of `value.deserializer`. Default: values are returned as bytes. */
-  readonly value?: Deserializer<V> | undefined;
+  readonly value?: AsyncDeserializer<V> | undefined;
   /** Determines how records that cannot be deserialized are handled; default: `fail`. */
   readonly onDeserializationError?: DeserializationPolicy | DeserializationErrorHandler | undefined;
   /** Custom assignors, which `partition.assignment.strategy` can name. */

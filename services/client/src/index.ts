@@ -102,6 +102,7 @@ export type { GroupOfOffsets } from './producer/transactions/group-of-offsets.ts
 export { Transaction } from './producer/transactions/transaction.ts';
 export type { OauthBearerOption, SaslOption } from './sasl-option.ts';
 export type {
+  AsyncDeserializer,
   DeserializeContext,
   Deserializer,
   Serde,

@@ -214,7 +214,8 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
       abort: () => transactions.abort(open),
       isActive: () => transactions.isActive(open),
     });
-    return work === undefined ? transaction : runTransaction(transaction, work, this.#cluster.logger);
+    if (work === undefined) return transaction;
+    return runTransaction(transaction, () => open.runWork(() => work(transaction)), this.#cluster.logger);
   }
 
   /**

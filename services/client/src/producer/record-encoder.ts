@@ -95,8 +95,14 @@ function serialized<T>(
     throw new SerializationError(`the ${part} cannot be serialized: ${reason}`, { topic, cause: error });
   }
   if (bytes === null || bytes instanceof Uint8Array) return bytes;
-  const got = (bytes as unknown) instanceof Promise ? 'a promise' : `a ${typeof bytes}`;
-  throw new SerializationError(`the serializer of the ${part} returned ${got}, not bytes`, { topic });
+  const returned: unknown = bytes;
+  if (!(returned instanceof Promise)) {
+    throw new SerializationError(`the serializer of the ${part} returned a ${typeof returned}, not bytes`, { topic });
+  }
+  // Nobody else holds this promise, so its rejection would end the process.
+  returned.catch(() => {});
+  const fix = 'serializers must be synchronous, so await the encoding first and send its bytes';
+  throw new SerializationError(`the serializer of the ${part} returned a promise, not bytes; ${fix}`, { topic });
 }
 
 /** Without a serializer, bytes are written unchanged and text as UTF-8. */

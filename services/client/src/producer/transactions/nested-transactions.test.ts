@@ -1,0 +1,35 @@
+import { sleep } from '@naru/runtime';
+import { expect, test } from 'vitest';
+import { ScriptedCluster } from '../../testing/scripted-cluster.ts';
+import { ScriptedTransactions } from '../../testing/scripted-transactions.ts';
+
+async function setUp() {
+  const transactions = new ScriptedTransactions();
+  const cluster = await ScriptedCluster.start(1, 1, () => transactions.services());
+  cluster.transactions = transactions;
+  cluster.addTopic('t', 1);
+  const producer = cluster.client().producer({ transactionalId: 'shop' });
+  const pause = (ms: number): Promise<void> => sleep(cluster.clientNode.runtime.timers, ms);
+  const write = (value: string, afterMs = 0): Promise<unknown> =>
+    producer.transaction(async (transaction) => {
+      await pause(afterMs);
+      await transaction.send({ topic: 't', value });
+    });
+  return { cluster, producer, pause, write };
+}
+
+test('a transaction that is awaited inside another one fails quickly, and the producer remains usable', async () => {
+  const { cluster, producer, pause, write } = await setUp();
+  const outer = producer.transaction(() => pause(10).then(() => write('inner')));
+  await expect(cluster.run(outer, 2_000)).rejects.toThrow('transactions cannot be nested');
+  await cluster.run(write('next'));
+  expect(cluster.log('t', 0).values).toEqual(['next']);
+});
+
+test('transactions that are only queued wait for their turn, even if a transaction has requested them', async () => {
+  const { cluster, producer, write } = await setUp();
+  const queued: Promise<unknown>[] = [];
+  await cluster.run(producer.transaction(() => void queued.push(write('a', 3_000), write('b'))));
+  await cluster.run(Promise.all([...queued, write('c')]));
+  expect(cluster.log('t', 0).values.toSorted()).toEqual(['a', 'b', 'c']);
+});
