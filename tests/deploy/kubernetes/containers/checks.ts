@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Form, Results } from '../../part.ts';
 import { deploymentOf } from '../deployment.ts';
@@ -19,7 +20,10 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
     return;
   }
   const secrets = new ClusterSecrets();
-  const cluster = new PodCluster(deploymentOf([...manifests, ...secrets.manifests]));
+  // IPv6 is the stricter test, because a port that is bound to 0.0.0.0 cannot be reached with it.
+  const family = existsSync('/proc/net/if_inet6') ? 'IPv6' : 'IPv4';
+  if (family === 'IPv4') results.skip('pods with IPv6 addresses', 'the kernel has no IPv6');
+  const cluster = new PodCluster(deploymentOf([...manifests, ...secrets.manifests]), family);
   try {
     cluster.start([...cluster.pods, cluster.client]);
     const late = await cluster.waitUntilReady(cluster.pods, readyLimitMs);

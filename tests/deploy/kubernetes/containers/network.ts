@@ -1,15 +1,20 @@
 import { execFileSync } from 'node:child_process';
 
+/** The only address family of a network. */
+export type Family = 'IPv4' | 'IPv6';
+
 /** Network namespaces that can reach only each other. */
 export class PodNetwork {
   readonly #name = `naru-pods-${process.pid}`;
   readonly #namespaces: string[] = [];
-  #lastHost = 1;
+  readonly #family: Family;
+  #lastHost = 0;
 
-  constructor() {
+  constructor(family: Family) {
+    this.#family = family;
     this.#add(this.#name);
     ip('-n', this.#name, 'link', 'add', 'bridge', 'type', 'bridge');
-    ip('-n', this.#name, 'address', 'add', '10.0.0.1/16', 'dev', 'bridge');
+    this.#assign(this.#name, 'bridge');
     ip('-n', this.#name, 'link', 'set', 'bridge', 'up');
   }
 
@@ -31,15 +36,21 @@ export class PodNetwork {
 
   /** Assigns a previously unused address to a namespace, as Kubernetes does for a restarted pod. */
   renew(namespace: string): string {
-    this.#lastHost++;
-    const address = `10.0.${this.#lastHost >> 8}.${this.#lastHost & 255}`;
-    ip('-n', namespace, 'address', 'flush', 'dev', 'eth0');
-    ip('-n', namespace, 'address', 'add', `${address}/16`, 'dev', 'eth0');
-    return address;
+    ip('-n', namespace, 'address', 'flush', 'dev', 'eth0', 'scope', 'global');
+    return this.#assign(namespace, 'eth0');
   }
 
   remove(): void {
     for (const namespace of this.#namespaces.toReversed()) ip('netns', 'delete', namespace);
+  }
+
+  #assign(namespace: string, device: string): string {
+    const host = ++this.#lastHost;
+    const address = this.#family === 'IPv6' ? `fd00::${host.toString(16)}` : `10.0.${host >> 8}.${host & 255}`;
+    // Without nodad, an IPv6 address is unusable until the kernel has searched the network for a duplicate.
+    const parameters = this.#family === 'IPv6' ? [`${address}/64`, 'nodad'] : [`${address}/16`];
+    ip('-n', namespace, 'address', 'add', ...parameters, 'dev', device);
+    return address;
   }
 
   #add(namespace: string): void {

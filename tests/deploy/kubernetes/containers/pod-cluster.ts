@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Deployment } from '../deployment.ts';
 import type { Pod } from '../kubelet.ts';
-import { PodNetwork } from './network.ts';
+import { type Family, PodNetwork } from './network.ts';
 import { RunningPod, type StopTimes } from './running-pod.ts';
 
 /**
@@ -16,12 +16,13 @@ export class PodCluster {
   /** A pod with the tools, for clients in the namespace. */
   readonly client: RunningPod;
   readonly #deployment: Deployment;
-  readonly #network = new PodNetwork();
+  readonly #network: PodNetwork;
   readonly #folder = mkdtempSync(join(tmpdir(), 'naru-pods-'));
   /** The endpoints of the Service for clients. */
   readonly #serving = new Set<RunningPod>();
 
-  constructor(deployment: Deployment) {
+  constructor(deployment: Deployment, family: Family = 'IPv4') {
+    this.#network = new PodNetwork(family);
     this.#deployment = deployment;
     const create = (pod: Pod): RunningPod => {
       const folder = join(this.#folder, pod.name);

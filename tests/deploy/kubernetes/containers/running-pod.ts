@@ -107,7 +107,8 @@ export class RunningPod {
   async probe(probe: Probe): Promise<number> {
     const { path, port } = probe.httpGet;
     const number = this.pod.container.ports.find(({ name }) => name === port)?.containerPort;
-    const url = `http://${this.#address}:${number}${path}`;
+    const host = this.#address.includes(':') ? `[${this.#address}]` : this.#address;
+    const url = `http://${host}:${number}${path}`;
     const curl = ['curl', '--silent', '--max-time', '5', '--output', '/dev/null', '--write-out', '%{http_code}', url];
     const { stdout } = await run('nsenter', [`--net=/run/netns/${this.#network.host}`, ...curl]);
     return Number(stdout);
