@@ -9,6 +9,7 @@
 - name: Prepare the hosts of the brokers
   hosts: brokers
   gather_facts: false
+  become: true
   any_errors_fatal: true
   tasks:
     - name: Prepare the host
@@ -62,6 +63,7 @@
 - name: Start brokers
   hosts: "brokers_to_start{{ round | default('') }}"
   gather_facts: false
+  become: true
   any_errors_fatal: true
   roles:
     - broker
@@ -69,6 +71,7 @@
 - name: Restart brokers
   hosts: "brokers_to_restart{{ round | default('') }}"
   gather_facts: false
+  become: true
   any_errors_fatal: true
   serial: 1
   roles:

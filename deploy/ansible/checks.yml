@@ -1,19 +1,24 @@
 ---
 # Runs all checks before anything is changed. Every playbook that starts or restarts nodes imports this one first.
 
-# Runs on the control machine, because a play for a missing group would have no hosts.
+- name: Read the groups of a Kafka inventory
+  ansible.builtin.import_playbook: groups.yml
+
+# The pattern includes the control machine, because the play would have no hosts if the groups were missing.
 - name: Check the inventory
-  hosts: localhost
-  connection: local
+  hosts: coordinators:brokers:localhost
   gather_facts: false
+  become: false
   tasks:
     - name: Check the inventory
       ansible.builtin.import_role:
         name: common
         tasks_from: check-inventory
+      run_once: true
 
 - name: Check the release and the hosts
   hosts: coordinators:brokers
+  become: true
   any_errors_fatal: true
   gather_subset: ["!all", hardware]
   tasks:

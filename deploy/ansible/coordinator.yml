@@ -9,6 +9,7 @@
 - name: Prepare the hosts of the coordinators
   hosts: coordinators
   gather_facts: false
+  become: true
   any_errors_fatal: true
   tasks:
     - name: Prepare the host
@@ -52,6 +53,7 @@
 - name: Start coordinators
   hosts: "coordinators_to_start{{ round | default('') }}"
   gather_facts: false
+  become: true
   any_errors_fatal: true
   roles:
     - coordinator
@@ -59,6 +61,7 @@
 - name: Restart coordinators
   hosts: "coordinators_to_restart{{ round | default('') }}"
   gather_facts: false
+  become: true
   any_errors_fatal: true
   serial: 1
   roles:

@@ -1,8 +1,12 @@
 ---
 # Installs node_exporter on the cluster's hosts and Prometheus on the hosts in [monitoring], and reports the result.
 
+- name: Read the groups of a Kafka inventory
+  ansible.builtin.import_playbook: groups.yml
+
 - name: Prepare the nodes for monitoring
   hosts: coordinators:brokers
+  become: true
   gather_subset: ["!all"]
   any_errors_fatal: true
   tasks:
@@ -13,11 +17,6 @@
         quiet: true
       run_once: true
 
-    - name: Group the hosts by operating system
-      ansible.builtin.group_by:
-        key: os_{{ ansible_os_family }}
-      changed_when: false
-
     - name: Prepare the hosts of the nodes
       ansible.builtin.import_role:
         name: monitoring
@@ -25,6 +24,7 @@
 
 - name: Set up Prometheus
   hosts: monitoring
+  become: true
   gather_subset: ["!all"]
   any_errors_fatal: true
   roles:

@@ -1,9 +1,13 @@
 ---
 # Deletes all topics, records and metadata, and keeps the settings and releases. No other playbook deletes data.
 
+- name: Read the groups of a Kafka inventory
+  ansible.builtin.import_playbook: groups.yml
+
 - name: Stop the cluster and delete its data
   hosts: coordinators:brokers
   gather_facts: false
+  become: true
   any_errors_fatal: true
   vars_prompt:
     - name: delete_all_data_of
@@ -12,7 +16,7 @@
   tasks:
     - name: Check the confirmation
       ansible.builtin.assert:
-        that: delete_all_data_of == cluster_name
+        that: delete_all_data_of | string == cluster_name | string
         fail_msg: >-
           Nothing was deleted. To delete all data on {{ ansible_play_hosts | join(', ') }}, enter '{{ cluster_name }}'.
         quiet: true

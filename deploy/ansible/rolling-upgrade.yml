@@ -7,6 +7,7 @@
 - name: Inspect the running release
   hosts: coordinators:brokers
   gather_facts: false
+  become: true
   any_errors_fatal: true
   tasks:
     - name: Read which release is in use

@@ -8,6 +8,7 @@
 - name: Move partitions to the new brokers
   hosts: brokers[0]
   gather_facts: false
+  become: true
   tasks:
     - name: Spread all partitions over all brokers
       ansible.builtin.include_role:

@@ -20,6 +20,7 @@
 - name: Inspect the cluster
   hosts: coordinators:brokers
   gather_facts: false
+  become: true
   any_errors_fatal: true
   tasks:
     - name: Check that there is a cluster to change
@@ -29,7 +30,7 @@
         quiet: true
       run_once: true
 
-# The default of 9 skips the control machine, which has already checked the inventory.
+# The default of 9 skips the control machine, which takes part in the check of the inventory.
 - name: Stage 1, coordinators
   ansible.builtin.import_playbook: coordinator.yml
   when: security_found | default(9) | int <= 1

@@ -1,4 +1,5 @@
 # Prometheus for Naru. docs/operations/monitoring.md describes it.
+# The playbook monitoring.yml recognizes its own installation by the first line of this file.
 #
 #   prometheus --config.file=deploy/monitoring/prometheus.yml --storage.tsdb.path=/tmp/prometheus
 #

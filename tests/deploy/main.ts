@@ -5,16 +5,17 @@
 import { parseArgs } from 'node:util';
 import { interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
+import { part as ansible } from './ansible/part.ts';
 import { part as checks } from './checks/part.ts';
-import { part as hosts, upgradePart as upgrade } from './hosts/part.ts';
+import { parts as hosts } from './hosts/part.ts';
 import { part as kubernetes, changePart as kubernetesToTls } from './kubernetes/part.ts';
 import { part as monitoring } from './monitoring/part.ts';
 import { type Form, type Part, Results } from './part.ts';
 
 /** All parts, in order of execution. */
-const parts: readonly Part[] = [checks, kubernetes, kubernetesToTls, monitoring, hosts, upgrade];
+const parts: readonly Part[] = [checks, ansible, kubernetes, kubernetesToTls, monitoring, ...hosts];
 /** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
-const shortParts: readonly Part[] = [checks, kubernetes, monitoring];
+const shortParts: readonly Part[] = [checks, ansible, kubernetes, monitoring];
 
 const usage = `npm run test:deploy -- [PART …] [--short]
    PART      ${parts.map(({ name }) => name).join(', ')}; default: all

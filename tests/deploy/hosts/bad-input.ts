@@ -1,15 +1,15 @@
+import { withVariables } from '../ansible/manual.ts';
 import type { Form, Results } from '../part.ts';
 import type { Cluster } from './cluster.ts';
-import type { Inventory } from './playbooks.ts';
 
 interface BadInput {
   readonly what: string;
-  readonly inventory: (cluster: Cluster) => Partial<Inventory>;
+  readonly inventory: (valid: string) => string;
   /** The message must name the cause and the fix. */
   readonly message: RegExp;
 }
 
-const variables = (values: Record<string, string | undefined>) => () => ({ variables: values });
+const variables = (values: Record<string, string | undefined>) => (valid: string) => withVariables(valid, values);
 
 /**
  * These inputs are applied to hosts that are in use. The checksum is verified only for a version that the hosts do not
@@ -18,16 +18,20 @@ const variables = (values: Record<string, string | undefined>) => () => ({ varia
 const badInputs: readonly BadInput[] = [
   {
     what: 'an even number of coordinators',
-    inventory: ({ hosts }) => ({ coordinators: hosts.slice(0, 2) }),
+    inventory: (valid) => valid.replace(/(?<=\[coordinators\]\n).*\n/, ''),
     message: /coordinators.* 2 .*Use 3/s,
   },
   { what: 'no version', inventory: variables({ naru_version: undefined }), message: /Set naru_version/ },
   { what: 'no name for the cluster', inventory: variables({ cluster_name: undefined }), message: /Set cluster_name/ },
-  { what: 'duplicate ids', inventory: variables({ node_id: '1' }), message: /ids? 1, 1.*node_id/s },
+  {
+    what: 'duplicate ids',
+    inventory: (valid) => valid.replaceAll(/node_id=\d/g, 'node_id=1'),
+    message: /ids? 1, 1.*node_id/s,
+  },
   {
     what: "another cluster's data",
     inventory: variables({ cluster_name: 'other' }),
-    message: /'test'.*'other'.*cluster_name/s,
+    message: /'naru'.*'other'.*cluster_name/s,
   },
   {
     what: 'a change back to plaintext',
@@ -63,7 +67,7 @@ export async function refuseBadInput(cluster: Cluster, form: Form, results: Resu
     );
   }
   for (const { what, inventory, message } of form === 'short' ? badInputs.slice(0, 1) : badInputs) {
-    const { isGood, reason } = await cluster.refuse('site', inventory(cluster));
+    const { isGood, reason } = await cluster.refuse('site', inventory);
     results.check(`site.yml rejects ${what} and names the fix`, !isGood && message.test(reason), reason);
   }
   for (const host of cluster.hosts) {

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { lastLine } from '../../harness/processes.ts';
+import { inventoryOfManual, withVariables } from '../ansible/manual.ts';
+import type { Played } from '../ansible/output.ts';
 import type { Results } from '../part.ts';
 import { Host, type Site } from './host.ts';
-import { type Inventory, logs, Playbooks, type Played } from './playbooks.ts';
-import type { Releases } from './releases.ts';
+import type { Playbooks } from './playbooks.ts';
 
 const bin = join(import.meta.dirname, '..', '..', '..', 'bin');
 const settleMs = 120_000;
@@ -11,20 +12,27 @@ const settleMs = 120_000;
 /** `secure` uses TLS and authentication, and `plaintext` uses neither. */
 export type Access = 'secure' | 'plaintext';
 
+/** The releases of a cluster: the folder with the archives, and the version if it is not that of the manual. */
+export type ReleaseVariables = { readonly naru_releases: string; readonly naru_version?: string };
+
 /** Three hosts, each with a coordinator and a broker, which the playbooks set up. */
 export class Cluster {
   readonly hosts: readonly Host[];
   readonly site: Site;
   readonly #playbooks: Playbooks;
   readonly #results: Results;
-  #version: string;
+  /** The folder that the playbooks create next to the inventory. */
+  readonly securityFolder: string;
+  #inventory: string;
 
-  constructor(site: Site, releases: Releases, version: string, results: Results) {
+  constructor(site: Site, playbooks: Playbooks, release: ReleaseVariables, results: Results) {
     this.site = site;
     this.hosts = [1, 2, 3].map((number) => new Host(site, number));
-    this.#playbooks = new Playbooks(site, releases.folder);
+    this.securityFolder = join(site.world.folder, 'naru-security');
+    this.#playbooks = playbooks;
     this.#results = results;
-    this.#version = version;
+    // The hosts see all cores of this machine, and would each start a broker for every core.
+    this.#inventory = withVariables(inventoryOfManual, { ...release, brokers_per_host: '1' });
   }
 
   /**
@@ -34,13 +42,12 @@ export class Cluster {
   connection(access: Access): string[] {
     const port = access === 'secure' ? 9094 : 9092;
     const servers = this.hosts.map(({ name }) => `${name}:${port}`).join(',');
-    const settings = join(this.site.world.folder, 'test-security', 'client.properties');
+    const settings = join(this.securityFolder, 'client.properties');
     return ['--bootstrap-server', servers, ...(access === 'secure' ? ['--command-config', settings] : [])];
   }
 
-  inventory(changes: Partial<Inventory> = {}): Inventory {
-    const variables = { naru_version: this.#version, brokers_per_host: '1', ...changes.variables };
-    return { coordinators: this.hosts, brokers: this.hosts, ...changes, variables };
+  monitorFrom({ name }: Host): void {
+    this.#inventory = this.#inventory.replace('[monitoring]\n', `$&${name}\n`);
   }
 
   /**
@@ -48,21 +55,24 @@ export class Cluster {
    * unexpected state.
    */
   async play(name: string, ...argv: string[]): Promise<Played> {
-    const played = await this.#playbooks.play(name, this.inventory(), ...argv);
-    const { seconds, changed, reason, isGood } = played;
-    this.#results.check(`${name}.yml succeeds`, isGood, `${reason} (${join(logs, `${name}.txt`)})`);
+    const began = performance.now();
+    const played = await this.#playbooks.play(name, this.#inventory, ...argv);
+    const seconds = (performance.now() - began) / 1000;
+    const { changed, reason, isGood, warnings } = played;
+    this.#results.check(`${name}.yml succeeds`, isGood, `${reason} (${this.#playbooks.logOf(name)})`);
     if (!isGood) throw new Error(`${name}.yml failed`);
+    this.#results.check(`${name}.yml causes no warning`, warnings.length === 0, warnings.join(' '));
     this.#results.say(`${name}.yml took ${seconds.toFixed(0)} s and made ${changed} changes`);
     return played;
   }
 
-  /** Runs a playbook that must reject the inventory. */
-  refuse(name: string, changes: Partial<Inventory>): Promise<Played> {
-    return this.#playbooks.play(name, this.inventory(changes));
+  /** Runs a playbook that must reject the edited inventory. */
+  refuse(name: string, edit: (inventory: string) => string): Promise<Played> {
+    return this.#playbooks.play(name, edit(this.#inventory));
   }
 
   async upgrade(version: string): Promise<void> {
-    this.#version = version;
+    this.#inventory = withVariables(this.#inventory, { naru_version: version });
     await this.play('rolling-upgrade');
   }
 

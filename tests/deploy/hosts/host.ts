@@ -36,8 +36,9 @@ function addressOf(number: number): string {
   return `10.73.0.${10 + number}`;
 }
 
+/** The names in the manual's inventory. They resolve to these hosts only inside the namespaces of the test. */
 function nameOf(number: number): string {
-  return `naru-${number}.test`;
+  return `naru-${number}.example.com`;
 }
 
 /** The ssh options for short-lived hosts. */
@@ -62,12 +63,15 @@ export class Host {
   readonly address: string;
   readonly #site: Site;
   readonly #folder: string;
+  /** The host's network interface on the bridge, as start-host.sh names it. */
+  readonly #link: string;
   #machine: Running | undefined;
 
   constructor(site: Site, number: number) {
     this.#site = site;
     this.name = nameOf(number);
     this.address = addressOf(number);
+    this.#link = this.name.replace(/\..*/, '');
     this.#folder = join(site.world.folder, 'machines', this.name);
   }
 
@@ -104,11 +108,11 @@ export class Host {
 
   /** Drops all packets from and to this host; connections stay open until they time out. */
   async cutOff(): Promise<void> {
-    await this.#site.world.must('ip', 'link', 'set', this.name, 'down');
+    await this.#site.world.must('ip', 'link', 'set', this.#link, 'down');
   }
 
   async reconnect(): Promise<void> {
-    await this.#site.world.must('ip', 'link', 'set', this.name, 'up');
+    await this.#site.world.must('ip', 'link', 'set', this.#link, 'up');
   }
 
   /** Runs a shell command as root. */

@@ -1,42 +1,53 @@
 import { run } from '../../harness/processes.ts';
+import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
 import { openSite } from './host.ts';
 import { debianImage } from './image.ts';
+import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
 import { deploy, upgrade } from './scenarios.ts';
 import { World } from './world.ts';
 
-const tools = ['unshare', 'nsenter', 'pgrep', 'systemd-nspawn', 'mmdebstrap', 'ansible-playbook', 'ssh', 'ip'];
+const tools = ['unshare', 'nsenter', 'pgrep', 'systemd-nspawn', 'mmdebstrap', 'ssh', 'ip'];
 
-export const part: Part = {
-  name: 'hosts',
-  run: (results, form) => inFreshHosts(results, (cluster) => deploy(cluster, form, results)),
-};
+/** Each scenario runs with the oldest and with the newest ansible-core. */
+export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((age): Part[] => {
+  const suffix = age === 'oldest' ? '' : '-newest-ansible';
+  return [
+    {
+      name: `hosts${suffix}`,
+      run: (results, form) => inFreshHosts(results, age, (cluster) => deploy(cluster, form, results)),
+    },
+    // Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication.
+    {
+      name: `upgrade${suffix}`,
+      async run(results, form) {
+        if (form === 'short') return;
+        await inFreshHosts(results, age, (cluster, { version }) => upgrade(cluster, version, results), earlier.version);
+      },
+    },
+  ];
+});
 
-/** Upgrades a plaintext cluster of release 0.1.0 to the current version with TLS and authentication. */
-export const upgradePart: Part = {
-  name: 'upgrade',
-  async run(results, form) {
-    if (form === 'short') return;
-    await inFreshHosts(results, (cluster, { version }) => upgrade(cluster, version, results), earlier.version);
-  },
-};
-
-/** `version` is the release that the cluster runs first. The default is the current version. */
+/** `version` is the release that the cluster runs first. The default is the version in the manual's inventory. */
 async function inFreshHosts(
   results: Results,
+  age: Age,
   scenario: (cluster: Cluster, releases: Releases) => Promise<void>,
   version?: string,
 ): Promise<void> {
   let image: string;
+  let ansible: Ansible;
   try {
     await checkMachine();
     image = await debianImage((line) => results.say(line));
+    ansible = await installAnsible(age);
   } catch (error) {
     results.skip('systemd hosts', (error as Error).message);
     return;
   }
+  results.say(`using ansible-core ${ansible.version}`);
   results.say('building the release');
   const releases = await buildReleases(version === earlier.version);
   if (releases.earlierUnavailable !== undefined) {
@@ -46,7 +57,8 @@ async function inFreshHosts(
   const world = await World.open();
   try {
     const site = await openSite(world, image, 3);
-    await scenario(new Cluster(site, releases, version ?? releases.version, results), releases);
+    const release = { naru_releases: releases.folder, ...(version === undefined ? {} : { naru_version: version }) };
+    await scenario(new Cluster(site, new Playbooks(site, ansible), release, results), releases);
   } finally {
     await world.close();
   }

@@ -3,13 +3,16 @@ import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
+import { checkSecurityFolder, monitorWithExistingTools } from './surroundings.ts';
 
 /** Longer than the sessions of brokers and coordinators, so that all leaders move. */
 const cutMs = 20_000;
 
 /** Sets up a cluster of the current release and performs operations on it. */
 export async function deploy(cluster: Cluster, form: Form, results: Results): Promise<void> {
-  await setUp(cluster, results);
+  // Together, the two playbooks with Kafka's names must leave nothing for site.yml to do.
+  await setUp(cluster, form === 'whole' ? ['zookeeper', 'kafka'] : ['site'], results);
+  await checkSecurityFolder(cluster, results);
   if (form === 'whole') await cluster.expectNoChange();
   const [first, second, third] = cluster.hosts as [Host, Host, Host];
   await underLoad(cluster, results, async () => {
@@ -20,12 +23,13 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
     await replace(cluster, third, results);
   });
   if (form === 'whole') await cluster.expectNoChange();
+  if (form === 'whole') await monitorWithExistingTools(cluster, results);
   await refuseBadInput(cluster, form, results);
 }
 
 /** Sets up a cluster of an earlier release and upgrades it to the current release. */
 export async function upgrade(cluster: Cluster, version: string, results: Results): Promise<void> {
-  await setUp(cluster, results);
+  await setUp(cluster, ['site'], results);
   await cluster.expectNoChange();
   await underLoad(cluster, results, () => cluster.upgrade(version), 'plaintext');
   for (const host of cluster.hosts) {
@@ -50,11 +54,17 @@ async function secure(cluster: Cluster, results: Results): Promise<void> {
   await cluster.expectNoChange();
 }
 
-async function setUp(cluster: Cluster, results: Results): Promise<void> {
+async function setUp(cluster: Cluster, playbooks: readonly string[], results: Results): Promise<void> {
   results.say('starting three hosts');
   await Promise.all(cluster.hosts.map((host) => host.start()));
-  await cluster.play('site');
+  for (const playbook of playbooks) await cluster.play(playbook);
   for (const host of cluster.hosts) {
+    const exemption = await host.ssh('cat /etc/needrestart/conf.d/naru.conf');
+    results.check(`needrestart skips the nodes on ${host.name}`, exemption.stdout.includes('^naru-'), exemption.stderr);
+    if (playbooks.includes('kafka')) {
+      const tool = await host.ssh('/usr/local/kafka/bin/kafka-topics.sh --version');
+      results.check(`${host.name} has the tools in /usr/local/kafka/bin`, tool.status === 0, tool.stderr);
+    }
     const { stdout, stderr } = await host.ssh(
       'systemctl --failed --quiet; systemd-analyze verify /etc/systemd/system/naru-*.service',
     );

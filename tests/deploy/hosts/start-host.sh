@@ -18,8 +18,9 @@ if [ ! -d "$folder/root" ]; then
 fi
 if [ ! -e "/run/netns/$name" ]; then
   ip netns add "$name"
-  ip link add "$name" master hosts type veth peer name host0 netns "$name"
-  ip link set "$name" up
+  # The name of an interface has at most 15 characters.
+  ip link add "${name%%.*}" master hosts type veth peer name host0 netns "$name"
+  ip link set "${name%%.*}" up
   ip -n "$name" link set lo up
   ip -n "$name" address add "$address/24" dev host0
   ip -n "$name" link set host0 up

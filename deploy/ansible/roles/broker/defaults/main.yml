@@ -4,7 +4,7 @@ broker_settings: {}
 # A broker uses one core. The default is the smallest of the number of cores, the memory in GB, the number of data_dirs
 # (if there are several) and 4.
 brokers_per_host: >-
-  {{ [[ansible_processor_vcpus | int, ansible_memtotal_mb | int // 1000,
+  {{ [[ansible_facts.processor_vcpus | int, ansible_facts.memtotal_mb | int // 1000,
        data_dirs | length if data_dirs | length > 1 else 4, 4] | min, 1] | max }}
 # Limits for the JavaScript heap, and for all memory including the page cache.
 broker_heap_mb: 400

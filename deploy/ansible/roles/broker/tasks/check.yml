@@ -41,7 +41,9 @@
 
 - name: Check that the coordinators know the cluster
   ansible.builtin.assert:
-    that: not broker_clusters or coordinators_with_data | default(['unknown'])
+    that: >-
+      broker_clusters | length == 0
+      or hostvars[groups.coordinators | first].coordinators_with_data | default(['unknown']) | length > 0
     fail_msg: >-
       {{ inventory_hostname }} holds data of cluster {{ broker_clusters | join(', ') }}, but the coordinators have no
       data. List the coordinators of that cluster in the inventory, or change data_dirs.

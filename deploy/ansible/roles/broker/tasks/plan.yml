@@ -7,7 +7,7 @@
 
 - name: Inspect each broker
   ansible.builtin.include_tasks: plan-broker.yml
-  loop: "{{ range(1, brokers_per_host | int + 1) }}"
+  loop: "{{ range(1, brokers_per_host | int + 1) | list }}"
   loop_control:
     loop_var: broker_number
 
@@ -17,5 +17,7 @@
     broker_plan: >-
       {{ 'restart' if broker_states | selectattr('serves') | selectattr('is_pending')
          else 'start' if broker_states | selectattr('is_pending') else 'none' }}
-    broker_rank: >-
-      {{ 2 if broker_states | selectattr('rank', 'equalto', 2) else broker_states | map(attribute='rank') | min }}
+    broker_rank: "{{ 2 if 2 in ranks else ranks | min }}"
+  vars:
+    # Before ansible-core 2.19, a template turns a number into a string.
+    ranks: "{{ broker_states | map(attribute='rank') | map('int') | list }}"

@@ -9,7 +9,8 @@ advertised_host: "{{ inventory_hostname }}"
 
 # Mount points or directories for data. Brokers are assigned to them in turn, and the coordinator uses the first.
 data_dirs: [/data/naru]
-# Empty devices to format and mount: [{device: /dev/nvme1n1, mount: /data/naru/disk1}]. No other device is formatted.
+# Empty devices to format and mount: [{device: /dev/disk/by-id/…, mount: /data/naru/disk1}]. No other device is
+# formatted. An entry for an instance store also needs `instance_store: true`.
 format_disks: []
 disk_free_min_mb: 2048
 
@@ -34,7 +35,9 @@ wait_seconds: 600
 # Restarts nodes even if nothing has changed.
 restart_all: false
 
+# An empty bind address covers IPv4 and IPv6. Nodes of earlier releases keep their address, so that they do not restart.
+all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' }}"
 # Bind address of the HTTP ports (metrics, health and console). Prometheus must be able to reach it.
-http_host: "{{ '0.0.0.0' if groups.monitoring | default([]) else '127.0.0.1' }}"
+http_host: "{{ all_interfaces if groups.monitoring | default([]) else '127.0.0.1' }}"
 # Coordinators have no HTTP port before 0.2.0.
 coordinator_http_port: "{{ 9405 if naru_version is version('0.2.0', '>=') else -1 }}"

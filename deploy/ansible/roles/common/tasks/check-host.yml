@@ -3,10 +3,10 @@
 
 - name: Check that the host uses systemd
   ansible.builtin.assert:
-    that: ansible_service_mgr == 'systemd'
+    that: ansible_facts.service_mgr == 'systemd'
     fail_msg: >-
-      {{ inventory_hostname }} uses the service manager {{ ansible_service_mgr }}, but Naru requires systemd. Use Debian
-      12, Ubuntu or Amazon Linux 2023.
+      {{ inventory_hostname }} uses the service manager {{ ansible_facts.service_mgr }}, but Naru requires systemd. Use
+      Debian 12, Ubuntu or Amazon Linux 2023.
     quiet: true
 
 - name: Measure the free space
@@ -27,3 +27,10 @@
       Free some space, change data_dirs, or lower disk_free_min_mb.
     quiet: true
   loop: "{{ common_free.results | map(attribute='item') | zip(common_free.results | map(attribute='stdout')) }}"
+
+- name: Check the disks
+  ansible.builtin.include_tasks: check-disk.yml
+  loop: "{{ format_disks }}"
+  loop_control:
+    loop_var: disk
+    label: "{{ disk.device }}"

@@ -1,20 +1,31 @@
 ---
 # Validates the inventory.
 
-- name: Check that the inventory has its groups and variables
+- name: Check the version of Ansible
   ansible.builtin.assert:
-    that: "{{ item.that }}"
-    fail_msg: "{{ item.fix }}"
+    that: ansible_version.full is version('2.14', '>=')
+    fail_msg: >-
+      The playbooks need ansible-core 2.14 or later, but this is {{ ansible_version.full }}. Install it with
+      'pip install ansible-core'.
     quiet: true
-  loop:
-    - that: "{{ groups.coordinators | default([]) | length > 0 and groups.brokers | default([]) | length > 0 }}"
-      fix: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
-    - that: "{{ naru_version is defined }}"
-      fix: Set naru_version, the release to run, in the inventory; for example naru_version=0.3.0 under [all:vars].
-    - that: "{{ cluster_name is defined }}"
-      fix: Set cluster_name in the inventory. It is used to reject nodes and data of another cluster.
-  loop_control:
-    label: "{{ item.fix }}"
+
+- name: Check that the inventory has its groups
+  ansible.builtin.assert:
+    that: groups.coordinators | default([]) | length > 0 and groups.brokers | default([]) | length > 0
+    fail_msg: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
+    quiet: true
+
+- name: Check that the inventory names a release
+  ansible.builtin.assert:
+    that: naru_version is defined
+    fail_msg: Set naru_version, the release to run, in the inventory; for example naru_version=0.3.0 under [all:vars].
+    quiet: true
+
+- name: Check that the inventory names the cluster
+  ansible.builtin.assert:
+    that: cluster_name is defined
+    fail_msg: Set cluster_name in the inventory. It is used to reject nodes and data of another cluster.
+    quiet: true
 
 - name: Check that the number of coordinators is odd
   ansible.builtin.assert:

@@ -46,6 +46,9 @@
     mode: "0644"
   notify: Apply the kernel settings
 
+- name: Configure needrestart
+  ansible.builtin.import_tasks: needrestart.yml
+
 - name: Check whether logrotate is installed
   ansible.builtin.stat:
     path: /etc/logrotate.d

@@ -11,7 +11,7 @@
   ansible.builtin.assert:
     that:
       - (coordinator_meta.stdout | from_json).node_id == node_id | int
-      - (coordinator_meta.stdout | from_json).cluster_id == cluster_name
+      - (coordinator_meta.stdout | from_json).cluster_id == cluster_name | string
     fail_msg: >-
       {{ coordinator_dir }} on {{ inventory_hostname }} belongs to coordinator
       {{ (coordinator_meta.stdout | from_json).node_id }} of cluster

@@ -3,8 +3,11 @@
   ansible.builtin.systemd:
     name: prometheus.service
     state: reloaded
+  when: monitoring_is_own | bool
 
-- name: Restart Grafana
-  ansible.builtin.systemd:
-    name: grafana-server.service
-    state: restarted
+# A stopped Grafana stays stopped. Status 5 means that there is no such unit, as with Grafana in a container.
+- name: Restart Grafana # noqa: command-instead-of-module
+  ansible.builtin.command: systemctl try-restart grafana-server.service
+  register: monitoring_restart
+  changed_when: monitoring_restart.rc == 0
+  failed_when: monitoring_restart.rc not in [0, 5]

@@ -1,20 +1,38 @@
 ---
 # Prepares the cluster's hosts for Prometheus.
 
-- name: Install node_exporter
-  ansible.builtin.apt:
-    name: prometheus-node-exporter
-    update_cache: true
-    cache_valid_time: 86400
-    install_recommends: false
-  when: ansible_os_family == 'Debian'
+# On Ubuntu, apt runs needrestart after it has installed a package.
+- name: Configure needrestart
+  ansible.builtin.import_role:
+    name: common
+    tasks_from: needrestart
 
-- name: Start node_exporter
-  ansible.builtin.systemd:
-    name: prometheus-node-exporter.service
-    state: started
-    enabled: true
-  when: ansible_os_family == 'Debian'
+- name: Look for a running node_exporter
+  ansible.builtin.command: ss --no-header --listening --tcp --numeric sport = :9100
+  register: monitoring_exporter
+  changed_when: false
+
+- name: Add node_exporter
+  when: ansible_facts.os_family == 'Debian' and monitoring_exporter.stdout == ''
+  block:
+    - name: Install node_exporter
+      ansible.builtin.apt:
+        name: prometheus-node-exporter
+        update_cache: true
+        cache_valid_time: 86400
+        install_recommends: false
+
+    - name: Start node_exporter
+      ansible.builtin.systemd:
+        name: prometheus-node-exporter.service
+        state: started
+        enabled: true
+
+- name: Record that the host has node_exporter
+  ansible.builtin.group_by:
+    key: with_node_exporter
+  changed_when: false
+  when: ansible_facts.os_family == 'Debian' or monitoring_exporter.stdout != ''
 
 - name: Read the HTTP ports of the nodes
   ansible.builtin.shell:
@@ -31,7 +49,7 @@
 
 - name: Check that Prometheus can reach the nodes
   ansible.builtin.assert:
-    that: monitoring_ports.stdout is not search(' 127\.0\.0\.1$', multiline=true)
+    that: monitoring_ports.stdout is not search(' 127[.]0[.]0[.]1$', multiline=true)
     fail_msg: >-
       The nodes on {{ inventory_hostname }} serve metrics only on 127.0.0.1. Run site.yml first: when [monitoring] has a
       host, it makes the port reachable through a rolling restart.

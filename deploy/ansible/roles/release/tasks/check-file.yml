@@ -6,6 +6,8 @@
   register: release_file
   delegate_to: localhost
   become: false
+  vars:
+    ansible_become: false
 
 - name: Check that the file exists
   ansible.builtin.assert:

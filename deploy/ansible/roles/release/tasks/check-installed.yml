@@ -6,6 +6,8 @@
   register: release_file
   delegate_to: localhost
   become: false
+  vars:
+    ansible_become: false
 
 - name: Read the checksum of the installed release
   ansible.builtin.command: cat {{ release_directory }}/.sha256

@@ -41,3 +41,22 @@
     fail_msg: "{{ security_certificates.stderr | default(security_certificates.msg, true) }}"
     quiet: true
   run_once: true
+
+# The password and the client settings are added to the directory later.
+- name: Keep the keys and the password out of git
+  ansible.builtin.blockinfile:
+    path: "{{ security_dir }}/.gitignore"
+    block: |
+      /.gitignore
+      /*.pem
+      /ca.key
+      /client.properties
+      /librdkafka.properties
+      /password
+    create: true
+    mode: "0600"
+  delegate_to: localhost
+  run_once: true
+  become: false
+  vars:
+    ansible_become: false

@@ -2,26 +2,35 @@
 # Validates the security settings and creates certificates on the control machine. Changes nothing on the hosts.
 
 - name: Validate the variable 'security'
-  ansible.builtin.assert:
-    that: "{{ item.that }}"
-    fail_msg: "{{ item.fix }}"
-    quiet: true
   run_once: true
-  loop:
-    - that: "{{ security in ['', 'tls', 'plaintext'] }}"
-      fix: security must be tls, plaintext or unset, but it is '{{ security }}'.
-    - that: "{{ security != 'tls' or security_stage | int > 0 }}"
-      fix: >-
-        This cluster runs without TLS and authentication, so security=tls would disconnect its clients. Run
-        'ansible-playbook secure.yml' to migrate it without downtime.
-    - that: "{{ security != 'plaintext' or security_stage | int == 0 }}"
-      fix: This cluster uses TLS and authentication. Remove security=plaintext from the inventory.
-    - that: "{{ security_stage | int == 0 or naru_version is version('0.2.0', '>=') }}"
-      fix: >-
-        Release {{ naru_version }} supports neither TLS nor authentication. Use 0.2.0 or later, or set
-        security=plaintext for a new cluster.
-  loop_control:
-    label: "{{ item.fix }}"
+  block:
+    - name: Check that the security mode is known
+      ansible.builtin.assert:
+        that: security in ['', 'tls', 'plaintext']
+        fail_msg: security must be tls, plaintext or unset, but it is '{{ security }}'.
+        quiet: true
+
+    - name: Check that a plaintext cluster is not switched to TLS at once
+      ansible.builtin.assert:
+        that: security != 'tls' or security_stage | int > 0
+        fail_msg: >-
+          This cluster runs without TLS and authentication, so security=tls would disconnect its clients. Run
+          'ansible-playbook secure.yml' to migrate it without downtime.
+        quiet: true
+
+    - name: Check that a secured cluster is not switched to plaintext
+      ansible.builtin.assert:
+        that: security != 'plaintext' or security_stage | int == 0
+        fail_msg: This cluster uses TLS and authentication. Remove security=plaintext from the inventory.
+        quiet: true
+
+    - name: Check that the release supports TLS
+      ansible.builtin.assert:
+        that: security_stage | int == 0 or naru_version is version('0.2.0', '>=')
+        fail_msg: >-
+          Release {{ naru_version }} supports neither TLS nor authentication. Use 0.2.0 or later, or set
+          security=plaintext for a new cluster.
+        quiet: true
 
 - name: Check the certificates and create any that are missing
   ansible.builtin.include_tasks: certificates.yml
@@ -33,5 +42,6 @@
       {{ 'Clients connect without TLS or authentication. secure.yml enables both without downtime.'
          if security_stage | int == 0 else
          'Clients connect to port 9094 with the settings in ' ~ security_dir ~ '/client.properties.'
-         ~ (' Port 9092 still accepts unauthenticated clients.' if security_stage | int < 4 else '') }}
+         ~ (' Port 9092 still accepts unauthenticated clients.' if security_stage | int < 4
+            else ' Port 9092 is closed. A new cluster opens it if the inventory has security=plaintext.') }}
   run_once: true

@@ -6,9 +6,9 @@
 - name: Use admin_password, the stored password or a new random one
   ansible.builtin.set_fact:
     security_password: >-
-      {{ admin_password or existing
+      {{ admin_password | string or existing
          or lookup('ansible.builtin.password', '/dev/null', length=32, chars=['ascii_letters', 'digits']) }}
-    security_password_is_new: "{{ not existing or admin_password not in ['', existing] }}"
+    security_password_is_new: "{{ not existing or admin_password | string not in ['', existing] }}"
   no_log: true
   vars:
     existing: "{{ lookup('ansible.builtin.file', security_password_file) if security_password_file is exists else '' }}"
@@ -65,9 +65,10 @@
 
 - name: Write the client settings on the control machine
   ansible.builtin.template:
-    src: client.properties.j2
-    dest: "{{ security_dir }}/client.properties"
+    src: "{{ item }}.properties.j2"
+    dest: "{{ security_dir }}/{{ item }}.properties"
     mode: "0600"
+  loop: [client, librdkafka]
   delegate_to: localhost
   become: false
   no_log: true

@@ -1,0 +1,26 @@
+---
+# Runs the parts of the playbooks that change nothing, and prints one result for each host. See part.ts.
+
+- name: Read the groups of a Kafka inventory
+  ansible.builtin.import_playbook: ../../../deploy/ansible/groups.yml
+
+- name: Print the identity of each node
+  hosts: coordinators:brokers
+  gather_facts: false
+  tasks:
+    - name: Print the identity
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: {{ group_names | first }} {{ node_id }} {{ cluster_name }} {{ naru_version }}"
+
+- name: Check a disk on each host
+  hosts: disks
+  gather_facts: false
+  tasks:
+    - name: Check the disk
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: check-disk
+
+    - name: Print the chosen device
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: uses {{ common_device.stdout | basename }}"

@@ -1,0 +1,110 @@
+/**
+ * Checks the playbooks with the oldest and the newest ansible-core, without hosts. Only tasks that change nothing are
+ * run, on this machine and on the files of a temporary folder.
+ */
+import { createHash } from 'node:crypto';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { run } from '../../harness/processes.ts';
+import { read } from '../../manual/pages.ts';
+import type { Part, Results } from '../part.ts';
+import { diskCases, writeDisks } from './disks.ts';
+import { inventoryOfManual, kafkaInventoryOfManual, withVariables } from './manual.ts';
+import { ansibleEnvironment, type Played, playbookFolder, resultOf } from './output.ts';
+import { type Ansible, installAnsible } from './versions.ts';
+
+const timeoutMs = 300_000;
+
+export const part: Part = {
+  name: 'ansible',
+  async run(results) {
+    checkShippedInventory(results);
+    for (const age of ['oldest', 'newest'] as const) {
+      const ansible = await installAnsible(age).catch(({ message }: Error) => {
+        results.skip(`the ${age} ansible-core`, message);
+      });
+      if (ansible === undefined) continue;
+      const folder = realpathSync(mkdtempSync(join(tmpdir(), 'naru-ansible-')));
+      try {
+        await checkRules(ansible, results);
+        await checkHostsWithData(ansible, folder, results);
+        await checkCases(ansible, folder, results);
+      } finally {
+        rmSync(folder, { recursive: true });
+      }
+    }
+  },
+};
+
+function checkShippedInventory(results: Results): void {
+  const linesOf = (text: string): string => text.replaceAll(/^(#.*)?\n/gm, '');
+  const shipped = linesOf(readFileSync(join(playbookFolder, 'hosts'), 'utf8'));
+  results.check("the file hosts is the manual's inventory", shipped === linesOf(inventoryOfManual), shipped);
+}
+
+async function checkRules({ python, version }: Ansible, results: Results): Promise<void> {
+  const problemsOf = async (...files: string[]): Promise<string> => {
+    const { stdout, stderr } = await run(python, [join(import.meta.dirname, 'rules.py'), ...files], { timeoutMs });
+    return `${stdout}${stderr}`;
+  };
+  const problems = await problemsOf(...globSync(`${playbookFolder}/{*,roles/*/!(meta)/*}.{yml,j2}`));
+  results.check(`${version}: conditions, facts and privileges follow the rules`, problems === '', problems);
+  const broken = await problemsOf(join(import.meta.dirname, 'broken.yml'));
+  results.check(`${version}: each rule detects its violation`, broken.match(/ must /g)?.length === 5, broken);
+}
+
+/** Most conditions of checks.yml are evaluated only when the hosts have data. */
+async function checkHostsWithData(ansible: Ansible, folder: string, results: Results): Promise<void> {
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  };
+  for (const id of [1, 2, 3]) {
+    write(`${id}/broker-${id}/meta.properties`, `broker.id=${id}\ncluster.id=abc\n`);
+    write(`${id}/coordinator/meta.json`, JSON.stringify({ node_id: id, cluster_id: 'naru' }));
+  }
+  write('release.tar.gz', '');
+  const variables = {
+    // This machine need not run systemd.
+    ansible_facts: { service_mgr: 'systemd', architecture: 'x86_64', processor_vcpus: 1, memtotal_mb: 2000 },
+    data_dirs: [`${folder}/{{ node_id }}`],
+    disk_free_min_mb: 0,
+    naru_release: join(folder, 'release.tar.gz'),
+    naru_release_sha256: createHash('sha256').digest('hex'),
+    security: 'plaintext',
+  };
+  const played = await play(ansible, folder, inventoryOfManual, ['checks.yml', '-e', JSON.stringify(variables)]);
+  const what = `${ansible.version}: checks.yml`;
+  const hasRun = played.output.includes('Clients connect without TLS');
+  results.check(`${what} accepts hosts that have data`, played.isGood && hasRun, played.reason);
+  results.check(`${what} causes no warning`, played.warnings.length === 0, played.warnings.join(' '));
+}
+
+async function checkCases(ansible: Ansible, folder: string, results: Results): Promise<void> {
+  const inventory = kafkaInventoryOfManual + writeDisks(join(folder, 'disks'));
+  const { output, warnings } = await play(ansible, folder, inventory, [join(import.meta.dirname, 'cases.yml')]);
+  const check = (what: string, host: string, result: RegExp): void => {
+    const message = output.split('\n').find((line) => line.includes('"msg"') && line.includes(host)) ?? output;
+    results.check(`${ansible.version}: ${what}`, result.test(message), message);
+  };
+  const { version } = JSON.parse(read('package.json')) as { version: string };
+  check('[zkhosts] are coordinators', 'zk-2.', new RegExp(`: coordinators 2 naru ${version}"`));
+  check('[kafkahosts] are brokers', 'kafka-3.', new RegExp(`: brokers 3 naru ${version}"`));
+  for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
+  results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));
+}
+
+async function play(ansible: Ansible, folder: string, inventory: string, argv: readonly string[]): Promise<Played> {
+  const file = join(folder, 'inventory');
+  const local = { ansible_connection: 'local', ansible_become: 'false', ansible_python_interpreter: ansible.python };
+  writeFileSync(file, withVariables(inventory, local));
+  const env = {
+    ...ansibleEnvironment,
+    ANSIBLE_GATHERING: 'explicit',
+    ANSIBLE_PIPELINING: 'True',
+    ANSIBLE_REMOTE_TMP: join(folder, 'remote'),
+    PATH: [join(folder, 'disks'), process.env.PATH].join(delimiter),
+  };
+  return resultOf(await run(ansible.playbook, ['-i', file, ...argv], { cwd: playbookFolder, env, timeoutMs }));
+}
