@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +14,8 @@ let missing: string | undefined;
 
 beforeAll(async () => {
   project = await emptyProject();
-  missing = await install(project, [await packNaru(project)]);
+  // The manual says that the packed file needs no install script. The installation from git below runs the scripts.
+  missing = await install(project, ['--ignore-scripts', await packNaru(project)]);
 }, 500_000);
 
 afterAll(() => rm(project, { recursive: true, force: true }));
@@ -42,6 +44,14 @@ describe('the package.json of the repository, which is that of the package naru'
       peerDependencies,
     });
   });
+});
+
+test('the links of the README lead to files of the package', async ({ skip }) => {
+  skip(missing !== undefined, missing);
+  const folder = join(project, 'node_modules', 'naru');
+  const targets = (await readFile(join(folder, 'README.md'), 'utf8')).match(/(?<=\]\()(?![a-z]+:|#)[^)#\s]+/g) ?? [];
+  expect(targets).toContain('docs/README.md');
+  expect(targets.filter((target) => !existsSync(join(folder, target)))).toEqual([]);
 });
 
 test('the installed command starts a cluster on Node 20 and on the pinned version, for the tools and the SDK', async ({
