@@ -28,7 +28,7 @@ export const coordinatorConfigDefinition = defineConfig({
   'listen.host': {
     type: 'string',
     default: '127.0.0.1',
-    doc: 'Address that the client port and the peer port bind to.',
+    doc: 'Address that the client port and the peer port bind to. An empty value binds all IPv4 and IPv6 interfaces.',
   },
   'client.port': { type: 'int', default: 2181, min: 0, max: portMax, doc: 'Port for clients. 0 selects a free port.' },
   'peer.port': { type: 'int', default: 2888, min: 0, max: portMax, doc: 'Port for the other coordinators.' },
@@ -39,7 +39,11 @@ export const coordinatorConfigDefinition = defineConfig({
     max: portMax,
     doc: 'Port for /metrics, /healthz and /readyz. -1 disables the port, and 0 selects a free port.',
   },
-  'metrics.host': { type: 'string', default: '127.0.0.1', doc: 'Address that the metrics port binds to.' },
+  'metrics.host': {
+    type: 'string',
+    default: '127.0.0.1',
+    doc: 'Address that the metrics port binds to. An empty value binds all IPv4 and IPv6 interfaces.',
+  },
   members: {
     type: 'list',
     default: [],
@@ -214,7 +218,7 @@ export function initialMembers(config: CoordinatorConfig): readonly QuorumMember
     throw new ConfigError('members', "'members' lists a node twice");
   }
   if (members.length > 0) return members;
-  const host = config['listen.host'];
+  const host = config['listen.host'] || 'localhost';
   return [
     {
       id: config['node.id'],

@@ -2,7 +2,11 @@ import type { Settings } from '@naru/config';
 
 /** The HTTP port for metrics, readiness and the console. */
 export const httpSettings = {
-  'metrics.host': { type: 'string', default: '127.0.0.1', doc: 'Address that metrics.port is bound to.' },
+  'metrics.host': {
+    type: 'string',
+    default: '127.0.0.1',
+    doc: 'Address that metrics.port is bound to. An empty value binds all IPv4 and IPv6 interfaces.',
+  },
   'metrics.port': {
     type: 'int',
     default: -1,
