@@ -34,7 +34,14 @@ export function grafanaJson({ name, title, variables, rows }: Dashboard): string
   return `${JSON.stringify(dashboard, undefined, 2)}\n`;
 }
 
-const datasourceVariable = { name: 'datasource', label: 'Prometheus', type: 'datasource', query: 'prometheus' };
+/** Selects the provisioned data source, which is not Grafana's default. Without it, Grafana selects another one. */
+const datasourceVariable = {
+  name: 'datasource',
+  label: 'Prometheus',
+  type: 'datasource',
+  query: 'prometheus',
+  current: { text: 'Naru', value: 'naru' },
+};
 
 /** "All" matches everything, also series without the label. */
 function variableJson({ name, label, values }: Variable): object {
