@@ -54,14 +54,18 @@ export interface ConsumerBatch<K = Buffer, V = Buffer> extends TopicPartition {
   readonly records: readonly ConsumerRecord<K, V>[];
   /** The end of the readable records, as of the fetch response that returned the last record. */
   readonly highWatermark: bigint;
+  /** Commits the offset after the batch, and after markers that follow it. Throws the errors of `commitSync`. */
+  commit(): Promise<void>;
+}
+
+/** A batch as `Consumer.batches` returns it. */
+export interface PolledBatch<K = Buffer, V = Buffer> extends ConsumerBatch<K, V> {
   /**
    * Returns the offset to commit when the batch is processed, for example with `sendOffsets`. It lies after the last
    * record and after the transaction markers and aborted records that follow it. If the application has sought back
    * since it received the batch, the result is the new position.
    */
   nextOffset(): OffsetToCommit & { readonly offset: bigint };
-  /** Commits `nextOffset()`. Throws the errors of `commitSync`. */
-  commit(): Promise<void>;
 }
 
 /**

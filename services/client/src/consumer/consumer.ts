@@ -20,7 +20,7 @@ import type {
   PollOptions,
 } from './consumer-options.ts';
 import { ConsumerPositions } from './consumer-positions.ts';
-import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
 import type { DecodingPollOptions } from './decode-limits.ts';
 import type { DeserializationCounters } from './deserialization.ts';
 import { Fetcher } from './fetcher.ts';
@@ -292,7 +292,7 @@ export class Consumer<K = Buffer, V = Buffer> {
   }
 
   /** Iterates over batches of records until the consumer is closed. Each batch belongs to one partition. */
-  batches(options: BatchesOptions = {}): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
+  batches(options: BatchesOptions = {}): AsyncGenerator<PolledBatch<K, V>, void, undefined> {
     this.#lifecycle.checkOpen();
     return this.#delivery.batches(options, (offsets) => this.commitSync(offsets));
   }

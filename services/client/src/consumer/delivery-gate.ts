@@ -7,6 +7,8 @@ export interface DeliveryGateParts<K, V> {
   /** Whether the partition is being revoked, is lost, or belongs to a topic that is no longer subscribed to. */
   readonly isLeaving: (partition: TopicPartition) => boolean;
   readonly isClosed: () => boolean;
+  /** Detects an expired session. After a handler has blocked the event loop, the next one would precede the timers. */
+  readonly checkSession: () => void;
 }
 
 /**
@@ -33,6 +35,7 @@ export class DeliveryGate<K, V> {
   }
 
   admits({ topic, partition }: TopicPartition): boolean {
+    this.#parts.checkSession();
     const last = this.#last;
     const isSame = last?.partition === partition && last.topic === topic && last.isAssigned;
     if (!isSame) this.#last = this.#parts.find(topic, partition);

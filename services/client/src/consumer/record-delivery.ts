@@ -5,7 +5,7 @@ import { BufferedRecords } from './buffered-records.ts';
 import { checkPollTimeout } from './checked-arguments.ts';
 import type { ConsumerLifecycle } from './consumer-lifecycle.ts';
 import type { BatchesOptions, ConsumerParts, PollOptions } from './consumer-options.ts';
-import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts';
+import type { ConsumerRecord, PolledBatch } from './consumer-record.ts';
 import { type DecodingPollOptions, withinLimits } from './decode-limits.ts';
 import { DeliveryGate } from './delivery-gate.ts';
 import type { Fetcher } from './fetcher.ts';
@@ -49,6 +49,7 @@ export class RecordDelivery<K, V> {
       find: (topic, partition) => partitions.find(topic, partition),
       isLeaving: (partition) => group()?.isLeaving(partition) ?? false,
       isClosed,
+      checkSession: () => group()?.checkSession(),
     });
     this.#gate = gate;
     const onDecoded = (): void => this.polling.wakeSoon();
@@ -89,7 +90,7 @@ export class RecordDelivery<K, V> {
   async *batches(
     options: BatchesOptions,
     commitSync: (offsets: readonly OffsetToCommit[]) => Promise<void>,
-  ): AsyncGenerator<ConsumerBatch<K, V>, void, undefined> {
+  ): AsyncGenerator<PolledBatch<K, V>, void, undefined> {
     const max = options.maxRecords ?? this.#maxPollRecords;
     const skipping = (): PartitionState<K, V> | undefined =>
       options.includeEmpty ? this.#gate.skipping(this.#partitions.values())[0] : undefined;
@@ -97,7 +98,7 @@ export class RecordDelivery<K, V> {
     const request = { timeoutMs: iterationPollMs, max, signal: options.signal, partitionsMax: 1, isEnough };
     for (let isContinued = false; ; ) {
       this.endIteration();
-      let batch: ConsumerBatch<K, V> | undefined;
+      let batch: PolledBatch<K, V> | undefined;
       let isCurrent = (): boolean => true;
       const onRecords = (records: ConsumerRecord<K, V>[]): void => {
         const state = this.#partitions.get(records[0] as ConsumerRecord<K, V>);
@@ -177,9 +178,9 @@ function batchOf<K, V>(
   state: PartitionState<K, V>,
   records: readonly ConsumerRecord<K, V>[],
   commitSync: (offsets: readonly OffsetToCommit[]) => Promise<void>,
-): ConsumerBatch<K, V> {
+): PolledBatch<K, V> {
   const { topic, partition, position, positionEpoch, former } = state;
-  const nextOffset = (): ReturnType<ConsumerBatch['nextOffset']> => {
+  const nextOffset = (): ReturnType<PolledBatch['nextOffset']> => {
     const isRewound = state.isAssigned && state.former === former && state.hasPosition && state.position < position;
     if (isRewound) return { topic, partition, offset: BigInt(state.position), leaderEpoch: state.positionEpoch };
     return { topic, partition, offset: BigInt(position), leaderEpoch: positionEpoch };

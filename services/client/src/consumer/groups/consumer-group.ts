@@ -109,9 +109,14 @@ export class ConsumerGroup {
     return this.#session !== undefined;
   }
 
+  /** Ends the membership if its session must have expired at the coordinator. */
+  checkSession(): void {
+    this.#session?.membership.checkSession();
+  }
+
   /** Whether records may be returned to the application. */
   mayRead(): boolean {
-    this.#session?.membership.checkSession();
+    this.checkSession();
     return !this.#gate.isBusy && !this.#skipped.holdsRecords && !(this.#session?.membership.isLost ?? false);
   }
 
@@ -247,7 +252,7 @@ export class ConsumerGroup {
   /** Called when the application polls or takes the next record of an iteration. */
   onActive(): void {
     this.#lastPollMs = this.#cluster.nowMs();
-    this.#session?.membership.checkSession();
+    this.checkSession();
   }
 
   /** Called when a poll starts. Previously returned records now count as processed. */
@@ -329,7 +334,7 @@ export class ConsumerGroup {
   }
 
   #status(): ConsumerHealth['status'] {
-    this.#session?.membership.checkSession();
+    this.checkSession();
     if (this.#closing.signal.aborted) return 'closed';
     if (this.#failure !== undefined) return 'failed';
     if (this.#session === undefined) return 'idle';
