@@ -39,6 +39,7 @@ export {
   type ConsumedHeader,
   type ConsumerBatch,
   type ConsumerRecord,
+  type PolledBatch,
   RecordDeserializationError,
 } from './consumer/consumer-record.ts';
 export type { DecodeLimits, DecodingPollOptions } from './consumer/decode-limits.ts';
