@@ -122,12 +122,16 @@ const abortedByOperator: Scenario = async (stage, topic) => {
   await using admin = stage.client.admin();
   await using transactional = stage.client.producer({ transactionalId: topic });
   await using plain = stage.client.producer({ enableIdempotence: false });
-  await (await transactional.transaction()).send({ topic, value: 'open' });
+  const transaction = await transactional.transaction();
+  await transaction.send({ topic, value: 'open' });
   await plain.send({ topic, value: 'after' });
   const [open] = (await admin.describeProducers(partitions).orThrow())[0]?.producers ?? [];
   assert.equal(open?.transactionStart, 0n);
   await admin.abortTransaction({ topic, partition: 0, ...open });
+  assert.equal((await admin.describeProducers(partitions).orThrow())[0]?.producers[0]?.transactionStart, undefined);
   await eventually(stage, async () => assert.deepEqual(await valuesOf(stage, partitions), ['after']));
+  // A producer that is being closed waits for its open transaction.
+  await transaction.abort();
 };
 
 /** The cluster must have a single broker and an authorizer that allows requests for which no ACL exists. */
