@@ -228,6 +228,50 @@ describe('dynamic broker settings (KIP-226)', () => {
     expect(await produce(batch(20))).toMatchObject({ errorCode: 0 });
   });
 
+  const leaderOfEvents = () => connect(leaderOf(0));
+  const followersOfEvents = () => [1, 2, 3].filter((id) => id !== leaderOf(0));
+  const produceAt = async (at: typeof peer) => {
+    const topics = [{ name: topic, partitions: [{ index: 0, records: batch(1) }] }];
+    return (await call(apis.produce, 8, { acks: -1, timeoutMs: 5_000, topics }, at)).topics[0]?.partitions[0]
+      ?.errorCode;
+  };
+
+  test('leaders and the controller follow the cluster default of min.insync.replicas', async () => {
+    await start({}, 3);
+    const at = await leaderOfEvents();
+    const [follower = 0] = followersOfEvents();
+    const name = 'min.insync.replicas';
+    expect(await alter('1', name, set, '3')).toMatchObject({ errorCode: errorCodes.INVALID_CONFIG });
+    expect(await alter('', name, set, '0')).toMatchObject({ errorCode: errorCodes.INVALID_CONFIG });
+    expect(await alter('', name, set, '3')).toMatchObject({ errorCode: 0 });
+    expect(await describeConfig('', name)).toMatchObject({ value: '3', configSource: 3 });
+    cluster.crashBroker(follower);
+    await cluster.sim.runUntil(() => isrOf(0).length === 2);
+    await cluster.sim.runFor(1_000);
+    expect(stateOf(0)?.elr).toMatchObject([{ brokerId: follower }]);
+    expect(await produceAt(at)).toBe(errorCodes.NOT_ENOUGH_REPLICAS);
+    expect(await alter('', name, remove, null, at)).toMatchObject({ errorCode: 0 });
+    expect(await produceAt(at)).toBe(0);
+    expect(stateOf(0)?.elr, 'the follower lacks an acknowledged record').toEqual([]);
+  });
+
+  test('the cluster default of unclean.leader.election.enable elects a leader at once', async () => {
+    await start({}, 3);
+    const leader = leaderOf(0);
+    const followers = followersOfEvents();
+    for (const id of followers) cluster.crashBroker(id);
+    await cluster.sim.runUntil(() => isrOf(0).length === 1);
+    cluster.crashBroker(leader);
+    const [returning = 0] = followers;
+    await cluster.restartBroker(returning);
+    await cluster.sim.runFor(30_000);
+    expect(leaderOf(0)).toBe(-1);
+    const enabled = await alter('', 'unclean.leader.election.enable', set, 'TRUE', await connect(returning));
+    expect(enabled).toMatchObject({ errorCode: 0 });
+    await cluster.sim.runFor(1_000);
+    expect(leaderOf(0)).toBe(returning);
+  });
+
   test('they survive a broker restart', async () => {
     await start({}, 1);
     await alter('1', 'log.retention.ms', set, '3600000');
@@ -259,7 +303,7 @@ describe('dynamic broker settings (KIP-226)', () => {
     expect(refusals.map((one) => one?.errorCode)).toEqual([INVALID_REQUEST, INVALID_CONFIG, INVALID_CONFIG]);
     expect(refusals[0]?.errorMessage).toMatch(/num\.partitions cannot be changed while brokers run/);
     expect(refusals[0]?.errorMessage).toContain('max.connections.per.ip.overrides');
-    expect(refusals[0]?.errorMessage).not.toContain('min.insync.replicas');
+    expect(refusals[0]?.errorMessage).toContain('min.insync.replicas');
     // A Kafka broker accepts unknown keys, because they may belong to a plug-in.
     expect(await alter('1', 'no.such.key', set, '3')).toMatchObject({ errorCode: 0 });
     expect(await alter('77', 'log.retention.ms', set, '5')).toMatchObject({ errorCode: errorCodes.INVALID_REQUEST });

@@ -39,6 +39,9 @@ const names = [
   'log.cleaner.min.compaction.lag.ms',
   'log.cleaner.max.compaction.lag.ms',
   'log.cleaner.delete.retention.ms',
+  // Topic defaults that the controller also uses. It accepts them only for all brokers.
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
   // These apply from the next pass of the log cleaner, or the next check for expired producer ids.
   'log.cleaner.backoff.ms',
   'log.cleaner.dedupe.buffer.size',
@@ -59,23 +62,8 @@ type DynamicName = (typeof names)[number];
 
 const changeable: ReadonlySet<string> = new Set(names);
 
-/**
- * Kafka allows changing these at run time. In Naru they are defaults of the controller, and all brokers must have the
- * same values, because any broker can become the controller.
- */
-const ofController = ['min.insync.replicas', 'unclean.leader.election.enable'];
-
 const ownSettings: Settings = Object.fromEntries(
   Object.entries(brokerConfigDefinition.settings).map(([name, setting]: [string, Setting]): [string, Setting] => {
-    if (ofController.includes(name)) {
-      return [
-        name,
-        {
-          ...setting,
-          refuse: () => 'the controller uses it, and any broker may become the controller; set it per topic',
-        } as Setting,
-      ];
-    }
     if (name === 'max.connections.per.ip.overrides') return [name, { ...setting, refuse: addressProblem } as Setting];
     const ofTls = dynamicTls(name, setting);
     if (ofTls !== undefined) return [name, ofTls];

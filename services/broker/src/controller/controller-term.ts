@@ -12,7 +12,7 @@ import { absentBrokers, planAbsences, planUnregistration } from './core/absent-b
 import { planStopping } from './core/broker-changes.ts';
 import { planAlterBrokerConfig } from './core/broker-config-change.ts';
 import { type ControllerSettings, partitionSettings } from './core/controller-settings.ts';
-import type { ClusterView, PartitionSettings } from './core/leader-election.ts';
+import type { ClusterView } from './core/leader-election.ts';
 import {
   type ControllerGuard,
   movingTopics,
@@ -78,7 +78,6 @@ export class ControllerTerm {
   readonly #options: TermOptions;
   readonly #writer: PlanWriter;
   readonly #commands: { readonly run: () => Promise<void>; readonly fail: (error: Error) => void }[] = [];
-  readonly #settings = new WeakMap<TopicImage, PartitionSettings>();
   #dirtyPartitions = new Map<string, PartitionKey>();
   #everythingDirty = true;
   #preferredDue = false;
@@ -262,14 +261,13 @@ export class ControllerTerm {
   }
 
   #view(): ClusterView {
+    const image = this.#image;
     return {
-      image: this.#image,
+      image,
       controllerEpoch: this.election.epoch,
-      stopping: new Set(
-        [...this.#image.brokers.values()].filter((broker) => broker.stopping).map((broker) => broker.id),
-      ),
-      away: absentBrokers(this.#image, this.#nowMs),
-      settingsOf: (topic) => this.#settingsOf(topic),
+      stopping: new Set([...image.brokers.values()].filter((broker) => broker.stopping).map((broker) => broker.id)),
+      away: absentBrokers(image, this.#nowMs),
+      settingsOf: (topic) => partitionSettings(topic, image, this.#options.settings),
     };
   }
 
@@ -277,15 +275,6 @@ export class ControllerTerm {
     const { random, topicConfig, settings } = this.#options;
     const { numPartitions, defaultReplicationFactor } = settings;
     return { guard: this.#guard, random, topicConfig, numPartitions, defaultReplicationFactor };
-  }
-
-  #settingsOf(topic: TopicImage): PartitionSettings {
-    let settings = this.#settings.get(topic);
-    if (settings === undefined) {
-      settings = partitionSettings(topic, this.#options.settings);
-      this.#settings.set(topic, settings);
-    }
-    return settings;
   }
 
   #liveTopic(name: string): TopicImage | Refusal {

@@ -17,6 +17,10 @@ export const supportedFeatures = {
   truncation_refusal: 1,
   /** 1: as a leader, does not add a replica to the ISR while its broker reports an impairment. */
   handover: 1,
+  /** 1: applies the dynamic cluster defaults of `min.insync.replicas` and `unclean.leader.election.enable`. */
+  replication_defaults: 1,
+  /** 1: matches ACLs whose host is a range of addresses (KIP-1276). */
+  acl_ranges: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;
@@ -38,6 +42,12 @@ export function brokersWithout(
   level = 1,
 ): readonly number[] {
   return [...brokers].filter(([, { features }]) => !supports(features, feature, level)).map(([id]) => id);
+}
+
+/** Names the brokers that must be upgraded before a feature can be used, or returns undefined if there are none. */
+export function upgradeFor(brokers: Parameters<typeof brokersWithout>[0], feature: Feature): string | undefined {
+  const ids = brokersWithout(brokers, feature);
+  return ids.length === 0 ? undefined : `an upgrade of ${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;
 }
 
 /** The fields of a znode that hold feature levels. */

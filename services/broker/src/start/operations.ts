@@ -1,6 +1,7 @@
 import type { HttpServer } from '@naru/http';
 import { partitionSettings } from '../controller/core/controller-settings.ts';
 import { addressOf } from '../metadata/endpoint.ts';
+import { emptyImage } from '../metadata/metadata-image.ts';
 import { MaintenanceMode } from '../operations/maintenance.ts';
 import { maintenanceRoutes, restartRoute } from '../operations/routes.ts';
 import type { AdminDependencies } from '../requests/admin/admin-dependencies.ts';
@@ -18,7 +19,7 @@ export function serveRestartCheck(context: BrokerContext, links: BrokerLinks, ht
   const route = restartRoute({
     brokerId: config['broker.id'],
     cluster: () => late,
-    minIsrOf: (topic) => partitionSettings(topic, settings).minInsyncReplicas,
+    minIsrOf: (topic) => partitionSettings(topic, late.publisher?.image ?? emptyImage, settings).minInsyncReplicas,
     conditions: () => health.conditions.current,
     silentBrokers: () => silentBrokers(context, links),
   });

@@ -1,8 +1,10 @@
 import type { ConfigDefinition, Settings } from '@naru/config';
 import type { WriteOperation } from '@naru/coordinator-client';
+import { upgradeFor } from '../../metadata/features.ts';
 import { defaultBrokerConfig, type MetadataImage, noConfig } from '../../metadata/metadata-image.ts';
 import { encodeConfig } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
+import { partitionSettingNames } from './controller-settings.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import { type ConfigChange, changedConfig, configProblem } from './topic-config-change.ts';
@@ -34,13 +36,28 @@ export function planAlterBrokerConfig(
       `${fixed.join(', ')} cannot be changed while brokers run. The dynamic settings are ${names}. All other settings are read from the properties file at startup.`,
     );
   }
-  const problem = configProblem(dynamicConfig, change.set);
+  const problem = configProblem(dynamicConfig, change.set) ?? agreementProblem(image, name, change);
   if (problem !== undefined) return refuse('INVALID_CONFIG', problem);
   const data = encodeConfig(changedConfig(current ?? noConfig, change));
   const path = paths.brokerConfig(name);
   const write: WriteOperation =
     current === undefined ? { kind: 'create', path, data } : { kind: 'set-data', path, data };
   return { ok: true, multis: [[controllerCheck(guard), write]] };
+}
+
+/**
+ * Any broker can become the controller or a partition leader, so all of them must apply the same value. Brokers learn
+ * of a change at different times, which is safe because a leader does not commit records while its partition has an
+ * ELR (R3). After a change, the controller reconsiders every partition and clears the ELRs that are no longer needed.
+ */
+function agreementProblem({ brokers }: MetadataImage, name: string, { set }: ConfigChange): string | undefined {
+  const key = partitionSettingNames.find((one) => set.has(one));
+  if (key === undefined) return undefined;
+  if (name !== defaultBrokerConfig) {
+    return `${key} cannot be set for one broker, because all brokers must agree on it. Set it for all brokers (--entity-default) or for a topic.`;
+  }
+  const upgrade = upgradeFor(brokers, 'replication_defaults');
+  return upgrade && `A cluster default for ${key} needs ${upgrade}. Until then, set it for each topic.`;
 }
 
 /** The settings for which a change takes effect. A setting that rejects its own default rejects every value. */

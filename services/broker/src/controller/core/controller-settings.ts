@@ -1,4 +1,9 @@
-import type { TopicImage } from '../../metadata/metadata-image.ts';
+import {
+  type ConfigOverrides,
+  defaultBrokerConfig,
+  type MetadataImage,
+  type TopicImage,
+} from '../../metadata/metadata-image.ts';
 import type { PartitionSettings } from './leader-election.ts';
 
 /** The settings of the controller, from the broker's configuration. */
@@ -23,10 +28,22 @@ export interface ControllerSettings {
   readonly leaderImbalanceCheckIntervalMs: number;
 }
 
-/** The settings of a topic's partitions: its overrides, or else the defaults of this broker. */
-export function partitionSettings(topic: TopicImage, defaults: ControllerSettings): PartitionSettings {
-  const minInsyncReplicas = Number(topic.config.get('min.insync.replicas') ?? defaults.minInsyncReplicas);
-  const unclean = topic.config.get('unclean.leader.election.enable');
+/** The topic settings on which the controller and all partition leaders must agree. */
+export const partitionSettingNames: readonly string[] = ['min.insync.replicas', 'unclean.leader.election.enable'];
+
+/** The settings of a topic's partitions: its overrides, else the cluster's defaults, else this broker's defaults. */
+export function partitionSettings(
+  topic: TopicImage,
+  { brokerConfigs }: Pick<MetadataImage, 'brokerConfigs'>,
+  defaults: PartitionSettings,
+): PartitionSettings {
+  return overridden(overridden(defaults, brokerConfigs.get(defaultBrokerConfig)), topic.config);
+}
+
+function overridden(defaults: PartitionSettings, config: ConfigOverrides | undefined): PartitionSettings {
+  if (config === undefined || config.size === 0) return defaults;
+  const minInsyncReplicas = Number(config.get('min.insync.replicas'));
+  const unclean = config.get('unclean.leader.election.enable')?.trim().toLowerCase();
   return {
     minInsyncReplicas:
       Number.isSafeInteger(minInsyncReplicas) && minInsyncReplicas > 0 ? minInsyncReplicas : defaults.minInsyncReplicas,
