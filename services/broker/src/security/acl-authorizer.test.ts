@@ -48,6 +48,27 @@ describe("Kafka's order of decision", () => {
   const check = (rules: readonly string[], operation: Operation, name: string, who = caller('alice')) =>
     authorizerOf(rules.map(rule)).allows(who, operation, 'topic', name);
 
+  test.each([
+    ['10.0.0.0/8', '10.255.255.255', true],
+    ['10.0.0.0/8', '10.0.0.0', true],
+    ['10.0.0.0/8', '11.0.0.0', false],
+    ['192.168.1.77/23', '192.168.0.1', true],
+    ['192.168.1.77/23', '192.168.2.1', false],
+    ['10.0.0.1/32', '10.0.0.1', true],
+    ['0.0.0.0/0', '255.1.2.3', true],
+    ['0.0.0.0/0', '::1', false],
+    ['::/0', '10.0.0.1', false],
+    ['127.0.0.0/8', '::ffff:127.0.0.1', true],
+    ['2001:DB8:0:0:0:0:0:0/33', '2001:db8:7fff::1', true],
+    ['2001:db8::/33', '2001:db8:8000::', false],
+    ['fe80::/10', 'fe80::1%eth0', true],
+  ])('the range %s contains %s: %s', (range, host, isInside) => {
+    const who = caller('alice', host);
+    expect(check([`allow User:alice read literal orders ${range}`], 'read', 'orders', who)).toBe(isInside);
+    const denying = ['allow User:alice read literal orders', `deny User:* all prefixed ord ${range}`];
+    expect(check(denying, 'read', 'orders', who)).toBe(!isInside);
+  });
+
   test.each<[string, string[], Operation, string, boolean]>([
     ['without ACLs, nothing is allowed', [], 'read', 'orders', false],
     ['an Allow for the name', ['allow User:alice read literal orders'], 'read', 'orders', true],

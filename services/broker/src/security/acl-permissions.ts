@@ -1,5 +1,5 @@
 import { type AclEntry, type Operation, operations } from '../metadata/acl.ts';
-import { canonicalHost } from './acl-host.ts';
+import { type AddressRange, canonicalHost, isInRange, numericAddress, parseRange } from './acl-host.ts';
 
 /**
  * The permissions of one client on a resource, as a bit set. Each operation has an allowed bit and a denied bit, and
@@ -52,6 +52,7 @@ const allHosts = '*';
 interface HostPermissions {
   allHosts: Permissions;
   at: Map<string, Permissions> | undefined;
+  ranges: (readonly [AddressRange, Permissions])[] | undefined;
 }
 
 /** The ACLs of one pattern, indexed for lookups. */
@@ -79,10 +80,20 @@ export class PatternPermissions {
   }
 
   #add(entry: AclEntry): void {
-    const permissions = this.#byPrincipal.get(entry.principal) ?? { allHosts: noPermissions, at: undefined };
+    const permissions = this.#byPrincipal.get(entry.principal) ?? {
+      allHosts: noPermissions,
+      at: undefined,
+      ranges: undefined,
+    };
     this.#byPrincipal.set(entry.principal, permissions);
     if (entry.host === allHosts) {
       permissions.allHosts |= permissionsOf(entry);
+      return;
+    }
+    const range = parseRange(entry.host);
+    if (range !== undefined) {
+      permissions.ranges ??= [];
+      permissions.ranges.push([range, permissionsOf(entry)]);
       return;
     }
     const host = canonicalHost(entry.host) ?? entry.host;
@@ -93,5 +104,10 @@ export class PatternPermissions {
 
 function permissionsAt(permissions: HostPermissions | undefined, host: string): Permissions {
   if (permissions === undefined) return noPermissions;
-  return permissions.allHosts | (permissions.at?.get(host) ?? noPermissions);
+  let found = permissions.allHosts | (permissions.at?.get(host) ?? noPermissions);
+  if (permissions.ranges === undefined) return found;
+  const address = numericAddress(host);
+  if (address === undefined) return found;
+  for (const [range, granted] of permissions.ranges) if (isInRange(address, range)) found |= granted;
+  return found;
 }

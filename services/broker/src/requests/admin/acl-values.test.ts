@@ -19,6 +19,8 @@ test.each<Partial<Acl>>([
   { resourceType: 'cluster', resourceName: 'kafka-cluster' },
   { resourceType: 'group', resourceName: '*', patternType: 'prefixed' },
   { principal: 'User:CN=a,OU="b; c",O=ü' },
+  { host: '10.0.0.0/8' },
+  { host: '2001:DB8::/32' },
   { host: '0:0:0:0:0:0:0:1', operation: 'all', permission: 'deny' },
 ])('%j is a valid change of an ACL', (change) => {
   const { resourceType, resourceName, patternType, ...entry } = { ...acl, ...change };
@@ -36,7 +38,9 @@ test.each<[string, Partial<Acl>, RegExp]>([
   ['a principal without a type', { principal: 'alice' }, /is not User:name, such as User:alice/],
   ['another type of principal', { principal: 'Group:ops' }, /is not User:name/],
   ['the name of a host', { host: 'db1.example.com' }, /is not an IP address/],
-  ['a range', { host: '10.0.0.0/8' }, /ranges of addresses are not supported/],
+  ...['10.0.0.0/33', '10.0.0/8', '10.0.0.0/', '/8', '::/129', '::ffff:10.0.0.0/8', '10.0.0.0/255.0.0.0', '10.0.*'].map(
+    (host): [string, Partial<Acl>, RegExp] => [`the range ${host}`, { host }, /a range such as 10\.0\.0\.0\/8/],
+  ),
   ['an unknown operation', { operation: 'fly' }, /'fly' is not one of all, read/],
   ['no permission', { permission: '' }, /is not one of allow, deny/],
 ])('%s is rejected', (_, change, message) => {

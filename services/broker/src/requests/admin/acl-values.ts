@@ -10,7 +10,7 @@ import {
   type ResourcePattern,
   resourceTypes,
 } from '../../metadata/acl.ts';
-import { canonicalHost } from '../../security/acl-host.ts';
+import { canonicalHost, parseRange } from '../../security/acl-host.ts';
 
 /** An ACL entry with the resource pattern to which it applies. */
 export interface AclBinding {
@@ -65,8 +65,8 @@ function entryProblem({ principal, host, operation, permission }: broker.Acl): s
   if (!/^User:./s.test(principal) || principal.length > principalLengthMax) {
     return `The principal '${shortened(principal)}' is not User:name, such as User:alice; User:* stands for all.`;
   }
-  if (host !== '*' && canonicalHost(host) === undefined) {
-    return `The host '${shortened(host)}' is not an IP address or *. Names and ranges of addresses are not supported.`;
+  if (host !== '*' && canonicalHost(host) === undefined && parseRange(host) === undefined) {
+    return `The host '${shortened(host)}' is not an IP address, a range such as 10.0.0.0/8, or *. Host names are not supported.`;
   }
   if (!operationNames.includes(operation)) return notOneOf('operation', operation, operationNames);
   return permission === 'allow' || permission === 'deny'

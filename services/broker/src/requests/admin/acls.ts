@@ -5,6 +5,7 @@ import type { Clock } from '@naru/runtime';
 import { type Refusal, refuse } from '../../controller/core/refusal.ts';
 import { type AclEntry, patternKey, type ResourceAcls, sameEntry } from '../../metadata/acl.ts';
 import type { AclChange, AclPlan, AclWriter, WrittenAcls } from '../../metadata/acl-writer.ts';
+import { upgradeFor } from '../../metadata/features.ts';
 import { type MetadataPublisher, MetadataTimeoutError } from '../../metadata/metadata-publisher.ts';
 import type { SharedMap } from '../../metadata/shared-map.ts';
 import { theCluster } from '../authorization/access.ts';
@@ -70,7 +71,12 @@ export async function createAcls(
   request: broker.CreateAclsRequest,
 ): Promise<broker.CreateAclsResponse> {
   if (deps === undefined) return { results: request.acls.map(() => securityDisabled) };
-  const parsed = request.acls.map(parseAcl);
+  const parsed = request.acls.map((acl) => {
+    const one = parseAcl(acl);
+    // An older broker would ignore the ACL, even if it is a Deny.
+    const upgrade = one.ok && acl.host.includes('/') && upgradeFor(deps.publisher.image.brokers, 'acl_ranges');
+    return upgrade ? refuse('UNSUPPORTED_VERSION', `An ACL for a range of addresses needs ${upgrade}.`) : one;
+  });
   const bindings = parsed.flatMap((one) => (one.ok ? [one.binding] : []));
   if (bindings.length === 0) return { results: parsed.map((one) => (one.ok ? done : errorFields(one))) };
   const changed = await change(deps, (acls) => additions(acls, bindings), request.timeoutMs);
