@@ -16,12 +16,22 @@ export const oauthSettings = {
   },
   'sasl.oauthbearer.expected.issuer': {
     type: 'string',
-    doc: 'The issuer (iss claim) that accepted tokens must have. Required for OAUTHBEARER.',
+    doc: 'The issuer (iss claim) that accepted tokens must have. Required for OAUTHBEARER unless sasl.oauthbearer.allow.unverified.issuer is true.',
   },
   'sasl.oauthbearer.expected.audience': {
     type: 'list',
     default: [],
-    doc: 'A token must name one of these audiences (aud claim). Required for OAUTHBEARER.',
+    doc: 'A token must name one of these audiences (aud claim). Required for OAUTHBEARER unless sasl.oauthbearer.allow.unverified.audience is true.',
+  },
+  'sasl.oauthbearer.allow.unverified.audience': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether tokens with any audience or none, such as the access tokens of Amazon Cognito, are accepted if sasl.oauthbearer.expected.audience is not set.',
+  },
+  'sasl.oauthbearer.allow.unverified.issuer': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether tokens with any issuer or none are accepted if sasl.oauthbearer.expected.issuer is not set. Their signature is still verified.',
   },
   'sasl.oauthbearer.sub.claim.name': { type: 'string', default: 'sub', doc: 'The claim that contains the user name.' },
   'sasl.oauthbearer.scope.claim.name': {
@@ -61,7 +71,9 @@ export type OauthValues = ConfigValues<typeof oauthSettings>;
 /** How tokens are validated on one listener. */
 export interface OauthConfig {
   readonly keysUrl: URL;
-  readonly issuer: string;
+  /** Undefined if the issuer is not verified. */
+  readonly issuer: string | undefined;
+  /** Empty if the audience is not verified. */
   readonly audiences: readonly string[];
   readonly userClaim: string;
   readonly skewMs: number;
@@ -102,11 +114,14 @@ export function oauthOf({ listener, general, own, written, jaas }: OauthInput): 
   const values: OauthValues = { ...general, ...Object.fromEntries(given) };
   const need = (key: string, fix: string): ConfigError =>
     new ConfigError(nameOf(key), `listener ${listener} uses OAUTHBEARER, which requires '${key}': ${fix}`);
-  const issuer = values['sasl.oauthbearer.expected.issuer'] ?? '';
-  if (issuer === '') problems.add([need('sasl.oauthbearer.expected.issuer', "the claim 'iss' of the issuer's tokens")]);
+  const issuer = values['sasl.oauthbearer.expected.issuer'] || undefined;
+  if (issuer === undefined && !values['sasl.oauthbearer.allow.unverified.issuer']) {
+    problems.add([need('sasl.oauthbearer.expected.issuer', "the claim 'iss' of the issuer's tokens")]);
+  }
   const audiences = values['sasl.oauthbearer.expected.audience'].filter((one) => one !== '');
-  if (audiences.length === 0) {
-    problems.add([need('sasl.oauthbearer.expected.audience', "the claim 'aud' of tokens for this cluster")]);
+  if (audiences.length === 0 && !values['sasl.oauthbearer.allow.unverified.audience']) {
+    const fix = `the claim 'aud' of tokens for this cluster; if they have none, set '${prefix}allow.unverified.audience=true'`;
+    problems.add([need('sasl.oauthbearer.expected.audience', fix)]);
   }
   const urlKey = 'sasl.oauthbearer.jwks.endpoint.url';
   const url = values[urlKey];

@@ -16,7 +16,7 @@ const keySetBytesMax = 1_048_576;
  * stop the broker, because other clients can still authenticate. An unusable file stops it with a `ConfigError`.
  */
 export async function openTokenValidators(context: BrokerContext): Promise<ReadonlyMap<string, TokenValidator>> {
-  const { runtime, config, parts } = context;
+  const { runtime, config, parts, logger } = context;
   const keys = new Map<string, IssuerKeys>();
   const validators = new Map<string, TokenValidator>();
   parts.started('token keys', () => {
@@ -33,6 +33,10 @@ export async function openTokenValidators(context: BrokerContext): Promise<Reado
     if (known.problem !== undefined && oauth.keysUrl.protocol === 'file:') {
       const key = 'sasl.oauthbearer.jwks.endpoint.url';
       throw new ConfigError(key, `'${key}' of listener ${listener} cannot be used: ${known.problem}`);
+    }
+    const unverified = [oauth.issuer === undefined && 'iss', oauth.audiences.length === 0 && 'aud'].filter(Boolean);
+    if (unverified.length > 0) {
+      logger.warn({ listener, claims: unverified }, 'tokens are accepted regardless of these claims');
     }
     validators.set(listener, new TokenValidator(oauth, known.find, runtime.clock));
   }

@@ -47,6 +47,21 @@ async function setUp(fetch: () => Promise<string> = async () => issuer.keySet, l
   return { simulation, clock, timers, keys, validator, token, counted };
 }
 
+test('a claim that is not verified may be missing, while the other checks remain', async () => {
+  const { keys, clock, token } = await setUp();
+  const rules = { issuer: issuer.name, audiences: [], userClaim: 'sub', skewMs: 0 };
+  const anyAudience = new TokenValidator(rules, keys.find, clock);
+  const ofCognito = { aud: undefined, client_id: 'app', token_use: 'access' };
+  expect(await anyAudience.validate(await token('app', { claims: ofCognito }))).toMatchObject({ user: 'app' });
+  const foreign = await token('app', { claims: { iss: 'other' } });
+  expect(await anyAudience.validate(foreign)).toEqual({ reason: expect.stringContaining('is from issuer') });
+  const anyIssuer = new TokenValidator({ ...rules, issuer: undefined, audiences: ['naru'] }, keys.find, clock);
+  expect(await anyIssuer.validate(foreign)).toMatchObject({ user: 'app' });
+  expect(await anyIssuer.validate(await token('app', { claims: ofCognito }))).toEqual({
+    reason: expect.stringContaining('sasl.oauthbearer.allow.unverified.audience=true'),
+  });
+});
+
 test('a token of the issuer identifies the user until it expires', async () => {
   const { validator, token } = await setUp();
   expect(await validator.validate(await token('alice', { seconds: 300 }))).toEqual({

@@ -8,8 +8,9 @@ const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256
 const validMsMax = 365 * 86_400_000;
 
 export interface TokenRules {
-  readonly issuer: string;
-  /** A token must name one of these audiences. */
+  /** Undefined accepts every issuer. */
+  readonly issuer: string | undefined;
+  /** A token must name one of these audiences, unless the list is empty. */
   readonly audiences: readonly string[];
   /** The claim that names the user. */
   readonly userClaim: string;
@@ -22,7 +23,7 @@ export type ValidatedToken =
   /** For the log. */
   | { readonly reason: string };
 
-/** Validates the signature, issuer, audience, times and user of client tokens. No check can be disabled. */
+/** Validates the signature, issuer, audience, times and user of client tokens. */
 export class TokenValidator {
   readonly #rules: TokenRules;
   readonly #findKey: JWTVerifyGetKey;
@@ -39,8 +40,8 @@ export class TokenValidator {
     try {
       const { payload } = await jwtVerify(token, this.#findKey, {
         algorithms,
-        issuer,
-        audience: [...audiences],
+        ...(issuer !== undefined && { issuer }),
+        ...(audiences.length > 0 && { audience: [...audiences] }),
         requiredClaims: ['exp', 'iat', userClaim],
         clockTolerance: skewMs / 1_000,
         currentDate: new Date(this.#clock.wallMs()),
@@ -88,6 +89,9 @@ function reasonOf(error: unknown, token: string, rules: TokenRules): string {
 }
 
 function claimReason({ claim, reason, payload }: errors.JWTClaimValidationFailed, rules: TokenRules): string {
+  if (reason === 'missing' && claim === 'aud') {
+    return "its token has no claim 'aud': if the issuer never sets it, replace 'sasl.oauthbearer.expected.audience' with 'sasl.oauthbearer.allow.unverified.audience=true'";
+  }
   if (reason === 'missing') return `its token has no claim '${claim}'`;
   if (claim === 'iss') return `its token is from issuer ${shown(payload.iss)}, not from ${shown(rules.issuer)}`;
   if (claim === 'aud')
