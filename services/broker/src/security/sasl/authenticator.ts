@@ -6,6 +6,11 @@ import { checkReauthentication, type SaslSession, sessionLifetimeMs } from './re
 /** The same message for every cause, so that it does not reveal whether the user exists. */
 export const authenticationFailedMessage = 'Authentication failed: unknown user, wrong password or expired token.';
 
+/** The time that the broker takes to read the requests that were waiting in a socket. */
+const backlogMs = 1_000;
+/** A client can prolong a pause, for example by not reading its responses, so the grace period must be bounded. */
+const overdueMsMax = 30_000;
+
 /** The SASL settings of one listener. */
 export interface AuthenticationRules {
   /** By name, in the order in which the mechanisms are advertised to clients. */
@@ -44,6 +49,8 @@ export class Authenticator {
   #session: SaslSession | undefined;
   #isRefused = false;
   #isBusy = false;
+  /** The session that was created by `resumed`, which is not extended again. */
+  #extended: SaslSession | undefined;
 
   constructor(options: AuthenticatorOptions) {
     this.#options = options;
@@ -73,6 +80,20 @@ export class Authenticator {
   /** Whether an exchange is in progress and is waiting for the client's next message. */
   get isUnderWay(): boolean {
     return this.#exchange !== undefined;
+  }
+
+  /**
+   * Called when the broker resumes reading the connection. If the session expired during the pause, the requests that
+   * are waiting may have been sent in time, and the re-authentication may be waiting behind them.
+   */
+  resumed(pausedMs: number): void {
+    const session = this.#session;
+    if (session === undefined || session === this.#extended) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    const overdueMs = nowMs - session.expiresMs;
+    if (overdueMs < 0 || overdueMs >= Math.min(pausedMs, overdueMsMax)) return;
+    this.#extended = { ...session, expiresMs: nowMs + backlogMs };
+    this.#session = this.#extended;
   }
 
   /** Returns false if the mechanism is not enabled on the listener. */

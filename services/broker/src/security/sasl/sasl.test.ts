@@ -231,6 +231,21 @@ describe('the authentication of a connection', () => {
     expect([authenticator.isDue, events]).toEqual([true, ['User:alice', 'User:alice']]);
   });
 
+  test.each([
+    ['that spans the expiration', 2_000, 3_000, false],
+    ['that began after the expiration', 2_000, 1_000, true],
+    ['that ended long after the expiration', 31_000, 32_000, true],
+  ])('requests that waited during a pause %s', async (_, overdueMs, pausedMs, isDue) => {
+    const { sim, authenticator, authenticate } = start();
+    await authenticate('alice');
+    await sim.runFor(5_000 + overdueMs);
+    authenticator.resumed(pausedMs);
+    expect(authenticator.isDue).toBe(isDue);
+    await sim.runFor(1_001);
+    authenticator.resumed(1_001);
+    expect(authenticator.isDue, 'a session is extended only once').toBe(true);
+  });
+
   test('fails when another user re-authenticates on the same connection', async () => {
     const { authenticator, events, authenticate } = start();
     await authenticate('alice');
