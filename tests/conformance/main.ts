@@ -9,6 +9,7 @@ import { type TestResult, writeReport } from '../harness/report.ts';
 import { type Check, CheckList } from './check-list.ts';
 import { runChecks } from './checks.ts';
 import { connectSuites } from './connect-suites.ts';
+import { franzGoRelease } from './franz-go.ts';
 import { javaClient } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
 import { javaTools } from './java-tools.ts';
@@ -60,6 +61,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   sdkOnKafka(older.version),
   transactionalKafkaJs,
   transactionalConfluent,
+  franzGoRelease,
   transactionalFranzGo,
 ];
 

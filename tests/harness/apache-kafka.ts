@@ -73,6 +73,11 @@ export class ApacheKafka implements AsyncDisposable {
     await Promise.race([...failures, client.admin().describeCluster({ timeoutMs: 120_000 })]);
   }
 
+  /** Node ids begin at 1. */
+  async killNode(id: number): Promise<void> {
+    await this.#programs[id - 1]?.kill();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#kill();
     keepLogs(this.directory);

@@ -3,6 +3,7 @@ import type { ConsumerRecord } from '@naru/client';
 import { goProgram, npmPackages, pythonPackages } from '../../harness/installed.ts';
 import type { KafkaRelease } from '../../harness/kafka-release.ts';
 import type { CheckList } from '../check-list.ts';
+import { franzGoPackage } from '../franz-go.ts';
 import type { OwnSuite } from '../suite.ts';
 import type { CopierProgram } from './copier.ts';
 import { type CopyRun, copyThroughFaults } from './copy-run.ts';
@@ -40,7 +41,7 @@ export const transactionalConfluent = suite('confluent', twoMembers, async () =>
 
 export const transactionalFranzGo = suite('franz-go', twoMembers, async () => {
   const source = join(drivers, 'franz-go', 'main.go');
-  return { command: [await goProgram('franz-go', source, ['github.com/twmb/franz-go/pkg/kgo@v1.22.3'])] };
+  return { command: [await goProgram('franz-go', source, [franzGoPackage])] };
 });
 
 function suite(client: string, run: Omit<CopyRun, 'program'>, prepare: () => Promise<CopierProgram>): OwnSuite {

@@ -47,12 +47,12 @@ export class AccessWorld {
     return this.cluster.broker(1).publisher.image.topics.get(names.topic)?.id ?? '';
   }
 
-  /** Sends a request in the newest version. Returns undefined if the broker closed the connection. */
+  /** Sends a request, by default in the newest version. Returns undefined if the broker closed the connection. */
   async ask<Request extends Fields, Response extends Fields>(
     api: Api<Request, Response>,
     request: Encodable<Request>,
+    version = registry.get(api.key)?.versions.max ?? 0,
   ): Promise<Decoded<Response> | undefined> {
-    const version = registry.get(api.key)?.versions.max ?? 0;
     if (this.peer.isClosed) this.peer = await connect(this.cluster);
     const id = this.peer.send(api, version, request);
     await this.cluster.sim.runUntil(() => this.peer.isClosed || this.peer.answered.includes(id));

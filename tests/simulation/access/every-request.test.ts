@@ -48,8 +48,8 @@ async function untilDone(api: unknown, request: unknown): Promise<void> {
   while (/"errorCode":[^0]/.test(JSON.stringify(await askKafka(api, request)))) await world.cluster.sim.runFor(100);
 }
 
-function askKafka(api: unknown, request: unknown): Promise<unknown> {
-  return world.ask(api as Api, request as Encodable<Fields>);
+function askKafka(api: unknown, request: unknown, version?: number): Promise<unknown> {
+  return world.ask(api as Api, request as Encodable<Fields>, version);
 }
 
 async function askGrpc(path: string, request: object): Promise<unknown> {
@@ -113,7 +113,7 @@ describe("Kafka's protocol", () => {
     const samples = kafkaSamples(world.topicId, batch)[name];
     expect(samples, `add a request for ${name} to kafka-samples.ts`).toBeDefined();
     for (const sample of samples ?? []) {
-      expect(await mistakes(needs, sample, () => askKafka(api, sample.request))).toEqual([]);
+      expect(await mistakes(needs, sample, () => askKafka(api, sample.request, sample.version))).toEqual([]);
     }
   });
 });

@@ -1,9 +1,11 @@
 import { topologyOf } from '../../../services/broker/src/groups/streams/testing/topologies.ts';
+import { rejectedRequests } from '../kafka-wire/rejected-requests.ts';
 import { names, type Sample, type Samples } from './samples.ts';
 
 const { topic, group, offsets, transaction } = names;
 const ofTransaction = { transactionalId: transaction, producerId: 1, producerEpoch: 0 };
 const partition = 0;
+const addition = { ...ofTransaction, topics: [{ name: topic, partitions: [partition] }] };
 const abortMarker = {
   producerId: 1,
   producerEpoch: 0,
@@ -86,20 +88,12 @@ const topicSamples: Samples = {
     { request: { transactionalId: null, transactionTimeoutMs: 1 }, when: ['without a transactional id'] },
     { request: { transactionalId: transaction, transactionTimeoutMs: 1 }, when: ['with a transactional id'] },
   ],
-  AddPartitionsToTxn: [{ request: { ...ofTransaction, topics: [{ name: topic, partitions: [partition] }] } }],
+  AddPartitionsToTxn: [
+    { request: addition, version: 3, when: ['in versions 0 to 3'] },
+    { request: { transactions: [addition] }, when: ['from version 4'] },
+  ],
   AddOffsetsToTxn: [{ request: { ...ofTransaction, groupId: group } }],
   EndTxn: [{ request: { ...ofTransaction, committed: true } }],
-  TxnOffsetCommit: [
-    {
-      request: {
-        ...ofTransaction,
-        groupId: group,
-        topics: [
-          { name: topic, partitions: [{ partitionIndex: partition, committedOffset: 1, committedMetadata: '' }] },
-        ],
-      },
-    },
-  ],
   OffsetForLeaderEpoch: [{ request: { topics: [{ topic, partitions: [{ partition, leaderEpoch: 0 }] }] } }],
   WriteTxnMarkers: [{ request: { markers: [abortMarker] } }],
   ListTransactions: [{ request: { stateFilters: [], producerIdFilters: [] }, shows: transaction }],
@@ -130,7 +124,7 @@ const clusterSamples: Samples = {
     { request: { dirs: [{ path: '/other', topics: [{ name: topic, partitions: [partition] }] }] } },
   ],
   DescribeLogDirs: [{ request: { topics: null } }],
-  DescribeDelegationToken: [{ request: { owners: null } }],
+  ...Object.fromEntries(Object.entries(rejectedRequests).map(([name, request]) => [name, [{ request }]])),
   ElectLeaders: [{ request: { topicPartitions: [{ topic, partitions: [partition] }] } }],
   AlterPartitionReassignments: [
     { request: { topics: [{ name: topic, partitions: [{ partitionIndex: partition, replicas: null }] }] } },
@@ -167,6 +161,10 @@ export function kafkaSamples(topicId: string, records: Uint8Array): Samples {
       { request: { topics: [{ name: 'created-by-metadata' }] }, when: ['if it creates the topic'] },
     ],
     OffsetCommit: [{ request: { groupId: offsets, topics: [{ topicId, partitions: [committed] }] } }],
+    TxnOffsetCommit: [
+      { request: { ...ofTransaction, groupId: group, topics: [{ name: topic, partitions: [committed] }] }, version: 5 },
+      { request: { ...ofTransaction, groupId: group, topics: [{ topicId, partitions: [committed] }] } },
+    ],
     OffsetFetch: [
       { request: { groups: [{ groupId: offsets, topics: [{ topicId, partitionIndexes: [partition] }] }] } },
       { request: { groups: [{ groupId: offsets, topics: null }] }, shows: topicId },

@@ -9,6 +9,8 @@ export const names = { topic: 'events', group: 'readers', offsets: 'manual', tra
  */
 export interface Sample {
   readonly request: object;
+  /** The version of a Kafka request. The default is the newest. */
+  readonly version?: number;
   /** The `when` values of the API's conditional requirements that apply to this request. */
   readonly when?: readonly string[];
   readonly shows?: string;

@@ -1,5 +1,6 @@
 import {
   type Api,
+  allApis,
   apis,
   type Decoded,
   type Encodable,
@@ -10,6 +11,7 @@ import {
 } from '@naru/kafka-protocol';
 import { BatchBuilder, readBatchHeader } from '@naru/record';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { rejectedRequests } from './rejected-requests.ts';
 import { batch, call, cluster, connect, fetch, idOf, peer, produce, start, topic } from './wire-world.ts';
 
 afterEach(() => expect(cluster.failures).toEqual([]));
@@ -66,7 +68,7 @@ describe('ApiVersions', () => {
       DescribeAcls: aclFilter,
       CreateAcls: { creations: [] },
       DeleteAcls: { filters: [aclFilter] },
-      DescribeDelegationToken: { owners: null },
+      ...rejectedRequests,
       DescribeClientQuotas: { components: [], strict: false },
       AlterClientQuotas: { entries: [], validateOnly: true },
       DescribeUserScramCredentials: { users: null },
@@ -74,7 +76,7 @@ describe('ApiVersions', () => {
       DescribeQuorum: { topics: [] },
       UpdateFeatures: { featureUpdates: [] },
       UnregisterBroker: { brokerId: 99 },
-      AddPartitionsToTxn: { ...ofTransaction, topics: [] },
+      AddPartitionsToTxn: {},
       AddOffsetsToTxn: { ...ofTransaction, groupId: 'g' },
       EndTxn: { ...ofTransaction, committed: true },
       TxnOffsetCommit: { ...ofTransaction, groupId: 'g', topics: [] },
@@ -93,6 +95,26 @@ describe('ApiVersions', () => {
       }
     }
     expect(peer.isClosed).toBe(false);
+  });
+
+  test('the APIs of disabled features respond with an error', async () => {
+    await start();
+    for (const [name, request] of Object.entries(rejectedRequests)) {
+      const api = allApis.find((one) => one.name === name) as Api;
+      const response = JSON.stringify(await call(api, api.versions.max, request as Encodable<Fields>));
+      const error = name.endsWith('Token') ? 'DELEGATION_TOKEN_AUTH_DISABLED' : 'UNSUPPORTED_VERSION';
+      expect(response, name).toContain(`"errorCode":${errorCodes[error]}`);
+    }
+  });
+
+  test('features name the release, and level 0 is sent only to clients that can read it (KAFKA-17011)', async () => {
+    await start();
+    const software = { clientSoftwareName: 'n', clientSoftwareVersion: '1' };
+    const { supportedFeatures, finalizedFeatures } = await call(apis.apiVersions, 4, software);
+    expect(supportedFeatures).toContainEqual({ name: 'kraft.version', minVersion: 0, maxVersion: 0 });
+    expect(finalizedFeatures).toContainEqual({ name: 'metadata.version', minVersionLevel: 33, maxVersionLevel: 33 });
+    const old = await call(apis.apiVersions, 3, software);
+    expect(old.supportedFeatures.map(({ name }) => name)).toEqual(finalizedFeatures.map(({ name }) => name));
   });
 
   test('Produce starts at version 0, otherwise old librdkafka does not compress (KAFKA-18659)', async () => {

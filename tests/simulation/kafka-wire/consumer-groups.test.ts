@@ -147,7 +147,7 @@ describe('server-assigned groups (KIP-848)', () => {
     const classic = await call(apis.describeGroups, 6, { groups: ['g'] });
     expect(classic.groups[0]).toMatchObject({ errorCode: errorCodes.GROUP_ID_NOT_FOUND, groupState: 'Dead' });
     const listed = await call(apis.listGroups, 5, { statesFilter: ['stable'], typesFilter: ['consumer'] });
-    expect(listed.groups).toMatchObject([{ groupId: 'g', groupState: 'Stable', groupType: 'Consumer' }]);
+    expect(listed.groups).toMatchObject([{ groupId: 'g', groupState: 'Stable', groupType: 'consumer' }]);
     expect((await call(apis.listGroups, 5, { typesFilter: ['classic'] })).groups).toEqual([]);
   });
 

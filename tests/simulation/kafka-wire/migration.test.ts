@@ -76,7 +76,7 @@ describe('a group that changes its protocol while it has members (KIP-848)', () 
     await begin();
     const old = await classicMember();
     expect(await consumer('c', 0)).toMatchObject({ errorCode: 0, memberEpoch: 2, assignment: { topicPartitions: [] } });
-    expect(await typeOfGroup()).toBe('Consumer');
+    expect(await typeOfGroup()).toBe('consumer');
     expect(await beat(old)).toBe(errorCodes.REBALANCE_IN_PROGRESS);
     expect(await commit(old, 5), 'a commit before the revocation').toBe(0);
     const joined = await join(old.memberId);
@@ -133,7 +133,7 @@ describe('a group that changes its protocol while it has members (KIP-848)', () 
     const now = { ...old, generationId: 2 };
     await syncedPartitions(now);
     expect((await consumer('c', -1)).errorCode).toBe(0);
-    expect(await typeOfGroup()).toBe('Classic');
+    expect(await typeOfGroup()).toBe('classic');
     expect(await beat(now)).toBe(errorCodes.REBALANCE_IN_PROGRESS);
     expect(await commit(now, 7)).toBe(0);
     expect(await join(old.memberId)).toMatchObject({
@@ -189,7 +189,7 @@ describe('a group that changes its protocol while it has members (KIP-848)', () 
     const now = { ...old, generationId: 2 };
     await syncedPartitions(now);
     await consumer('c', -1);
-    expect(await typeOfGroup()).toBe('Consumer');
+    expect(await typeOfGroup()).toBe('consumer');
     expect(await beat(now), 'there is more to have').toBe(errorCodes.REBALANCE_IN_PROGRESS);
     const { generationId } = await join(old.memberId);
     expect(generationId).toBe(3);

@@ -74,7 +74,7 @@ test('the coordinator waits for sources, creates internal topics and then assign
   expect(statusOf(await join('a', { topology: counting('lines') }))).toEqual([
     streamsStatusCodes.MISSING_SOURCE_TOPICS,
   ]);
-  expect(await listed()).toEqual(['Streams NotReady']);
+  expect(await listed()).toEqual(['streams NotReady']);
   await cluster.createTopic('lines', 2, 1);
   await cluster.untilLed('lines', 0);
   const waiting = await heartbeat('a', 1);
@@ -191,15 +191,15 @@ test('an empty group changes its type and keeps its offsets, until it is deleted
   const { memberId } = await classic();
   expect((await join('a')).errorCode).toBe(errorCodes.GROUP_ID_NOT_FOUND);
   await call(apis.leaveGroup, 2, { groupId, memberId });
-  expect(await listed()).toEqual(['Classic Empty']);
+  expect(await listed()).toEqual(['classic Empty']);
   await join('a');
   await heartbeat('a', -1);
   await consumer(0);
-  expect(await listed()).toEqual(['Consumer Stable']);
+  expect(await listed()).toEqual(['consumer Stable']);
   await consumer(-1);
   await join('a');
   await heartbeat('a', -1);
-  expect([await listed(), await committed()]).toEqual([['Streams Empty'], 7]);
+  expect([await listed(), await committed()]).toEqual([['streams Empty'], 7]);
   expect([await remove(), await listed(), await committed()]).toEqual([0, [], -1]);
   expect(await remove()).toBe(errorCodes.GROUP_ID_NOT_FOUND);
 });

@@ -83,6 +83,8 @@ test('features: the supported ones are listed and cannot be changed', async () =
     (await call(apis.updateFeatures, 2, { featureUpdates: [{ feature, maxVersionLevel }] })).errorCode;
   expect(await update('group.version', 1)).toBe(0);
   expect(await update('group.version', 0)).toBe(errorCodes.INVALID_UPDATE_VERSION);
+  expect([await update('metadata.version', 33), await update('kraft.version', 0)]).toEqual([0, 0]);
+  expect(await update('kraft.version', 1)).toBe(errorCodes.INVALID_UPDATE_VERSION);
   expect(await update('transaction.version', 1)).toBe(errorCodes.INVALID_UPDATE_VERSION);
 });
 
@@ -90,7 +92,8 @@ test("DescribeQuorum: returns the coordinators as the replicas of Kafka's metada
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
   const answer = await call(apis.describeQuorum, 2, { topics });
   const found = answer.topics[0]?.partitions[0];
-  expect(found).toMatchObject({ errorCode: 0, currentVoters: [{ replicaId: found?.leaderId }], observers: [] });
+  expect(found).toMatchObject({ errorCode: 0, currentVoters: [{ replicaId: found?.leaderId }] });
+  expect(found?.observers).toMatchObject([{ replicaId: 1, logEndOffset: found?.highWatermark }]);
   expect(found?.highWatermark).toBeGreaterThan(1);
   expect(answer.nodes).toMatchObject([{ nodeId: found?.leaderId, listeners: [{ name: 'COORDINATOR' }] }]);
 });

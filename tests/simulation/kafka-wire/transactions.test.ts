@@ -105,6 +105,19 @@ describe("Kafka's first transaction protocol", () => {
     expect(await committed()).toEqual({ lastStableOffset: 2, aborted: [0] });
     expect((await end(producer, true)).errorCode).toBe(errorCodes.PRODUCER_FENCED);
   });
+
+  test('the start time of a transaction is still described after its commit', async () => {
+    const describe = async () =>
+      (await call(apis.describeTransactions, 0, { transactionalIds: [transactionalId] })).transactionStates[0];
+    const producer = await init();
+    expect(await describe()).toMatchObject({ transactionStartTimeMs: -1 });
+    await register(producer, [0]);
+    const transactionStartTimeMs = (await describe())?.transactionStartTimeMs;
+    expect(transactionStartTimeMs).toBeGreaterThan(0);
+    await end(producer, true);
+    await cluster.sim.runFor(1_000);
+    expect(await describe()).toMatchObject({ transactionState: 'CompleteCommit', transactionStartTimeMs });
+  });
 });
 
 test('KIP-890: the first records register their partition, and each transaction has its own epoch', async () => {

@@ -6,6 +6,12 @@ import { alterClientQuotas, describeClientQuotas } from './client-quotas.ts';
 import { consumerGroupDescribe, consumerGroupHeartbeat } from './consumer-group.ts';
 import { createPartitions } from './create-partitions.ts';
 import { createTopics } from './create-topics.ts';
+import {
+  createDelegationToken,
+  describeDelegationToken,
+  expireDelegationToken,
+  renewDelegationToken,
+} from './delegation-tokens.ts';
 import { deleteRecords } from './delete-records.ts';
 import { deleteTopics } from './delete-topics.ts';
 import { describeCluster } from './describe-cluster.ts';
@@ -27,14 +33,19 @@ import { metadata } from './metadata.ts';
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts';
 import { alterPartitionReassignments, listPartitionReassignments } from './partition-reassignments.ts';
 import { produce } from './produce.ts';
+import { addRaftVoter, removeRaftVoter, unregisterController } from './quorum-members.ts';
+import { alterUserScramCredentials, describeUserScramCredentials, saslAuthenticate, saslHandshake } from './sasl.ts';
 import {
-  alterUserScramCredentials,
-  describeDelegationToken,
-  describeUserScramCredentials,
-  saslAuthenticate,
-  saslHandshake,
-} from './sasl.ts';
-import { streamsGroupDescribe, streamsGroupHeartbeat } from './streams-group.ts';
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+  shareAcknowledge,
+  shareFetch,
+  shareGroupDescribe,
+  shareGroupHeartbeat,
+  shareStateApis,
+} from './share-groups.ts';
+import { streamsGroupDescribe, streamsGroupHeartbeat, streamsGroupTopologyDescriptionUpdate } from './streams-group.ts';
 import { describeTransactions, listTransactions, writeTxnMarkers } from './transaction-administration.ts';
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from './transactions.ts';
 import { unregisterBroker } from './unregister-broker.ts';
@@ -87,7 +98,6 @@ export const apis = {
   describeAcls,
   createAcls,
   deleteAcls,
-  describeDelegationToken,
   describeClientQuotas,
   alterClientQuotas,
   describeUserScramCredentials,
@@ -103,6 +113,22 @@ export const apis = {
   listTransactions,
   writeTxnMarkers,
   listConfigResources,
+  createDelegationToken,
+  describeDelegationToken,
+  expireDelegationToken,
+  renewDelegationToken,
+  addRaftVoter,
+  removeRaftVoter,
+  unregisterController,
+  streamsGroupTopologyDescriptionUpdate,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+  shareAcknowledge,
+  shareFetch,
+  shareGroupDescribe,
+  shareGroupHeartbeat,
+  ...shareStateApis,
 } as const;
 
 export const allApis: readonly Api[] = Object.values(apis) as unknown as readonly Api[];

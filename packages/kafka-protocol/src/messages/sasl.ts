@@ -87,38 +87,3 @@ export const describeUserScramCredentials = defineApi({
     }),
   },
 });
-
-export const describeDelegationToken = defineApi({
-  key: 41,
-  name: 'DescribeDelegationToken',
-  versions: '1-3',
-  flexible: '2+',
-  request: {
-    owners: structs(
-      {
-        principalType: string(),
-        principalName: string(),
-      },
-      { nullable: '0+' },
-    ),
-  },
-  response: {
-    errorCode: int16(),
-    tokens: structs({
-      principalType: string(),
-      principalName: string(),
-      tokenRequesterPrincipalType: string({ versions: '3+', default: '' }),
-      tokenRequesterPrincipalName: string({ versions: '3+', default: '' }),
-      issueTimestamp: int64(),
-      expiryTimestamp: int64(),
-      maxTimestamp: int64(),
-      tokenId: string(),
-      hmac: bytes(),
-      renewers: structs({
-        principalType: string(),
-        principalName: string(),
-      }),
-    }),
-    throttleTimeMs: int32({ default: 0 }),
-  },
-});

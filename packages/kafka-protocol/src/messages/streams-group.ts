@@ -10,6 +10,7 @@ export const streamsStatusCodes = {
   MISSING_INTERNAL_TOPICS: 3,
   SHUTDOWN_APPLICATION: 4,
   ASSIGNMENT_DELAYED: 5,
+  MISSING_CLIENT_TAGS: 6,
 } as const;
 
 const optional = { nullable: '0+', default: null } as const;
@@ -59,7 +60,7 @@ export const streamsFields = { keyValue, endpoint, taskIds, tasks, topology } as
 export const streamsGroupHeartbeat = defineApi({
   key: 88,
   name: 'StreamsGroupHeartbeat',
-  versions: '0',
+  versions: '0-1',
   flexible: '0+',
   request: {
     groupId: string(),
@@ -87,10 +88,13 @@ export const streamsGroupHeartbeat = defineApi({
     memberId: string(),
     memberEpoch: int32(),
     heartbeatIntervalMs: int32(),
-    acceptableRecoveryLag: int32({ default: 0 }),
+    legacyRecoveryLag: int32({ versions: '0', default: 0 }),
     taskOffsetIntervalMs: int32({ default: 0 }),
+    /** -1 if the broker does not have this setting. */
+    acceptableRecoveryLag: int64({ versions: '1+', default: -1 }),
     status: structs({ statusCode: int8(), statusDetail: string() }, { nullable: '0+' }),
     ...changedTasks,
+    topologyDescriptionRequired: bool({ versions: '1+', default: false }),
     endpointInformationEpoch: int32({ default: 0 }),
     partitionsByUserEndpoint: structs(
       { userEndpoint: struct(endpoint), activePartitions: topicPartitions, standbyPartitions: topicPartitions },
@@ -107,12 +111,44 @@ const describedSubtopology = {
   repartitionSourceTopics: internalTopics,
 } as const;
 
+const topologyNode = {
+  name: string(),
+  nodeType: int8(),
+  sourceTopics: array(string()),
+  sinkTopic: string(optional),
+  stores: array(string()),
+  successors: array(string()),
+} as const;
+const topologyDescription = {
+  subtopologies: structs({ subtopologyId: string(), nodes: structs(topologyNode) }),
+  globalStores: structs({ source: struct(topologyNode), processor: struct(topologyNode) }),
+} as const;
+
+/** KIP-1331. A member sends this request only if a heartbeat response requires it. */
+export const streamsGroupTopologyDescriptionUpdate = defineApi({
+  key: 93,
+  name: 'StreamsGroupTopologyDescriptionUpdate',
+  versions: '0',
+  flexible: '0+',
+  request: {
+    groupId: string(),
+    memberId: string(),
+    topologyEpoch: int32(),
+    topologyDescription: struct(topologyDescription),
+  },
+  response: { throttleTimeMs: int32({ default: 0 }), errorCode: int16(), errorMessage: string(optional) },
+});
+
 export const streamsGroupDescribe = defineApi({
   key: 89,
   name: 'StreamsGroupDescribe',
-  versions: '0',
+  versions: '0-1',
   flexible: '0+',
-  request: { groupIds: array(string()), includeAuthorizedOperations: bool() },
+  request: {
+    groupIds: array(string()),
+    includeAuthorizedOperations: bool(),
+    includeTopologyDescription: bool({ versions: '1+', default: false }),
+  },
   response: {
     throttleTimeMs: int32({ default: 0 }),
     groups: structs({
@@ -141,6 +177,10 @@ export const streamsGroupDescribe = defineApi({
         isClassic: bool(),
       }),
       authorizedOperations: int32({ default: noAuthorizedOperations }),
+      topologyDescription: optionalStruct(topologyDescription, { versions: '1+', nullable: '1+', default: null }),
+      /** 0: not requested, 1: not stored, 2: error, 3: available. */
+      topologyDescriptionStatus: int8({ versions: '1+', default: 0 }),
+      assignorName: string({ versions: '1+', nullable: '1+', default: null }),
     }),
   },
 });

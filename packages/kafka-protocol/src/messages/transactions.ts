@@ -1,24 +1,32 @@
 import { defineApi } from '../api.ts';
-import { array, bool, int16, int32, int64, string, structs } from '../schema.ts';
+import { array, bool, int16, int32, int64, string, structs, uuid, zeroUuid } from '../schema.ts';
 
 const ofTransaction = { transactionalId: string(), producerId: int64(), producerEpoch: int16() };
 
-/** Registers partitions of a transaction. Versions 4 and 5 are for requests between Kafka's brokers. */
+const addedTopic = { name: string(), partitions: array(int32()) };
+const topicResult = { name: string(), partitions: structs({ partitionIndex: int32(), errorCode: int16() }) };
+
+/** Registers partitions of a transaction. Versions 4 and 5 are for brokers, and contain several transactions. */
 export const addPartitionsToTxn = defineApi({
   key: 24,
   name: 'AddPartitionsToTxn',
-  versions: '0-3',
+  versions: '0-5',
   flexible: '3+',
   request: {
-    ...ofTransaction,
-    topics: structs({ name: string(), partitions: array(int32()) }),
+    transactions: structs(
+      { ...ofTransaction, verifyOnly: bool({ default: false }), topics: structs(addedTopic) },
+      { versions: '4+', default: [] },
+    ),
+    transactionalId: string({ versions: '0-3', default: '' }),
+    producerId: int64({ versions: '0-3', default: -1 }),
+    producerEpoch: int16({ versions: '0-3', default: -1 }),
+    topics: structs(addedTopic, { versions: '0-3', default: [] }),
   },
   response: {
     throttleTimeMs: int32({ default: 0 }),
-    topics: structs({
-      name: string(),
-      partitions: structs({ partitionIndex: int32(), errorCode: int16() }),
-    }),
+    errorCode: int16({ versions: '4+', default: 0 }),
+    transactions: structs({ transactionalId: string(), topics: structs(topicResult) }, { versions: '4+', default: [] }),
+    topics: structs(topicResult, { versions: '0-3', default: [] }),
   },
 });
 
@@ -48,11 +56,16 @@ export const endTxn = defineApi({
   },
 });
 
+const namedOrIdentified = {
+  name: string({ versions: '0-5', default: '' }),
+  topicId: uuid({ versions: '6+', default: zeroUuid }),
+};
+
 /** Commits offsets that take effect together with the transaction. */
 export const txnOffsetCommit = defineApi({
   key: 28,
   name: 'TxnOffsetCommit',
-  versions: '0-5',
+  versions: '0-6',
   flexible: '3+',
   request: {
     transactionalId: string(),
@@ -63,7 +76,7 @@ export const txnOffsetCommit = defineApi({
     memberId: string({ versions: '3+', default: '' }),
     groupInstanceId: string({ versions: '3+', nullable: '3+', default: null }),
     topics: structs({
-      name: string(),
+      ...namedOrIdentified,
       partitions: structs({
         partitionIndex: int32(),
         committedOffset: int64(),
@@ -75,7 +88,7 @@ export const txnOffsetCommit = defineApi({
   response: {
     throttleTimeMs: int32({ default: 0 }),
     topics: structs({
-      name: string(),
+      ...namedOrIdentified,
       partitions: structs({ partitionIndex: int32(), errorCode: int16() }),
     }),
   },

@@ -69,7 +69,9 @@ export function clientCalls({
     ),
     metadata: check(metadataRule, (request, { listener }) => metadata(admin, request, listener)),
     listOffsets: check(listOffsetsRule, (request) => listOffsets.handle(request)),
-    initProducerId: check(initProducerIdRule, (request) => initProducerId(producerIds, transactions, request)),
+    initProducerId: check(initProducerIdRule, (request, _, variant?: { acceptsExpired: boolean }) =>
+      initProducerId(producerIds, transactions, request, variant),
+    ),
     createTopics: check(createTopicsRule, (request, caller, knowsError?: boolean) =>
       limited(topicCreation, request, { caller, knowsError }, (allowed) => createTopics(admin, allowed)),
     ),

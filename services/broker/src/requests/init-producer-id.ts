@@ -37,9 +37,10 @@ export async function initProducerId(
   ids: Pick<ProducerIds, 'next'>,
   { coordinator }: TransactionDependencies,
   { transactionalId, transactionTimeoutMs: timeoutMs, current: claim }: broker.InitProducerIdRequest,
+  { acceptsExpired = false } = {},
 ): Promise<broker.InitProducerIdResponse> {
   if (transactionalId !== '') {
-    const result = await coordinator.initProducer(transactionalId, { claim, timeoutMs });
+    const result = await coordinator.initProducer(transactionalId, { claim, timeoutMs, acceptsExpired });
     if ('error' in result) {
       const errorCode = errorCodes[result.error];
       return refused(errorCode, result.message ?? kafkaError(errorCode).message);

@@ -14,6 +14,7 @@ import type { SharedResources } from '../listeners/shared-resources.ts';
 import { logConfigDefinition } from '../log/log-config.ts';
 import type { ProducerIds } from '../metadata/producer-ids.ts';
 import { ReplicaFetchServer } from '../replication/replica-fetch-server.ts';
+import { MetadataPropagation } from '../requests/admin/metadata-propagation.ts';
 import { auditedCalls } from '../requests/audited-calls.ts';
 import { followerDenial } from '../requests/authorization/inter-broker-acl.ts';
 import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity.ts';
@@ -178,11 +179,12 @@ function clientLimitsOf(
 
 function kafkaFront(
   { runtime, coordinatorRuntime, config, logger, audit }: BrokerContext,
-  { replication }: ServingParts,
+  { replication, cluster: { publisher }, rpc }: ServingParts,
   served: ServedRequests,
   shared: SharedResources,
 ): KafkaListener {
   const { clock, timers } = runtime;
+  const self = { brokerId: config['broker.id'], interBrokerListener: config.listening.interBroker };
   return new KafkaListener({
     registry: kafkaRegistry({
       ...served,
@@ -193,6 +195,7 @@ function kafkaFront(
         servers: config['coordinator.connect'],
         status: (address) => coordinatorStatus(coordinatorRuntime, address, { timeoutMs: 1_000 }),
       },
+      propagation: new MetadataPropagation({ ...self, rpc, publisher, timers, clock }),
       logger,
     }),
     ...shared,

@@ -87,7 +87,7 @@ function checkCommitInTransaction(
   const isMember = claim.generation >= 0 || claim.memberId !== '' || claim.instanceId !== '';
   if (!isMember) return undefined;
   const group = shard.find(groupId);
-  return group === undefined ? 'ILLEGAL_GENERATION' : group.checkClaim(claim, offsets);
+  return group === undefined ? 'GROUP_ID_NOT_FOUND' : group.checkClaim(claim, offsets);
 }
 
 function recordsOf(

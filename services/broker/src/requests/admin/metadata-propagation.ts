@@ -45,6 +45,18 @@ export class MetadataPropagation {
     return others.filter((_, i) => !confirmed[i]).map(({ id }) => id);
   }
 
+  /** The last change that each registered broker has applied, or undefined for a broker that does not respond. */
+  async positions(): Promise<ReadonlyMap<number, Zxid | undefined>> {
+    const { publisher, brokerId } = this.#options;
+    const { brokers, zxid } = publisher.image;
+    const positions = [...brokers.values()].map(async (broker) => {
+      // The other broker waits briefly for the changes that this broker already has.
+      const response = broker.id === brokerId ? { zxid } : await this.#ask(broker, { zxid, timeoutMs: retryMs });
+      return [broker.id, typeof response === 'string' ? undefined : response.zxid] as const;
+    });
+    return new Map(await Promise.all(positions));
+  }
+
   async #confirms(broker: BrokerImage, zxid: Zxid, deadlineMs: number): Promise<boolean> {
     const { publisher, timers, clock } = this.#options;
     for (;;) {

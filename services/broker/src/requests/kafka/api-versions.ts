@@ -1,6 +1,6 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import { nothing } from '../authorization/required-acls.ts';
-import { features } from './admin/features.ts';
+import { featuresFor } from './admin/features.ts';
 import { type KafkaApi, simpleApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { unexpected } from './unexpected-error.ts';
@@ -23,7 +23,7 @@ export function apiVersionsApi(deps: KafkaDependencies, served: () => Iterable<K
   return simpleApi(apis.apiVersions, options, (request, version): Response => {
     const errorCode = version < softwareVersion ? errorCodes.NONE : errorOf(deps, request);
     if (errorCode !== errorCodes.NONE) return { errorCode, apiKeys: [] };
-    return { errorCode, apiKeys: apiKeysOf(served()), ...features };
+    return { errorCode, apiKeys: apiKeysOf(served()), ...featuresFor(version) };
   });
 }
 

@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import type { coordinator } from '@naru/rpc';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { MetadataPropagation } from '../admin/metadata-propagation.ts';
 import type { ServedRequests } from '../client-calls.ts';
 
 /** Access to the coordinators. */
@@ -22,5 +23,6 @@ export interface KafkaDependencies extends ServedRequests {
   readonly autoCreateTopics: boolean;
   /** For DescribeQuorum. */
   readonly coordinators: CoordinatorAccess;
+  readonly propagation: Pick<MetadataPropagation, 'positions'>;
   readonly logger: Logger;
 }

@@ -19,6 +19,7 @@ import { scramCredentialApis } from './admin/scram-credentials.ts';
 import { createPartitionsApi, createTopicsApi, deleteTopicsApi } from './admin/topics.ts';
 import { unregisterBrokerApi } from './admin/unregister-broker.ts';
 import { apiVersionsApi } from './api-versions.ts';
+import { disabledFeatureApis } from './disabled-features.ts';
 import { fetchApi } from './fetch/fetch.ts';
 import { listOffsetsApi } from './fetch/list-offsets.ts';
 import { offsetForLeaderEpochApi } from './fetch/offset-for-leader-epoch.ts';
@@ -74,6 +75,7 @@ export function kafkaRegistry(deps: KafkaDependencies): KafkaRegistry {
     ...transactionApis(deps),
     unregisterBrokerApi(deps),
     ...groupApis(deps),
+    ...disabledFeatureApis(),
   ];
   for (const one of served.sort((a, b) => a.api.key - b.api.key)) registry.set(one.api.key, one);
   return registry;

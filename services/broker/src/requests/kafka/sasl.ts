@@ -5,7 +5,7 @@ import {
   authenticationFailedMessage,
 } from '../../security/sasl/authenticator.ts';
 import { nothing } from '../authorization/required-acls.ts';
-import { type KafkaApi, type KafkaResult, kafkaApi, simpleApi } from './kafka-api.ts';
+import { type KafkaApi, type KafkaResult, kafkaApi } from './kafka-api.ts';
 import type { KafkaDependencies } from './kafka-dependencies.ts';
 import { unexpected } from './unexpected-error.ts';
 
@@ -25,10 +25,9 @@ export function isAllowedBeforeAuthentication(apiKey: number): boolean {
   return authenticationApiKeys.includes(apiKey);
 }
 
-/** SaslHandshake 0–1, SaslAuthenticate 0–2, and DescribeDelegationToken 1–3, which is always rejected. */
+/** SaslHandshake 0–1, SaslAuthenticate 0–2. */
 export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
   const onError = unexpected(deps.logger);
-  const tokens = { versions: [1, 3], needs: nothing, onError } as const;
   return [
     kafkaApi(apis.saslHandshake, { versions: [0, 1], needs: nothing }, ({ request, caller, respond }) => {
       respond(handshake(caller.login, request.mechanism));
@@ -41,10 +40,6 @@ export function saslApis(deps: KafkaDependencies): readonly KafkaApi[] {
       });
       return undefined;
     }),
-    simpleApi(apis.describeDelegationToken, tokens, () => ({
-      errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED,
-      tokens: [],
-    })),
   ];
 }
 

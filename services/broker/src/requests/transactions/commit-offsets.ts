@@ -31,23 +31,35 @@ export interface TransactionOffsetDependencies {
   readonly links: TransactionLinks;
 }
 
+/** The differences between the versions of Kafka's request. */
+export interface CommitVariant {
+  /** The client has registered the group's partition itself. */
+  readonly isRegistered?: boolean;
+  /** The client knows GROUP_ID_NOT_FOUND. Other clients receive ILLEGAL_GENERATION. */
+  readonly knowsAbsentGroups?: boolean;
+}
+
 /** TxnOffsetCommit: responds when the offsets are replicated. They take effect when the transaction is committed. */
 export async function commitTransactionOffsets(
   { groups: { coordinator }, links }: TransactionOffsetDependencies,
   { transactionalId, producer, commit }: Request,
-  isRegistered = false,
+  { isRegistered = false, knowsAbsentGroups = false }: CommitVariant = {},
 ): Promise<groups.OffsetCommitResponse> {
   if (producer === undefined || commit === undefined) return { ...wireError('INVALID_REQUEST'), offsets: [] };
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, offsets } = commit;
-  const join = (coordinatorEpochMin: number) => {
+  const join = async (coordinatorEpochMin: number) => {
     const topic = coordinator.publisher.image.topics.get(offsetsTopic);
     const partitions = [partitionOf(groupId, topic?.partitions.length ?? 1)];
     const topics = [{ topic: offsetsTopic, topicId: topic?.id ?? '', partitions }];
     const request = { transactionalId, producerId: producer.id, producerEpoch: producer.epoch, topics, isRegistered };
-    return links.join(request, coordinatorEpochMin);
+    const error = await links.join(request, coordinatorEpochMin);
+    // Clients retry a produce request after NOT_ENOUGH_REPLICAS, but some fail the transaction if a commit receives it.
+    return error === 'NOT_ENOUGH_REPLICAS' ? 'COORDINATOR_NOT_AVAILABLE' : error;
   };
   const member = { groupId, claim: { memberId, instanceId, generation } };
-  const errors = await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join });
+  const errors = (await commitOffsetsInTransaction(coordinator, member, offsets, { producer, join })).map((error) =>
+    error === 'GROUP_ID_NOT_FOUND' && !knowsAbsentGroups ? 'ILLEGAL_GENERATION' : error,
+  );
   return {
     ...noError,
     offsets: offsets.map(({ topic, partition }, i) => ({ topic, partition, ...codeOf(errors[i]) })),

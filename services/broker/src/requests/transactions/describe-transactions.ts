@@ -17,18 +17,21 @@ export const describeTransactionsRule: Rule<
 
 /**
  * DescribeTransactions: `topics` lists all partitions that wait for a marker, including a marker of the previous
- * transaction. Tools consider any other open transaction to be hanging, and operators abort it.
+ * transaction. Tools consider any other open transaction to be hanging, and operators abort it. With
+ * `showsLastStart`, the start time of a transaction is also returned after it has ended, as in Kafka.
  */
 export function describeTransactions(
   deps: TransactionDependencies,
   { transactionalIds }: transactions.DescribeTransactionsRequest,
+  showsLastStart = false,
 ): transactions.DescribeTransactionsResponse {
-  return { transactions: transactionalIds.map((id) => describe(deps, id)) };
+  return { transactions: transactionalIds.map((id) => describe(deps, id, showsLastStart)) };
 }
 
 function describe(
   { coordinator }: TransactionDependencies,
   transactionalId: string,
+  showsLastStart: boolean,
 ): transactions.DescribedTransaction {
   const found = coordinator.describe(transactionalId);
   if ('error' in found) return { ...wireError(found.error), ...nothingOf(transactionalId) };
@@ -39,7 +42,7 @@ function describe(
     transactionalId,
     state: stateNames[status],
     timeoutMs,
-    startedMs: isOpen(status) ? startedMs : -1,
+    startedMs: showsLastStart || isOpen(status) ? startedMs : -1,
     producer,
     topics: topics.map(({ name, partitions }) => ({ topic: name, partitions: [...partitions] })),
   };

@@ -17,15 +17,23 @@ export const endTransactionRule: Rule<transactions.EndTransactionRequest, transa
  */
 export type TransactionProtocol = { readonly version: 1; readonly connectedMs: number } | { readonly version: 2 };
 
-/** EndTxn: responds when the decision is replicated. The markers follow. */
+/**
+ * EndTxn: responds when the decision is replicated. The markers follow. `ofKafka` is undefined for gRPC, whose clients
+ * expect PRODUCER_FENCED when they commit a transaction that has timed out.
+ */
 export async function endTransaction(
   { coordinator }: TransactionDependencies,
   { transactionalId, producer, committed }: transactions.EndTransactionRequest,
-  protocol: TransactionProtocol = { version: 2 },
+  ofKafka?: TransactionProtocol,
 ): Promise<transactions.EndTransactionResponse> {
   if (transactionalId === '' || producer === undefined) return { ...wireError('INVALID_REQUEST'), next: undefined };
+  const protocol = ofKafka ?? { version: 2 };
   const request = { producer, isCommit: committed, protocol: protocol.version };
   const sender = protocol.version === 1 ? { producer, connectedMs: protocol.connectedMs } : undefined;
   const result = await coordinator.endTransaction(transactionalId, request, sender);
-  return 'error' in result ? { ...wireError(result.error), next: undefined } : { ...noError, next: result };
+  if (!('error' in result)) return { ...noError, next: result };
+  return {
+    ...wireError(result.isAborted && ofKafka === undefined ? 'PRODUCER_FENCED' : result.error),
+    next: undefined,
+  };
 }

@@ -1,6 +1,6 @@
 import type { Check } from '../authorization/authorized-call.ts';
 import type { GroupDependencies } from '../groups/group-dependencies.ts';
-import { commitTransactionOffsets, commitTransactionOffsetsRule } from './commit-offsets.ts';
+import { type CommitVariant, commitTransactionOffsets, commitTransactionOffsetsRule } from './commit-offsets.ts';
 import { describeTransactions, describeTransactionsRule } from './describe-transactions.ts';
 import { endTransaction, endTransactionRule, type TransactionProtocol } from './end-transaction.ts';
 import { listTransactions, listTransactionsRule } from './list-transactions.ts';
@@ -15,14 +15,16 @@ export function transactionCalls(
   nowMs: () => number,
 ) {
   return {
-    commitTransactionOffsets: check(commitTransactionOffsetsRule, (request, _, isRegistered?: boolean) =>
-      commitTransactionOffsets({ groups, links: deps.links }, request, isRegistered),
+    commitTransactionOffsets: check(commitTransactionOffsetsRule, (request, _, variant?: CommitVariant) =>
+      commitTransactionOffsets({ groups, links: deps.links }, request, variant),
     ),
     endTransaction: check(endTransactionRule, (request, _, protocol?: TransactionProtocol) =>
       endTransaction(deps, request, protocol),
     ),
     listTransactions: check(listTransactionsRule, (request) => listTransactions(deps, request, nowMs())),
-    describeTransactions: check(describeTransactionsRule, (request) => describeTransactions(deps, request)),
+    describeTransactions: check(describeTransactionsRule, (request, _, showsLastStart?: boolean) =>
+      describeTransactions(deps, request, showsLastStart),
+    ),
     writeMarkers: check(writeMarkersRule, (request) => {
       return writeMarkers({ markers: deps.markers, publisher: groups.coordinator.publisher }, request);
     }),

@@ -5,6 +5,8 @@ export interface Refused {
   readonly error: KafkaErrorName;
   /** The cause, if the error code does not identify it. */
   readonly message?: string;
+  /** A commit was rejected because its transaction has been aborted, for example after a timeout. */
+  readonly isAborted?: boolean;
 }
 
 /**

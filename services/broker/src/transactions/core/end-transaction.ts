@@ -25,7 +25,7 @@ export function endTransaction(
 ): Decision<Producer> {
   if (current === undefined) return refuse('INVALID_PRODUCER_ID_MAPPING');
   if (request.protocol === 1) return endInFirstProtocol(current, request, nowMs);
-  if (isSame(request.producer, current.previous)) return endRetried(current, request);
+  if (isSame(request.producer, current.previous)) return endRetried(current, request, nowMs, newProducerId);
   const error = fencing(current, request.producer);
   if (error !== undefined) return refuse(error);
   if (isEnding(current)) return wait;
@@ -67,10 +67,22 @@ function endInFirstProtocol(
   return hasEnded(current, isCommit) ? answer(producer) : refuse('INVALID_TXN_STATE');
 }
 
-/** The epoch identifies the request as a retry, so the outcome of the transaction is already decided. */
-function endRetried(current: Transaction, { isCommit }: EndTransaction): Decision<Producer> {
+/** The outcome of the transaction is already decided, by an earlier attempt of this request or by a timeout. */
+function endRetried(
+  current: Transaction,
+  { isCommit }: EndTransaction,
+  nowMs: number,
+  newProducerId: number | undefined,
+): Decision<Producer> {
   if (current.status === 'empty') return refuse('PRODUCER_FENCED');
-  return hasEnded(current, isCommit) ? answer(clientOf(current)) : refuse('INVALID_TXN_STATE');
+  const conflict = { error: 'INVALID_TXN_STATE', isAborted: isCommit } as const;
+  if (!hasEnded(current, isCommit)) return { kind: 'answer', answer: conflict };
+  if (clientOf(current).epoch <= epochMax) return answer(clientOf(current));
+  // The coordinator's abort has used the reserved epoch, which no client may receive.
+  if (isEnding(current)) return wait;
+  if (newProducerId === undefined) return { kind: 'take-producer-id' };
+  const producer = { id: newProducerId, epoch: 0 };
+  return { kind: 'write', next: { ...current, producer, updatedMs: nowMs }, answer: producer };
 }
 
 function hasEnded({ status }: Transaction, isCommit: boolean): boolean {
@@ -81,7 +93,7 @@ function hasEnded({ status }: Transaction, isCommit: boolean): boolean {
 
 /**
  * The coordinator aborts an ongoing transaction, because it timed out or another producer claimed the transactional id.
- * The new epoch fences the old producer. `by` is set if the producer itself requested the abort and may continue.
+ * The new epoch fences the old producer. `by` is set if that producer may obtain the new epoch and continue.
  */
 export function aborted(current: Transaction, nowMs: number, by?: Producer): Transaction {
   const { id, epoch } = current.producer;

@@ -6,6 +6,11 @@ export interface InitProducer {
   /** The producer's current id and epoch (KIP-360), which must match the stored state. Undefined for a new producer. */
   readonly claim: Producer | undefined;
   readonly timeoutMs: number;
+  /**
+   * Treats a claim on an expired id as a new producer, as Kafka does. librdkafka recovers in this way after it has
+   * aborted its transaction, and would retry a rejected request forever. No transaction is open and nobody is fenced.
+   */
+  readonly acceptsExpired?: boolean;
 }
 
 /**
@@ -14,12 +19,12 @@ export interface InitProducer {
  */
 export function initProducer(
   current: Transaction | undefined,
-  { claim, timeoutMs }: InitProducer,
+  { claim, timeoutMs, acceptsExpired = false }: InitProducer,
   nowMs: number,
   newProducerId: number | undefined,
 ): Decision<Producer> {
   const begin = (producer: Producer): Decision<Producer> => {
-    const previous = claim;
+    const previous = current && claim;
     const next = { ...blank, producer, previous, timeoutMs, updatedMs: nowMs, protocol: current?.protocol ?? 1 };
     return { kind: 'write', next, answer: producer };
   };
@@ -27,6 +32,7 @@ export function initProducer(
     newProducerId === undefined ? { kind: 'take-producer-id' } : begin({ id: newProducerId, epoch: 0 });
 
   if (current === undefined) {
+    if (acceptsExpired) return beginWithNewId();
     // The id has expired. Another producer may have had it since, so a claim proves nothing (KAFKA-18019).
     return claim === undefined ? beginWithNewId() : refuse('INVALID_PRODUCER_ID_MAPPING');
   }

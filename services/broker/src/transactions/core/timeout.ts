@@ -3,7 +3,7 @@ import { isEnding, type Transaction } from './transaction.ts';
 
 export type TimeoutAction =
   | { readonly kind: 'keep' }
-  /** The transaction exceeded `transaction.timeout.ms`. `next` aborts it and fences its producer. */
+  /** The transaction exceeded `transaction.timeout.ms`. `next` aborts it and raises the epoch. */
   | { readonly kind: 'abort'; readonly next: Transaction }
   /** The transactional id was unused for `transactional.id.expiration.ms` and is removed. */
   | { readonly kind: 'expire' };
@@ -19,6 +19,9 @@ export function checkTimeout(
 ): TimeoutAction {
   const { status, timeoutMs, updatedMs } = current;
   if (isEnding(current)) return keep;
-  if (status === 'ongoing') return openMs >= timeoutMs ? { kind: 'abort', next: aborted(current, nowMs) } : keep;
+  if (status === 'ongoing') {
+    // The producer can neither extend nor commit the transaction, but it may continue after it has aborted it too.
+    return openMs >= timeoutMs ? { kind: 'abort', next: aborted(current, nowMs, current.producer) } : keep;
+  }
   return nowMs >= updatedMs + expirationMs ? { kind: 'expire' } : keep;
 }

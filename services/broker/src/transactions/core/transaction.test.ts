@@ -102,17 +102,40 @@ describe('InitProducerId', () => {
   });
 });
 
-test('an idle transactional id expires, an ongoing transaction is aborted and its producer fenced', () => {
+test('an idle transactional id expires, and an ongoing transaction is aborted so that its producer cannot commit it', () => {
   expect(checkTimeout(transaction('ongoing'), timeoutMs - 1, 0).kind).toBe('keep');
   const action = checkTimeout(transaction('ongoing'), timeoutMs, 0);
   if (action.kind !== 'abort') throw new Error(action.kind);
   const { next } = action;
   expect([next.status, next.producer.epoch]).toEqual(['prepare-abort', 6]);
-  const late = { producer: { id: 1, epoch: 5 }, isCommit: false, protocol: 2 } as const;
-  expect(summary(endTransaction(completed(next, 0), late, 0, undefined))).toBe('PRODUCER_FENCED');
+  const producer = { id: 1, epoch: 5 };
+  const end = (state: Transaction, isCommit: boolean) =>
+    endTransaction(state, { producer, isCommit, protocol: 2 }, 0, 9);
+  for (const state of [next, completed(next, 0)]) {
+    expect(summary(addPartitions(state, { producer, topics: [orders], protocol: 2 }, 0))).toBe('PRODUCER_FENCED');
+    expect(summary(end(state, true))).toBe('INVALID_TXN_STATE');
+    expect(end(state, false)).toEqual({ kind: 'answer', answer: { id: 1, epoch: 6 } });
+  }
+  const replaced = initProducer(completed(next, 0), { claim: undefined, timeoutMs }, 0, undefined);
+  if (replaced.kind !== 'write') throw new Error(replaced.kind);
+  expect([replaced.answer, summary(end(replaced.next, false))]).toEqual([{ id: 1, epoch: 7 }, 'PRODUCER_FENCED']);
   expect(checkTimeout(transaction('prepare-abort'), Number.MAX_SAFE_INTEGER, 0).kind).toBe('keep');
   expect(checkTimeout(transaction('complete-abort'), 100, 101).kind).toBe('keep');
   expect(checkTimeout(transaction('complete-abort'), 101, 101).kind).toBe('expire');
+});
+
+test('a producer whose last epoch has timed out continues with a new producer id', () => {
+  const producer = { id: 1, epoch: 32_766 };
+  const action = checkTimeout(transaction('ongoing', { producer }), timeoutMs, 0);
+  if (action.kind !== 'abort') throw new Error(action.kind);
+  const abort = (state: Transaction, id?: number) =>
+    endTransaction(state, { producer, isCommit: false, protocol: 2 }, 0, id);
+  const done = completed(action.next, 0);
+  expect([abort(action.next, 9).kind, abort(done).kind]).toEqual(['wait', 'take-producer-id']);
+  const renewed = abort(done, 9);
+  if (renewed.kind !== 'write') throw new Error(renewed.kind);
+  expect(renewed.answer).toEqual({ id: 9, epoch: 0 });
+  expect(abort(renewed.next), 'a retry').toEqual({ kind: 'answer', answer: renewed.answer });
 });
 
 test('the next transaction is registered while the markers of the previous transaction are written', () => {

@@ -41,8 +41,8 @@ export interface Transaction {
    */
   readonly producer: Producer;
   /**
-   * The client's id and epoch before its own request raised the epoch. A request that carries this pair is a retry.
-   * Undefined while `ongoing`, and after a timeout or a new producer has fenced the client.
+   * The client's id and epoch before its own request or a timeout raised the epoch. A request that carries this pair is
+   * treated as a retry. Undefined while `ongoing`, and after a new producer has fenced the client.
    */
   readonly previous: Producer | undefined;
   /** Set only in the prepare states, when the epochs are exhausted. Replaces `producer.id` on completion. */

@@ -53,7 +53,7 @@ export class TransactionLinks {
       // A fenced producer aborts its transaction after this error, and stops at the next request to the coordinator.
       if (error === 'PRODUCER_FENCED') return 'INVALID_PRODUCER_EPOCH';
       if (error === undefined || !transientErrors.has(error)) return error;
-      // Every client retries after this error, whereas some clients give up after the other errors.
+      // Every client retries a produce request after this error, whereas some clients give up after the other errors.
       if (clock.monotonicMs() >= untilMs) return 'NOT_ENOUGH_REPLICAS';
       await sleep(timers, retryMs);
     }

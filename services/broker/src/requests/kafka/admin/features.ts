@@ -6,26 +6,41 @@ import { type KafkaApi, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
 
-/**
- * The supported features of Kafka, each with its only level: server-assigned groups (KIP-848), eligible leader replicas
- * (KIP-966), streams groups (KIP-1071) and one epoch per transaction (KIP-890). Clients treat a feature that is not
- * listed as unsupported.
- */
+/** Kafka's features, each with its only level. Level 0 means that the feature is disabled. */
 const levels: ReadonlyMap<string, number> = new Map([
+  // Eligible leader replicas (KIP-966).
   ['eligible.leader.replicas.version', 1],
+  // Server-assigned groups (KIP-848).
   ['group.version', 1],
+  // Kafka's requests cannot change the members of the quorum (KIP-853).
+  ['kraft.version', 0],
+  // 4.4-IV2. Tools take the release of a cluster from this level, so it names the release whose APIs are advertised.
+  ['metadata.version', 33],
+  ['share.version', 0],
+  // Streams groups (KIP-1071).
   ['streams.version', 1],
+  // One epoch per transaction (KIP-890).
   ['transaction.version', 2],
 ]);
 
-type Versions = ResponseOf<typeof apis.apiVersions>;
+type Features = Pick<
+  ResponseOf<typeof apis.apiVersions>,
+  'supportedFeatures' | 'finalizedFeatures' | 'finalizedFeaturesEpoch'
+>;
+
+/** Clients that send an earlier version of ApiVersions fail if a feature has level 0 (KAFKA-17011). */
+const levelZeroVersion = 4;
 
 /** The fields of ApiVersions. */
-export const features: Pick<Versions, 'supportedFeatures' | 'finalizedFeatures' | 'finalizedFeaturesEpoch'> = {
-  supportedFeatures: [...levels].map(([name, level]) => ({ name, minVersion: level, maxVersion: level })),
-  finalizedFeatures: [...levels].map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
-  finalizedFeaturesEpoch: 0,
-};
+export function featuresFor(version: number): Features {
+  const enabled = [...levels].filter(([, level]) => level > 0);
+  const supported = version >= levelZeroVersion ? [...levels] : enabled;
+  return {
+    supportedFeatures: supported.map(([name, level]) => ({ name, minVersion: level, maxVersion: level })),
+    finalizedFeatures: enabled.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+    finalizedFeaturesEpoch: 0,
+  };
+}
 
 /** Before this version, each feature had its own result. */
 const oneOutcomeVersion = 2;
@@ -52,7 +67,7 @@ export function updateFeaturesApi(deps: KafkaDependencies): KafkaApi {
 }
 
 function featureError(feature: string, wanted: number): string | null {
-  const level = levels.get(feature);
-  if (level === undefined) return wanted < 1 ? null : `Feature ${feature} is not supported.`;
+  const level = levels.get(feature) ?? 0;
+  if (level === 0) return wanted < 1 ? null : `Feature ${feature} is not supported.`;
   return wanted === level ? null : `Feature ${feature} supports only level ${level}.`;
 }

@@ -16,19 +16,28 @@ const member = (id: number, voter = true): coordinator.Member => {
 const members = [member(1), member(2), member(3), member(4, false)];
 
 function node(nodeId: number, role: string, term: number, commitIndex: number): coordinator.StatusResponse {
-  const rest = { clusterId: '', leaderId: 0, leaderAddress: '', appliedZxid: 0, sessions: 0, znodes: 0, watches: 0 };
+  const rest = { clusterId: '', leaderId: 2, leaderAddress: '', appliedZxid: 0, sessions: 0, znodes: 0, watches: 0 };
   return { ...rest, nodeId, role, term, commitIndex, members, version: '', isChanging: false, isUnconfirmed: false };
 }
 
 /** DescribeQuorum of a broker that has only coordinator 1 configured. */
-async function quorum(nodes: readonly coordinator.StatusResponse[], topicName = '__cluster_metadata') {
+async function quorum(
+  nodes: readonly coordinator.StatusResponse[],
+  topicName = '__cluster_metadata',
+  brokers = new Map(),
+) {
   const status = async (address: string): Promise<coordinator.StatusResponse> => {
     const found = nodes.find(({ nodeId }) => address === `c${nodeId}:2181`);
     if (found === undefined) throw new Error('no answer');
     return found;
   };
   const coordinators = { servers: ['c1:2181'], status };
-  const api = describeQuorumApi({ authorizer: everythingAllowed, coordinators } as unknown as KafkaDependencies);
+  const others = { propagation: { positions: async () => brokers }, admin: { clock: { wallMs: () => 1_234 } } };
+  const api = describeQuorumApi({
+    authorizer: everythingAllowed,
+    coordinators,
+    ...others,
+  } as unknown as KafkaDependencies);
   const request: Request = { topics: [{ topicName, partitions: [{ partitionIndex: 0 }] }] };
   const response = await new Promise<Response>((resolve) => {
     const call = { request, version: 2, respond: (respond: { response: Response }) => resolve(respond.response) };
@@ -48,6 +57,31 @@ test('describes leader, voters and learners, with the log end offset of each nod
   ]);
   expect(partition?.observers).toMatchObject([{ replicaId: 4, logEndOffset: 51 }]);
   expect(nodes?.[0]).toEqual({ nodeId: 1, listeners: [{ name: 'COORDINATOR', host: 'c1', port: 2181 }] });
+});
+
+test('a node has a fetch time if it follows the leader, and brokers are observers', async () => {
+  const all = [node(1, 'follower', 7, 98), node(2, 'leader', 7, 99), node(3, 'candidate', 6, 99)];
+  const { partition } = await quorum(
+    all,
+    undefined,
+    new Map([
+      [11, 90],
+      [12, 80],
+      [13, undefined],
+    ]),
+  );
+  const rows = [...(partition?.currentVoters ?? []), ...(partition?.observers ?? [])];
+  expect(
+    rows.map((one) => [one.replicaId, one.logEndOffset, one.lastFetchTimestamp, one.lastCaughtUpTimestamp]),
+  ).toEqual([
+    [1, 99, 1_234, -1],
+    [2, 100, 1_234, 1_234],
+    [3, 100, -1, -1],
+    [4, -1, -1, -1],
+    [11, 100, 1_234, 1_234],
+    [12, 81, 1_234, -1],
+    [13, -1, -1, -1],
+  ]);
 });
 
 test('of two nodes that consider themselves leader, the one with the higher term is', async () => {

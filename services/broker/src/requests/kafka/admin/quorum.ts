@@ -18,14 +18,26 @@ type QuorumPartition = Quorum['topics'][number]['partitions'][number];
 type QuorumReplica = QuorumPartition['currentVoters'][number];
 type Status = coordinator.StatusResponse;
 
-/** DescribeQuorum 0–2: describes the coordinators. The log end offset of a node that does not respond is -1. */
+/** What the coordinators and brokers reported, and when. */
+interface Survey {
+  readonly statuses: readonly Status[];
+  readonly brokers: ReadonlyMap<number, number | undefined>;
+  readonly nowMs: number;
+}
+
+/**
+ * DescribeQuorum 0–2: describes the coordinators, and the brokers as observers. Nodes do not fetch the log as they do in
+ * Kafka, so the broker asks each of them for its position. The offset and the times of a silent node are -1.
+ */
 export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
   const options = { versions: [0, 2], needs: describeCluster, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.describeQuorum, options, async ({ topics }, _, caller) => {
     const refusal = clusterRefusal(deps, describeCluster, caller);
     if (refusal !== undefined) return { ...errorFields(refusal), topics: [], nodes: [] };
     const isRequested = topics.some(({ topicName }) => topicName === quorumTopic);
-    const statuses = isRequested ? await statusesOf(deps.coordinators) : [];
+    const [statuses, brokers] = isRequested
+      ? await Promise.all([statusesOf(deps.coordinators), deps.propagation.positions()])
+      : [[], new Map()];
     const leader = statuses.find(({ role }) => role === 'leader');
     return {
       errorCode: errorCodes.NONE,
@@ -38,7 +50,7 @@ export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {
           if (leader === undefined) {
             return refused(partitionIndex, 'LEADER_NOT_AVAILABLE', 'No coordinator reports that it is the leader.');
           }
-          return described(leader, statuses);
+          return described(leader, { statuses, brokers, nowMs: deps.admin.clock.wallMs() });
         }),
       })),
       nodes: (leader?.members ?? []).map(({ id, clientAddress }) => ({
@@ -63,19 +75,37 @@ async function statusesOf({ servers, status }: CoordinatorAccess): Promise<reado
   return all.sort((a, b) => b.term - a.term);
 }
 
-function described(leader: Status, statuses: readonly Status[]): QuorumPartition {
+function described(leader: Status, { statuses, brokers, nowMs }: Survey): QuorumPartition {
+  const highWatermark = endOf(leader);
+  const replica = (replicaId: number, logEndOffset: number, isFollowing: boolean): QuorumReplica => ({
+    replicaId,
+    logEndOffset,
+    lastFetchTimestamp: isFollowing ? nowMs : -1,
+    lastCaughtUpTimestamp: isFollowing && logEndOffset >= highWatermark ? nowMs : -1,
+  });
   const replicaOf = ({ id }: coordinator.Member): QuorumReplica => {
     const found = statuses.find(({ nodeId }) => nodeId === id);
-    return { replicaId: id, logEndOffset: found === undefined ? -1 : endOf(found) };
+    if (found === undefined) return replica(id, -1, false);
+    return replica(
+      id,
+      endOf(found),
+      found === leader || (found.term === leader.term && found.leaderId === leader.nodeId),
+    );
   };
+  // Brokers receive only the entries that change the metadata, so a broker with the latest change lacks nothing.
+  const latest = Math.max(...[...brokers.values()].map((zxid) => zxid ?? 0));
+  const ofBrokers = [...brokers].map(([id, zxid]) => {
+    if (zxid === undefined) return replica(id, -1, false);
+    return replica(id, zxid === latest ? highWatermark : Math.min(zxid + 1, highWatermark), true);
+  });
   return {
     partitionIndex: 0,
     errorCode: errorCodes.NONE,
     leaderId: leader.nodeId,
     leaderEpoch: leader.term,
-    highWatermark: endOf(leader),
+    highWatermark,
     currentVoters: leader.members.filter(({ voter }) => voter).map(replicaOf),
-    observers: leader.members.filter(({ voter }) => !voter).map(replicaOf),
+    observers: [...leader.members.filter(({ voter }) => !voter).map(replicaOf), ...ofBrokers],
   };
 }
 

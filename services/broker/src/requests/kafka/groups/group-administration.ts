@@ -68,7 +68,7 @@ function listGroupsApi(deps: KafkaDependencies): KafkaApi {
     return {
       errorCode: listed.errorCode,
       groups: listed.groups.map(({ groupId, protocolType, state, type }) => {
-        return { groupId, protocolType, groupState: state, groupType: type };
+        return { groupId, protocolType, groupState: state, groupType: type.toLowerCase() };
       }),
     };
   });

@@ -27,15 +27,17 @@ const costBytes = 65_536;
  * often.
  */
 const waitingIntervalMs = 500;
+/** The status that a Kafka broker without a plug-in for topology descriptions reports (KIP-1331). */
+const descriptionNotStored = 1;
 
-/** Streams groups (KIP-1071): StreamsGroupHeartbeat 0, StreamsGroupDescribe 0. */
+/** Streams groups (KIP-1071): StreamsGroupHeartbeat 0–1, StreamsGroupDescribe 0–1. */
 export function streamsGroupApis(deps: KafkaDependencies): readonly KafkaApi[] {
   return [heartbeatApi(deps), describeApi(deps)];
 }
 
 function heartbeatApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = streamsGroupHeartbeatRule;
-  const options = { versions: [0, 0], needs, onError: unexpected(deps.logger) } as const;
+  const options = { versions: [0, 1], needs, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.streamsGroupHeartbeat, options, async (request, _, caller): Promise<Response> => {
     const { groupId, memberId } = request;
     const refusal = streamsRefusal(new Access(deps.authorizer, caller), groupId, request.topology ?? undefined);
@@ -89,7 +91,7 @@ function failed(error: WireError): Response {
 
 function describeApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = streamsGroupDescribeRule;
-  const options = { versions: [0, 0], costBytes, needs, onError: unexpected(deps.logger) } as const;
+  const options = { versions: [0, 1], costBytes, needs, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.streamsGroupDescribe, options, async (request, _, caller) => {
     const described = await deps.calls.streamsGroupDescribe({ groupIds: [...request.groupIds] }, caller);
     const access = new Access(deps.authorizer, caller);
@@ -98,6 +100,8 @@ function describeApi(deps: KafkaDependencies): KafkaApi {
         ...group,
         errorMessage: orNull(group.errorMessage),
         groupState: group.state,
+        topologyDescriptionStatus: request.includeTopologyDescription ? descriptionNotStored : 0,
+        assignorName: group.errorCode === 0 ? 'sticky' : null,
         members: group.members.map((member) => ({
           ...member,
           rackId: orNull(member.rackId),

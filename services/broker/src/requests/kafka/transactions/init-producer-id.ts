@@ -23,6 +23,7 @@ export function initProducerIdApi(deps: KafkaDependencies): KafkaApi {
     const { errorCode, producerId, producerEpoch } = await deps.calls.initProducerId(
       { transactionalId: transactionalId ?? '', transactionTimeoutMs, current },
       caller,
+      { acceptsExpired: true },
     );
     return { errorCode: fencedCode(errorCode, version >= fencedVersion), producerId, producerEpoch };
   });

@@ -1,14 +1,16 @@
-import { apis, errorCodes, type KafkaErrorName } from '@naru/kafka-protocol';
+import { apis, errorCodes, type KafkaErrorName, type RequestOf } from '@naru/kafka-protocol';
 import { offsetsTopic } from '../../../groups/coordinator/offsets-topic.ts';
 import { partitionOf } from '../../../state-topics/key-partition.ts';
 import { OutdatedConnectionError, type Sender } from '../../../transactions/coordinator/connection-fence.ts';
-import { Access } from '../../authorization/access.ts';
+import type { TransactionTopic } from '../../../transactions/core/transaction.ts';
+import { Access, theCluster } from '../../authorization/access.ts';
 import { type Needs, need } from '../../authorization/required-acls.ts';
 import { addPartitions, knownTopic } from '../../transactions/add-partitions.ts';
 import { commitTransactionOffsetsRule } from '../../transactions/commit-offsets.ts';
 import { describeTransactionsRule } from '../../transactions/describe-transactions.ts';
 import { endTransactionRule } from '../../transactions/end-transaction.ts';
 import { listTransactionsRule } from '../../transactions/list-transactions.ts';
+import { joinTransaction } from '../../transactions/transaction-peer.ts';
 import { writeMarkersRule } from '../../transactions/write-markers.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
@@ -17,6 +19,7 @@ import { unexpected } from '../unexpected-error.ts';
 const writeTransaction = need('write', 'transactional-id');
 const writeTopic = need('write', 'topic');
 const readGroup = need('read', 'group');
+const clusterAction = need('cluster-action', 'cluster');
 
 /** Since these versions, clients know PRODUCER_FENCED; before them, INVALID_PRODUCER_EPOCH has the same meaning. */
 const fencedVersion = 2;
@@ -28,7 +31,7 @@ export function fencedCode(errorCode: number, isKnown: boolean): number {
 }
 
 /**
- * AddPartitionsToTxn 0–3, AddOffsetsToTxn 0–4, EndTxn 0–5, TxnOffsetCommit 0–5, ListTransactions 0–2,
+ * AddPartitionsToTxn 0–5, AddOffsetsToTxn 0–4, EndTxn 0–5, TxnOffsetCommit 0–6, ListTransactions 0–2,
  * DescribeTransactions 0, WriteTxnMarkers 1–2.
  */
 export function transactionApis(deps: KafkaDependencies): readonly KafkaApi[] {
@@ -60,33 +63,73 @@ function closing({ logger }: KafkaDependencies): (error: unknown, name: string) 
   return (error, name) => (error instanceof OutdatedConnectionError ? error.message : failed(error, name));
 }
 
-/** Registers all partitions or none. After an error in one partition, the others report OPERATION_NOT_ATTEMPTED. */
+type AddPartitionsRequest = RequestOf<typeof apis.addPartitionsToTxn>;
+type Addition = Pick<AddPartitionsRequest, 'transactionalId' | 'producerId' | 'producerEpoch' | 'topics'>;
+
+/** Since this version, AddPartitionsToTxn is sent by partition leaders instead of producers (KIP-890). */
+const brokersVersion = 4;
+
 function addPartitionsApi(deps: KafkaDependencies): KafkaApi {
-  const needs = [writeTransaction, writeTopic];
-  const options = { versions: [0, 3], needs, onError: closing(deps) } as const;
+  const ofProducers = [writeTransaction, writeTopic].map((one) => ({ ...one, when: 'in versions 0 to 3' }));
+  const needs = [...ofProducers, { ...clusterAction, when: 'from version 4' }];
+  const options = { versions: [0, 5], needs, onError: closing(deps) } as const;
   return simpleApi(apis.addPartitionsToTxn, options, async (request, version, caller) => {
-    const { transactionalId, topics } = request;
-    const sender = senderOf(request, caller);
-    const { image } = deps.admin.publisher;
-    const refused = refusalOf(deps, caller, [writeTransaction], { 'transactional-id': transactionalId });
-    const known = topics.map((topic) => knownTopic(image, topic));
-    const errors = topics.map(({ name }, i) => {
-      const forbidden = refusalOf(deps, caller, [writeTopic], { topic: name });
-      return forbidden ?? (known[i] === undefined ? 'UNKNOWN_TOPIC_OR_PARTITION' : undefined);
+    if (version < brokersVersion) return { topics: await addForProducer(deps, request, version, caller) };
+    const refused = refusalOf(deps, caller, [clusterAction], theCluster);
+    if (refused !== undefined) return { errorCode: errorCodes[refused] };
+    const transactions = request.transactions.map(async (one) => {
+      return { transactionalId: one.transactionalId, topics: await addForBroker(deps, one, one.verifyOnly) };
     });
-    const isWhole = errors.every((error) => error === undefined);
-    const all =
-      refused ??
-      (isWhole
-        ? await addPartitions(deps.transactions, transactionalId, sender, known.filter(isDefined))
-        : 'OPERATION_NOT_ATTEMPTED');
-    return {
-      topics: topics.map(({ name, partitions }, i) => {
-        const code = errorCodes[refused ?? errors[i] ?? all];
-        const errorCode = fencedCode(code, version >= fencedVersion);
-        return { name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })) };
-      }),
-    };
+    return { transactions: await Promise.all(transactions) };
+  });
+}
+
+async function addForProducer(deps: KafkaDependencies, request: Addition, version: number, caller: KafkaCaller) {
+  const { transactionalId, topics } = request;
+  const refused = refusalOf(deps, caller, [writeTransaction], { 'transactional-id': transactionalId });
+  return addAllOrNone(
+    deps,
+    topics,
+    (topic) => refused ?? refusalOf(deps, caller, [writeTopic], { topic }),
+    async (known) => {
+      const added = await addPartitions(deps.transactions, transactionalId, senderOf(request, caller), known);
+      return fencedCode(errorCodes[added], version >= fencedVersion);
+    },
+  );
+}
+
+function addForBroker(deps: KafkaDependencies, { topics, ...producer }: Addition, isRegistered: boolean) {
+  return addAllOrNone(
+    deps,
+    topics,
+    () => undefined,
+    async (known) => {
+      const joined = known.map(({ name, id, partitions }) => ({
+        topic: name,
+        topicId: id,
+        partitions: [...partitions],
+      }));
+      const request = { ...producer, topics: joined, isRegistered };
+      return (await joinTransaction(deps.transactions.coordinator, request)).errorCode;
+    },
+  );
+}
+
+/** After an error in one topic, the others report OPERATION_NOT_ATTEMPTED. */
+async function addAllOrNone(
+  deps: KafkaDependencies,
+  topics: Addition['topics'],
+  denialOf: (topic: string) => KafkaErrorName | undefined,
+  add: (known: readonly TransactionTopic[]) => Promise<number>,
+) {
+  const known = topics.map((topic) => knownTopic(deps.admin.publisher.image, topic));
+  const errors = topics.map(({ name }, i) => denialOf(name) ?? (known[i] ? undefined : 'UNKNOWN_TOPIC_OR_PARTITION'));
+  const isRejected = errors.some(isDefined);
+  const ofAll = isRejected ? errorCodes.OPERATION_NOT_ATTEMPTED : await add(known.filter(isDefined));
+  return topics.map(({ name, partitions }, i) => {
+    const error = errors[i];
+    const errorCode = error === undefined ? ofAll : errorCodes[error];
+    return { name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })) };
   });
 }
 
@@ -132,45 +175,64 @@ function endApi(deps: KafkaDependencies): KafkaApi {
 
 /** Before this version, clients stop after COORDINATOR_LOAD_IN_PROGRESS. */
 const loadingVersion = 2;
+/** Since this version, clients know TRANSACTION_ABORTABLE (KIP-890). */
+const abortableVersion = 4;
 /** Since this version, the coordinator of the group registers its partition (KIP-890). */
 const registeringVersion = 5;
+/** Since this version, topics are identified by id, and clients know the errors of the new group protocol (KIP-1319). */
+const topicIdVersion = 6;
 
 function commitOffsetsApi(deps: KafkaDependencies): KafkaApi {
   const { needs } = commitTransactionOffsetsRule;
-  const options = { versions: [0, 5], needs, onError: unexpected(deps.logger) } as const;
+  const options = { versions: [0, 6], needs, onError: unexpected(deps.logger) } as const;
   return simpleApi(apis.txnOffsetCommit, options, async ({ topics, ...request }, version, caller) => {
     const { transactionalId, groupId, generationId, memberId, producerId: id, producerEpoch: epoch } = request;
-    const offsets = topics.flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
-        topic: name,
-        partition: partitionIndex,
-        offset: committedOffset,
-        leaderEpoch: committedLeaderEpoch,
-        metadata: committedMetadata ?? '',
-      })),
+    const { topicNames } = deps.admin.publisher.image;
+    const names = topics.map(({ name, topicId }) => (version >= topicIdVersion ? topicNames.get(topicId) : name));
+    const offsets = topics.flatMap(({ partitions }, i) =>
+      (names[i] === undefined ? [] : partitions).map(
+        ({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
+          topic: names[i] ?? '',
+          partition: partitionIndex,
+          offset: committedOffset,
+          leaderEpoch: committedLeaderEpoch,
+          metadata: committedMetadata ?? '',
+        }),
+      ),
     );
     const commit = { groupId, generationId, memberId, groupInstanceId: request.groupInstanceId ?? '', offsets };
     const committed = await deps.calls.commitTransactionOffsets(
       { transactionalId, producer: { id, epoch }, commit },
       caller,
-      version < registeringVersion,
+      { isRegistered: version < registeringVersion, knowsAbsentGroups: version >= topicIdVersion },
     );
     let next = 0;
-    const errorCode = (): number => {
-      const code = committed.offsets[next++]?.errorCode ?? committed.errorCode;
-      // Producers know only ILLEGAL_GENERATION, and abort the transaction when they receive it. Any other error is
-      // fatal to the producer.
-      if (code === errorCodes.STALE_MEMBER_EPOCH) return errorCodes.ILLEGAL_GENERATION;
-      const isLoading = code === errorCodes.COORDINATOR_LOAD_IN_PROGRESS && version < loadingVersion;
-      return isLoading ? errorCodes.COORDINATOR_NOT_AVAILABLE : code;
+    const errorCode = (name: string | undefined): number => {
+      if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID;
+      return offsetCodeIn(version, committed.offsets[next++]?.errorCode ?? committed.errorCode);
     };
     return {
-      topics: topics.map(({ name, partitions }) => ({
+      topics: topics.map(({ name, topicId, partitions }, i) => ({
         name,
-        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorCode() })),
+        topicId,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorCode(names[i]) })),
       })),
     };
   });
+}
+
+/** Replaces the error codes that a client of this version of TxnOffsetCommit would treat as fatal. */
+function offsetCodeIn(version: number, code: number): number {
+  switch (code) {
+    case errorCodes.COORDINATOR_LOAD_IN_PROGRESS:
+      return version < loadingVersion ? errorCodes.COORDINATOR_NOT_AVAILABLE : code;
+    case errorCodes.TRANSACTION_ABORTABLE:
+      return version < abortableVersion ? errorCodes.INVALID_TXN_STATE : code;
+    case errorCodes.STALE_MEMBER_EPOCH:
+      return version < topicIdVersion ? errorCodes.ILLEGAL_GENERATION : code;
+    default:
+      return code;
+  }
 }
 
 function listApi(deps: KafkaDependencies): KafkaApi {
@@ -199,7 +261,11 @@ function describeApi(deps: KafkaDependencies): KafkaApi {
     onError: unexpected(deps.logger),
   } as const;
   return simpleApi(apis.describeTransactions, options, async ({ transactionalIds }, _, caller) => {
-    const { transactions } = await deps.calls.describeTransactions({ transactionalIds: [...transactionalIds] }, caller);
+    const { transactions } = await deps.calls.describeTransactions(
+      { transactionalIds: [...transactionalIds] },
+      caller,
+      true,
+    );
     return {
       transactionStates: transactions.map((described) => ({
         errorCode: described.errorCode,

@@ -1,0 +1,65 @@
+// The APIs of features that Naru does not have. A Kafka broker advertises these APIs even if their feature is disabled,
+// and tools deduce the broker's release from that list. Naru therefore advertises and rejects them in the same way.
+
+import { type Api, apis, type Decoded, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
+import { nothing } from '../authorization/required-acls.ts';
+import { type KafkaApi, kafkaApi } from './kafka-api.ts';
+
+function unsupported(errorMessage: string) {
+  return { errorCode: errorCodes.UNSUPPORTED_VERSION, errorMessage };
+}
+
+const noTokens = { errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED };
+const noShareGroups = unsupported('Share groups are not supported. Use a consumer group.');
+const noKraft = unsupported("The quorum consists of coordinators. Add or replace one with 'naru coordinator replace'.");
+const noDescriptions = unsupported('The brokers do not store descriptions of topologies.');
+
+/** No permission is required, because the response reveals nothing about the cluster. */
+function rejected<Request extends Fields, Response extends Fields>(
+  api: Api<Request, Response>,
+  responseTo: (request: Decoded<Request>) => Encodable<Response>,
+): KafkaApi {
+  return kafkaApi(api, { versions: [api.versions.min, api.versions.max], needs: nothing }, ({ request, respond }) => {
+    respond({ kind: 'response', response: responseTo(request) });
+    return undefined;
+  });
+}
+
+export function disabledFeatureApis(): readonly KafkaApi[] {
+  const ofShareCoordinator = [
+    apis.initializeShareGroupState,
+    apis.readShareGroupState,
+    apis.writeShareGroupState,
+    apis.deleteShareGroupState,
+    apis.readShareGroupStateSummary,
+  ];
+  return [
+    rejected(apis.createDelegationToken, () => ({ ...noTokens, hmac: new Uint8Array() })),
+    rejected(apis.renewDelegationToken, () => noTokens),
+    rejected(apis.expireDelegationToken, () => noTokens),
+    rejected(apis.describeDelegationToken, () => ({ ...noTokens, tokens: [] })),
+    rejected(apis.addRaftVoter, () => noKraft),
+    rejected(apis.removeRaftVoter, () => noKraft),
+    rejected(apis.unregisterController, () => noKraft),
+    rejected(apis.streamsGroupTopologyDescriptionUpdate, () => noDescriptions),
+    rejected(apis.shareGroupHeartbeat, () => noShareGroups),
+    rejected(apis.shareFetch, () => noShareGroups),
+    rejected(apis.shareAcknowledge, () => noShareGroups),
+    rejected(apis.alterShareGroupOffsets, () => noShareGroups),
+    rejected(apis.deleteShareGroupOffsets, () => noShareGroups),
+    rejected(apis.shareGroupDescribe, ({ groupIds }) => ({
+      groups: groupIds.map((groupId) => ({ groupId, ...noShareGroups })),
+    })),
+    rejected(apis.describeShareGroupOffsets, ({ groups }) => ({
+      groups: groups.map(({ groupId }) => ({ groupId, ...noShareGroups })),
+    })),
+    ...ofShareCoordinator.map((api) =>
+      rejected(api, ({ topics }) => ({
+        results: topics.map(({ topicId, partitions }) => ({
+          topicId,
+          partitions: partitions.map(({ partition }) => ({ partition, ...noShareGroups })),
+        })),
+      })),
+    ),
+  ];
+}
