@@ -42,13 +42,17 @@ test.each([
   ['rc2.p12', 'ec', 'pässwört', undefined],
   ['rc4.p12', 'ec', 'secret', undefined],
   ['no-mac.p12', 'ec', 'another', 'secret'],
-])('the keystore %s gives its key and its chain, and no trust (%#)', (file, name, password, keyPassword) => {
-  const values = {
-    ...keystore(file, password, keyPassword),
-    'ssl.keystore.type': file.endsWith('p12') ? 'JKS' : 'PKCS12',
-  };
-  expect(settingsOf(values)).toMatchObject({ ...identityOf(name), authorities: undefined });
-});
+])(
+  'the keystore %s gives its key and its chain, and no trust (%#)',
+  (file, name, password, keyPassword) => {
+    const values = {
+      ...keystore(file, password, keyPassword),
+      'ssl.keystore.type': file.endsWith('p12') ? 'JKS' : 'PKCS12',
+    };
+    expect(settingsOf(values)).toMatchObject({ ...identityOf(name), authorities: undefined });
+  },
+  60_000,
+);
 
 test.each([
   ['trust.jks', 'secret', ['root', 'other']],

@@ -83,6 +83,25 @@ export function hashOf(digest: string, ...parts: readonly Buffer[]): Buffer {
   return parts.reduce((hash, part) => hash.update(part), createHash(digest)).digest();
 }
 
+/**
+ * The latest results of `iterated`. A keystore from Java 8 takes about a second to open, and a running broker reloads it
+ * for each of its listeners.
+ */
+const derivations = new Map<string, Buffer>();
+const derivationsMax = 32;
+
+/** Hashes `start`, and then each result, `count` times in all. `suffix` is appended each time. */
+function iterated(digest: string, count: number, start: Buffer, ...suffix: readonly Buffer[]): Buffer {
+  const id = [digest, count, ...[start, ...suffix].map((part) => part.toString('hex'))].join();
+  const known = derivations.get(id);
+  if (known !== undefined) return known;
+  let hash = start;
+  for (let left = count; left > 0; left--) hash = hashOf(digest, hash, ...suffix);
+  if (derivations.size >= derivationsMax) derivations.clear();
+  derivations.set(id, hash);
+  return hash;
+}
+
 /** The bytes of Java's `char[]`. */
 export function utf16Of(text: string): Buffer {
   return Buffer.from(text, 'utf16le').swap16();
@@ -97,8 +116,8 @@ export function countOf({ content }: BerValue, max = iterationsMax): number {
 /** RFC 8018, section 6.1. */
 function pbes1(digest: string, cipher: string): Scheme {
   return (parameters, encrypted, password) => {
-    let hash: Buffer = Buffer.concat([Buffer.from(password), octetsOf(fieldOf(parameters, 0))]);
-    for (let left = countOf(fieldOf(parameters, 1)); left > 0; left--) hash = hashOf(digest, hash);
+    const start = Buffer.concat([Buffer.from(password), octetsOf(fieldOf(parameters, 0))]);
+    const hash = iterated(digest, countOf(fieldOf(parameters, 1)), start);
     return plaintextOf(decipher(cipher, hash.subarray(0, 8), hash.subarray(8, 16), encrypted));
   };
 }
@@ -160,8 +179,7 @@ export function pkcs12Key(
   const input = Buffer.concat([inBlocks(salt), inBlocks(secret)]);
   let output = Buffer.alloc(0);
   while (output.length < length) {
-    let hash: Buffer = Buffer.concat([Buffer.alloc(blockBytes, purpose), input]);
-    for (let left = count; left > 0; left--) hash = hashOf(digest, hash);
+    const hash = iterated(digest, count, Buffer.concat([Buffer.alloc(blockBytes, purpose), input]));
     output = Buffer.concat([output, hash]);
     // Each block of the input is a big-endian number, to which the repeated hash and 1 are added.
     const addend = inBlocks(hash);
@@ -191,12 +209,8 @@ function jksScheme(_: BerValue, encrypted: Buffer, password: string): BerValue {
 /** Java's PBEWithMD5AndTripleDES hashes each half of the salt separately. */
 function jceksScheme(parameters: BerValue, encrypted: Buffer, password: string): BerValue {
   const [salt, secret] = [octetsOf(fieldOf(parameters, 0)), Buffer.from(password)];
-  const halves = [salt.subarray(0, 4), salt.subarray(4)].map((half) => {
-    let hash = half;
-    for (let left = countOf(fieldOf(parameters, 1)); left > 0; left--) hash = hashOf('md5', hash, secret);
-    return hash;
-  });
-  const derived = Buffer.concat(halves);
+  const halves = [salt.subarray(0, 4), salt.subarray(4)];
+  const derived = Buffer.concat(halves.map((half) => iterated('md5', countOf(fieldOf(parameters, 1)), half, secret)));
   return plaintextOf(decipher('des-ede3-cbc', derived.subarray(0, 24), derived.subarray(24), encrypted));
 }
 
