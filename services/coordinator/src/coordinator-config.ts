@@ -153,6 +153,8 @@ export const coordinatorConfigDefinition = defineConfig({
 
 export interface CoordinatorConfig extends ConfigValues<typeof coordinatorConfigDefinition.settings> {
   readonly 'node.id': number;
+  /** One line for each list from which unsupported entries were left out. */
+  readonly remarks: readonly string[];
 }
 
 /** Checks the names, the values and their combinations. Throws a one-line `ConfigError`. */
@@ -160,7 +162,7 @@ export function parseCoordinatorConfig(input: ConfigInput): CoordinatorConfig {
   const parsed = coordinatorConfigDefinition.parse(input);
   const nodeId = parsed['node.id'];
   if (nodeId === undefined) throw new ConfigError('node.id', "'node.id' must be given");
-  const config = { ...parsed, 'node.id': nodeId };
+  const config = { ...parsed, 'node.id': nodeId, remarks: coordinatorConfigDefinition.check(input).remarks };
   if (config['session.timeout.min.ms'] > config['session.timeout.max.ms']) {
     throw new ConfigError(
       'session.timeout.min.ms',

@@ -8,6 +8,7 @@ const service: Service<CoordinatorConfig> = {
   name: 'coordinator',
   settings: coordinatorConfigDefinition.settings,
   parse: parseCoordinatorConfig,
+  remarksOn: (config) => config.remarks,
   nodeOf: (config) => ({
     id: config['node.id'],
     directory: config['data.dir'],
