@@ -60,6 +60,10 @@ test('clients connect with the printed settings only, also after the next start'
   expect(refused).toMatchObject({ status: 1, stdout: '' });
   expect(refused.stderr).toContain('expects TLS');
 
+  const doctor = JSON.parse((await runTool('naru', ['doctor', '--data-dir', data, '--json'])).stdout);
+  expect(doctor.seen).toContainEqual(expect.stringContaining('brokers 1, controller 1'));
+  expect(readFileSync(join(data, '.gitignore'), 'utf8')).toMatch(/^\*$/m);
+
   const before = readFileSync(clientProperties, 'utf8');
   const printed = await stop();
   expect(printed).toContain(`--command-config ${clientProperties}`);

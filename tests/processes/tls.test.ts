@@ -11,9 +11,11 @@ import { formatAddress } from '@naru/runtime';
 import { CertificateAuthority, type CertificateOptions, type KeyPair } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { storeFile } from '../../packages/runtime/src/certificates/testing/store-files.ts';
+import { runTool } from '../harness/processes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-tls-'));
-const ours = new CertificateAuthority('Ours');
+const ours = new CertificateAuthority('Ours', { untilMs: Date.now() + 50 * 86_400_000 });
 const foreign = new CertificateAuthority('Foreign');
 
 function file(name: string, content: string): string {
@@ -54,20 +56,29 @@ beforeAll(async () => {
   const coordination = { 'node.id': 1, 'data.dir': join(folder, 'c'), 'client.port': 0, 'peer.port': 0 };
   await runtime.disk.makeDirectory(coordination['data.dir']);
   coordinator = await createCoordinator(runtime, parseCoordinatorConfig(coordination));
-  const names = ['PLAINTEXT', 'SSL', 'MUTUAL', 'OTHER'];
+  const names = ['PLAINTEXT', 'SSL', 'MUTUAL', 'OTHER', 'JAVA'];
   const config = parseBrokerConfig({
     'broker.id': 1,
     'log.dirs': join(folder, 'b'),
     'coordinator.connect': formatAddress(coordinator.clientAddress),
     listeners: names.map((name) => `${name}://127.0.0.1:0`),
     'advertised.listeners': names.map((name) => `${name}://localhost:0`),
-    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,MUTUAL:SSL,OTHER:SSL',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,MUTUAL:SSL,OTHER:SSL,JAVA:SSL',
     'ssl.keystore.location': serverStore,
     'ssl.truststore.location': ca,
+    'ssl.expiry.warning.days': 60,
     'ssl.principal.mapping.rules': 'RULE:^CN=(\\w+),.*$/$1/',
     'listener.name.mutual.ssl.client.auth': 'required',
     'listener.name.other.ssl.keystore.location': otherStore,
     'listener.name.other.ssl.endpoint.identification.algorithm': '',
+    'listener.name.java.ssl.keystore.location': storeFile('aliases.jks'),
+    'listener.name.java.ssl.keystore.password': 'secret',
+    'listener.name.java.ssl.truststore.location': storeFile('trust.jks'),
+    'listener.name.java.ssl.client.auth': 'required',
+    'listener.name.java.ssl.principal.mapping.rules': 'DEFAULT',
+    'listener.name.java.ssl.enabled.protocols': 'TLSv1.2,TLSv1.1,TLSv1',
+    'listener.name.java.ssl.cipher.suites':
+      'TLS_DHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:alice;User:ANONYMOUS',
     'audit.log.file': auditLog,
@@ -126,6 +137,66 @@ test('a client has the permissions of the user in its certificate', async () => 
     .createTopics([{ name: 'of-bob' }]);
   expect(String(refused && 'error' in refused && refused.error)).toContain('User:bob');
 });
+
+describe('stores from keytool and OpenSSL work for mutual TLS', () => {
+  const bytesOf = (name: string): Buffer => readFileSync(storeFile(name));
+  const stores = (keystore: string, password: string): CommonConfigInput => ({
+    'security.protocol': 'SSL',
+    'ssl.keystore.location': storeFile(keystore),
+    'ssl.keystore.password': password,
+    'ssl.truststore.location': storeFile('trust.p12'),
+    'ssl.truststore.password': 'secret',
+  });
+
+  test.each([
+    ['JKS', stores('rsa.jks', 'secret'), 'rsa'],
+    ['PKCS12 with RC2', stores('rc2.p12', 'pässwört'), 'ec'],
+    [
+      'the option pfx',
+      { ssl: { ca: bytesOf('trust-open.p12'), pfx: bytesOf('ed25519.p12'), passphrase: 'secret' } },
+      'ed25519',
+    ],
+  ])(
+    '%s',
+    async (_, settings, name) => {
+      const admin = client('JAVA', { ...settings, defaultApiTimeoutMs: 20_000 }).admin();
+      const [refused] = await admin.createTopics([{ name: 'of-java' }]);
+      expect(String(refused && 'error' in refused && refused.error)).toContain(`User:CN=${name}`);
+    },
+    30_000,
+  );
+
+  test('the CAs in a keystore are not trusted', async () => {
+    const admin = client('JAVA', {
+      ssl: { pfx: bytesOf('ec.p12'), passphrase: 'secret' },
+      defaultApiTimeoutMs: 20_000,
+    }).admin();
+    await expect(admin.describeCluster()).rejects.toThrow('not signed by a trusted CA');
+  }, 30_000);
+});
+
+test('a certificate that expires within the warning period is a condition and a finding of naru doctor', async () => {
+  const text = "the certificate 'CN=b' expires in 30 days";
+  const condition = { name: 'certificate-expiring', severity: 'warning', text: expect.stringContaining(text) };
+  await expect.poll(() => broker.conditions, { timeout: 10_000 }).toContainEqual(expect.objectContaining(condition));
+
+  const expired = file('expired.pem', store(user('node', ours, ended)));
+  const node = file(
+    'node.properties',
+    `broker.id=2\nlog.dirs=${folder}\nlisteners=PLAINTEXT://localhost:0,SSL://localhost:0\nssl.keystore.location=${expired}\n`,
+  );
+  const settings = file(
+    'client.properties',
+    `security.protocol=SSL\nssl.truststore.location=${ca}\nssl.expiry.warning.days=60\n`,
+  );
+  const servers = `localhost:${broker.addresses.get('SSL')?.port}`;
+  const argv = ['doctor', '--config', node, '--bootstrap-server', servers, '--command-config', settings];
+  const { status, stdout } = await runTool('naru', argv);
+  expect(stdout).toContain("error: broker 2: the certificate 'CN=node,O=Example' expired at");
+  expect(stdout).toMatch(/warning: broker 1: .*'CN=b' expires in 30 days/);
+  expect(stdout).toContain(`warning: the client in ${settings}: the last CA of the truststore, 'CN=Ours', expires in`);
+  expect(status).toBe(1);
+}, 60_000);
 
 /** Returns the reasons in the audit log for rejected connections on this listener. */
 function audited(listener: string): string[] {
