@@ -7,8 +7,11 @@ import { decoded, type FuzzTarget } from '../target.ts';
 const authority = new CertificateAuthority();
 const { certificate, key } = authority.issue({ subject: [['CN', 'broker']], names: ['localhost'] });
 const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store', 'ssl.key.password': 'secret' };
-/** Without a password of the store, no checksum hides the changed bytes from the decoders. */
-const stores = ['rsa.jks', 'no-mac.p12', 'trust-open.p12', 'chain.p7b'];
+/**
+ * Without a password of the store, no checksum hides the changed bytes from the decoders. These stores have no iteration
+ * counts, whose valid values can take seconds.
+ */
+const stores = ['rsa.jks', 'trust-open.p12', 'chain.p7b'];
 
 /** The file of `ssl.keystore.location`: PEM, JKS, PKCS #12 or something else. */
 export const target: FuzzTarget = {
