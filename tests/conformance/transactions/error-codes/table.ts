@@ -40,7 +40,7 @@ export async function observe(brokers: Brokers): Promise<Table> {
     }));
     await Promise.all(runs.map(({ p }) => situation.prepare(p)));
     if (situation.killsCoordinator) await killCoordinator(connections);
-    // Kafka verifies concurrent writes together, and then applies the error codes of one request version to all of them.
+    // Kafka verifies concurrent writes together, and applies the error codes of one request version to all of them.
     for (const { p, key, send, version } of runs) {
       // Every client retries after this error. The code that follows decides how the client recovers.
       const code = await until(brokers, 'the end of a transaction', async () => {

@@ -1,6 +1,7 @@
 import type { broker } from '@naru/rpc';
 import { expect, test } from 'vitest';
 import { parseAcl } from './acl-values.ts';
+import { type AclDependencies, createAcls } from './acls.ts';
 
 type Acl = broker.Acl;
 
@@ -46,4 +47,10 @@ test.each<[string, Partial<Acl>, RegExp]>([
 ])('%s is rejected', (_, change, message) => {
   const refusal = { ok: false, error: 'INVALID_REQUEST', message: expect.stringMatching(message) };
   expect(parseAcl({ ...acl, ...change })).toEqual(refusal);
+});
+
+test('a range is rejected while a broker would ignore it', async () => {
+  const deps = { publisher: { image: { brokers: new Map([[2, { features: {} }]]) } } } as unknown as AclDependencies;
+  const { results } = await createAcls(deps, { acls: [{ ...acl, host: '10.0.0.0/8' }], timeoutMs: 0 });
+  expect(results).toMatchObject([{ errorMessage: 'An ACL for a range of addresses needs an upgrade of broker 2.' }]);
 });

@@ -26,7 +26,7 @@ interface Survey {
 }
 
 /**
- * DescribeQuorum 0–2: describes the coordinators, and the brokers as observers. Nodes do not fetch the log as they do in
+ * DescribeQuorum 0–2: describes the coordinators, and the brokers as observers. Nodes do not fetch the log as in
  * Kafka, so the broker asks each of them for its position. The offset and the times of a silent node are -1.
  */
 export function describeQuorumApi(deps: KafkaDependencies): KafkaApi {

@@ -179,7 +179,7 @@ const loadingVersion = 2;
 const abortableVersion = 4;
 /** Since this version, the coordinator of the group registers its partition (KIP-890). */
 const registeringVersion = 5;
-/** Since this version, topics are identified by id, and clients know the errors of the new group protocol (KIP-1319). */
+/** Since this version, topics are identified by id, and clients know more errors of groups (KIP-1319). */
 const topicIdVersion = 6;
 
 function commitOffsetsApi(deps: KafkaDependencies): KafkaApi {
