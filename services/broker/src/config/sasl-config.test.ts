@@ -46,6 +46,17 @@ describe('OAUTHBEARER', () => {
     });
   });
 
+  test('allow.unverified makes the expected value of a claim optional, but does not override it', () => {
+    const allowing = {
+      'sasl.oauthbearer.allow.unverified.issuer': 'true',
+      [`${own}oauthbearer.allow.unverified.audience`]: 'true',
+    };
+    const oauthOf = (input: Input) => parse({ ...input, ...allowing }).logins.get('CLIENTS')?.oauth;
+    const keys = { 'sasl.oauthbearer.jwks.endpoint.url': 'https://issuer.example/keys' };
+    expect(oauthOf(keys)).toMatchObject({ issuer: undefined, audiences: [] });
+    expect(oauthOf(issuer)).toMatchObject({ issuer: 'https://issuer.example', audiences: ['naru', 'billing'] });
+  });
+
   test('a broker does not start without the settings that token validation requires, and names all that are missing', () => {
     for (const key of Object.keys(issuer)) {
       expect(() => parse({ ...issuer, [key]: '' }), key).toThrow(`which requires '${key}'`);

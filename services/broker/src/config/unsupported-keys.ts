@@ -191,11 +191,6 @@ export const refusedKeys: readonly (UnsupportedKeys & {
     harmless: /^org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator$/,
   },
   {
-    keys: 'sasl.oauthbearer.allow.*',
-    reason: 'issuer and audience of tokens are always checked',
-    harmless: /^false$/i,
-  },
-  {
     keys: `
       sasl.login.class delegation.token.master.key delegation.token.secret.key password.encoder.secret
       listener.name.*.sasl.* security.providers`,

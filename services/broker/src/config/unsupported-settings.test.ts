@@ -74,7 +74,6 @@ test.each([
   ['controller.quorum.voters', '1@localhost:9093', "name the coordinators with 'coordinator.connect'"],
   ['process.roles', 'controller', "see 'naru coordinator --help'"],
   ['sasl.mechanism.inter.broker.protocol', 'PLAIN', 'set inter.broker.listener.name=BROKERS'],
-  ['sasl.oauthbearer.allow.unverified.issuer', 'true', 'always checked'],
   ['listener.name.internal.ssl.engine.factory.class', 'x', 'Java classes cannot be loaded'],
   ['authorizer.class.name', 'com.example.RangerAuthorizer', 'Java classes cannot be loaded'],
   ['remote.log.storage.system.enable', 'true', 'tiered storage is not supported'],
