@@ -115,8 +115,8 @@ export const stagedMutants: readonly Mutant[] = [
   {
     name: 'confirm-the-opposite-end',
     file: `${transactions}core/end-transaction.ts`,
-    line: "return hasEnded(current, isCommit) ? answer(clientOf(current)) : refuse('INVALID_TXN_STATE');",
-    wrong: 'return answer(clientOf(current));',
+    line: "if (!hasEnded(current, isCommit)) return { kind: 'answer', answer: conflict };",
+    wrong: "if (false) return { kind: 'answer', answer: conflict };",
     guard: 'row 44: T20',
     test: tests.table,
   },
