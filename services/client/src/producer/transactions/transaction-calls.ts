@@ -7,7 +7,7 @@ import type { ProducerConfig } from '../../config.ts';
 import { IllegalStateError, type KafkaError, TimeoutError, UnknownTransactionEndError } from '../../errors.ts';
 import { errorFromCode } from '../../errors-from-wire.ts';
 import type { ProducerIdentity } from '../partition-sequence.ts';
-import { fatalAtCoordinator } from './transaction-errors.ts';
+import { fatalAtCommit, fatalAtCoordinator } from './transaction-errors.ts';
 
 interface ErrorFields {
   readonly errorCode: number;
@@ -78,7 +78,9 @@ export class TransactionCalls {
     } catch (cause) {
       const error = cause as KafkaError;
       const isClosed = this.#closing.signal.aborted;
-      if (!error.retriable && !isClosed) throw fatalAtCoordinator(error, this.#config, committed && mayHaveEnded);
+      if (!error.retriable && !isClosed) {
+        throw committed ? fatalAtCommit(error, this.#config, mayHaveEnded) : fatalAtCoordinator(error, this.#config);
+      }
       const limit = isClosed ? 'before the producer was closed' : 'within max.block.ms';
       const isLate = `no coordinator has responded ${limit}: ${error.message}`;
       if (!committed) throw new TimeoutError(`the transaction was not aborted yet; ${isLate}`, { cause: error });

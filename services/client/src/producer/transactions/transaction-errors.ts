@@ -39,6 +39,15 @@ export function fatalAtCoordinator(cause: KafkaError, settings: Settings, isUnsu
   return new FatalTransactionError(`${reasonOf(cause, settings)}.${end}`, context);
 }
 
+/** Like `fatalAtCoordinator`. Kafka 4 rejects the commit of a transaction that has timed out with INVALID_TXN_STATE. */
+export function fatalAtCommit(cause: KafkaError, settings: Settings, isUnsure: boolean): KafkaError {
+  const { code, broker } = cause;
+  if (code !== errorCodes.INVALID_TXN_STATE) return fatalAtCoordinator(cause, settings, isUnsure);
+  const timeout = `transaction.timeout.ms (${settings['transaction.timeout.ms']})`;
+  const message = `the coordinator has aborted the transaction, most likely because it was open for longer than ${timeout}; close this producer.`;
+  return new ProducerFencedError(message, { code, broker, cause, outcome: isUnsure ? 'indefinite' : 'definite' });
+}
+
 function fencedReason(settings: Settings): string {
   const id = settings['transactional.id'];
   const timeout = `transaction.timeout.ms (${settings['transaction.timeout.ms']})`;

@@ -233,6 +233,14 @@ describe('errors', () => {
     }
   });
 
+  test('a commit that Kafka rejects after a timeout ends the producer, and the error names the setting', async () => {
+    const { cluster, transactions, producer } = await setUp();
+    transactions.onCall = first(1, 'end', { kind: 'refuse', code: errorCodes.INVALID_TXN_STATE });
+    const error = await cluster.run(failure(write(producer, 'a')));
+    expect(error).toBeInstanceOf(ProducerFencedError);
+    expect(error).toMatchObject({ outcome: 'definite', message: expect.stringContaining('transaction.timeout.ms') });
+  });
+
   test('an id that has expired ends the producer (KAFKA-18019)', async () => {
     const { cluster, transactions, producer } = await setUp();
     const code = errorCodes.INVALID_PRODUCER_ID_MAPPING;
