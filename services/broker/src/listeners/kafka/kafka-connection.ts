@@ -105,6 +105,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   #nextDecoded: (DecodedRequest & { readonly decodeMs: number }) | undefined;
   /** When the requests that are being started were read, or when the one in `#next` began to wait. */
   #receivedMs: number | undefined;
+  #heldSinceMs = 0;
   #outstandingBytes = 0;
   #isReserved = false;
   /** Encoded responses that wait for earlier ones. */
@@ -215,7 +216,10 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   }
 
   #hold(hold: Hold): void {
-    if (this.#holds.size === 0 && !this.#isClosed) this.#connection.pause();
+    if (this.#holds.size === 0 && !this.#isClosed) {
+      this.#connection.pause();
+      this.#heldSinceMs = this.#options.nowMs();
+    }
     this.#holds.add(hold);
   }
 
@@ -223,6 +227,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (!this.#holds.delete(hold)) return;
     if (hold !== 'congested') this.#lastActiveMs = this.#options.nowMs();
     if (this.#holds.size > 0 || this.#isClosed) return;
+    this.#options.session.login?.resumed(this.#options.nowMs() - this.#heldSinceMs);
     this.#connection.resume();
     this.#read();
   }
