@@ -187,7 +187,7 @@ test('a certificate that expires within the warning period is a condition and a 
   );
   const settings = file(
     'client.properties',
-    `security.protocol=SSL\nssl.truststore.location=${ca}\nssl.expiry.warning.days=60\n`,
+    `security.protocol=SSL\nssl.ca.location=${ca}\nssl.expiry.warning.days=60\n`,
   );
   const servers = `localhost:${broker.addresses.get('SSL')?.port}`;
   const argv = ['doctor', '--config', node, '--bootstrap-server', servers, '--command-config', settings];

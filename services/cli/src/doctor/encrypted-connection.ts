@@ -1,9 +1,10 @@
-import { defineConfig, sslSettings } from '@naru/config';
+import { defineConfig, readProperties, sslSettings, withKafkaNames } from '@naru/config';
 import { openCertificate } from '@naru/coordinator-client';
 import { silentLogger } from '@naru/observability';
 import { encryptedRuntime, type Runtime } from '@naru/runtime';
 import { SslError, type SslValues } from '@naru/runtime/certificates';
-import { readPropertiesFile } from '../connection.ts';
+import { withProviders } from '../config-providers.ts';
+import { readBytes } from '../text-file.ts';
 
 const definition = defineConfig(sslSettings);
 
@@ -13,9 +14,10 @@ export interface ClientTls {
   readonly isEnabled: boolean;
 }
 
-/** The TLS settings in the `--command-config` file. */
+/** The TLS settings in the `--command-config` file, as the client understands them. The client prints the remarks. */
 export function clientTlsOf(commandConfig: string | undefined): ClientTls {
-  const properties = readPropertiesFile(commandConfig);
+  const written = commandConfig === undefined ? {} : readProperties(readBytes(commandConfig)).values;
+  const properties = withKafkaNames(withProviders(written));
   const given = Object.entries(properties).filter(([key]) => key in definition.settings);
   const isEnabled = /SSL$/i.test(String(properties['security.protocol']).trim());
   return { values: definition.parse(Object.fromEntries(given)), isEnabled };
