@@ -1,5 +1,5 @@
 import { registeredEndpoints } from '@naru/broker/registered-endpoints';
-import { defineConfig, readProperties, sslSettings } from '@naru/config';
+import { defineConfig, parseZooKeeperConnect, readProperties, sslSettings } from '@naru/config';
 import {
   CoordinatorReach,
   type CoordinatorSession,
@@ -12,7 +12,7 @@ import { encryptedRuntime, formatAddress, type Runtime } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { CommandError } from './command.ts';
 import { withProviders } from './config-providers.ts';
-import { remark, UsageError } from './flags.ts';
+import { remark } from './flags.ts';
 import { readBytes } from './text-file.ts';
 
 /** Long enough for the coordinators to elect a leader. */
@@ -20,18 +20,9 @@ const connectTimeoutMs = 5_000;
 
 /** Parses ZooKeeper's connection string, `host[:port],host[:port]/chroot`, into the addresses of coordinators. */
 export function coordinatorsIn(connect: string): string[] {
-  // People often repeat the chroot after every host.
-  const entries = connect.split(/[\s,]+/).filter((entry) => entry !== '');
-  const parsed = entries.map((entry) => {
-    const [, host, port = '2181', chroot] = /^(\[[^\]]+\]|[^:/]*)(?::(\d{1,5}))?(\/.*)?$/.exec(entry) ?? [];
-    if (host === undefined || chroot?.startsWith('//') || Number(port) > 65_535)
-      throw new UsageError(`'${entry}' is not the address of a coordinator: it must be host:port`);
-    return { address: `${host || 'localhost'}:${port}`, chroot };
-  });
-  if (parsed.length === 0) throw new UsageError('the address of a coordinator is missing, such as localhost:2181');
-  const chroot = parsed.find((entry) => (entry.chroot ?? '/') !== '/')?.chroot;
-  if (chroot !== undefined) remark(`the chroot ${chroot} has no effect: the coordinators store only one cluster`);
-  return parsed.map(({ address }) => address);
+  const { servers, remarks } = parseZooKeeperConnect(connect);
+  for (const line of remarks) remark(line);
+  return servers;
 }
 
 /** Reads the `ssl.*` settings of `--zk-tls-config-file`, with or without Kafka's prefix `zookeeper.`. */

@@ -1,5 +1,13 @@
-import { describe, expect, test } from 'vitest';
-import { formatHelp, keyValues, parseFlags, UsageError, wholeNumber } from './flags.ts';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  canonicalArguments,
+  formatHelp,
+  InformationRequest,
+  keyValues,
+  parseFlags,
+  UsageError,
+  wholeNumber,
+} from './flags.ts';
 
 const flags = {
   'bootstrap-server': { kind: 'value', doc: 'Where' },
@@ -68,6 +76,58 @@ describe('parseFlags', () => {
   ])('rejects %j', (argv, message) => {
     expect(() => parseFlags(flags, argv)).toThrow(UsageError);
     expect(() => parseFlags(flags, argv)).toThrow(message);
+  });
+});
+
+describe("the forms of Kafka's parser and of its tutorials", () => {
+  const table = {
+    server: { kind: 'value', value: 'host:port[,…]', doc: 'Where' },
+    topic: { kind: 'value', doc: 'Which' },
+    'topics-with-overrides': { kind: 'switch', doc: 'Only some' },
+    config: { kind: 'list', doc: 'Settings' },
+    cluster: { kind: 'optional', doc: 'The cluster' },
+    'num-records': { kind: 'value', doc: 'How many' },
+    'new-consumer': { kind: 'switch', doc: 'There is only one', compatibility: 'ignored' },
+    blacklist: { kind: 'value', doc: 'Removed; use --topic', compatibility: 'rejected' },
+  } as const;
+
+  function parseLine(line: string) {
+    const written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => written.mockRestore());
+    return { ...parseFlags(table, line.split(' ')).values, remarks: written.mock.calls.join('') };
+  }
+
+  test.each([
+    ['-topic t -num=-1', { topic: 't', 'num-records': '-1', remarks: '' }],
+    ['–topic t —num-records 1', { topic: 't', 'num-records': '1' }],
+    ['--topic -t', { topic: '-t' }],
+    ['--cluster -topic t', { cluster: '', topic: 't' }],
+    ['--cluster kafka-cluster', { cluster: 'kafka-cluster' }],
+    ['--topics-with-overrides true', { 'topics-with-overrides': true }],
+    ['--n 1', { 'num-records': '1' }],
+    ['--new', { remarks: '--new-consumer has no effect: there is only one\n' }],
+    ['--server a:1, b:2 c:3', { server: 'a:1,b:2,c:3', remarks: expect.stringContaining('with commas') }],
+    ['--topic a --topic b', { topic: 'b', remarks: expect.stringContaining('--topic is repeated') }],
+  ])('%s', (line, values) => {
+    expect(parseLine(line)).toMatchObject(values);
+  });
+
+  test.each([
+    ['--topics x', 'did you mean --topic?'],
+    ['-- topic x', "remove the space after '--'"],
+    ['topic x', 'did you mean --topic?'],
+    ['--config a=1 b=2', 'repeat --config before each value'],
+    ['--topic a, b', 'remove the space after the comma'],
+    ['--topics-with-overrides=false', 'takes no value'],
+    ['--blacklist x', '--blacklist: removed; use --topic'],
+    ['-h', InformationRequest],
+    ['-version', InformationRequest],
+  ])('%s is explained', (line, problem) => {
+    expect(() => parseLine(line)).toThrow(problem);
+  });
+
+  test('the canonical form has full names in the typed order', () => {
+    expect(canonicalArguments(table, ['-con', 'a=1', '--topics'])).toEqual(['--config=a=1', '--topics-with-overrides']);
   });
 });
 

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { coordinatorsOf, flags, patternsOf, remarksOnNames } from '../acls/acl-flags.ts';
+import { parseFlags } from '../flags.ts';
 import { command } from './acls.ts';
 
 test.each([
@@ -19,4 +21,23 @@ test.each([
 ])('%j is rejected', async (argv, message) => {
   // Fails before the client connects.
   await expect(command.run(['--bootstrap-server', 'localhost:1', ...argv])).rejects.toThrow(message);
+});
+
+const valuesOf = (line: string) => parseFlags(flags, line.split(' ')).values;
+
+test.each([
+  ['--topic logs-*', /matches no topic.*--topic 'logs-' --resource-pattern-type prefixed$/],
+  ['--group app.* --resource-pattern-type prefixed', /--group 'app' --resource-pattern-type prefixed$/],
+  ['--topic * --resource-pattern-type prefixed', /with the pattern type literal$/],
+  ['--topic a,b', /repeat --topic/],
+  ['--deny-principal User:app-*', /compared literally/],
+  ['--topic * --group g --allow-principal User:* --allow-host *', /^$/],
+])('warns about a name that is no wildcard: %s', (line, warning) => {
+  expect(remarksOnNames(valuesOf(line)).join('\n')).toMatch(warning);
+});
+
+test('accepts the name of the cluster and the address of ZooKeeper', () => {
+  const values = valuesOf('--authorizer-properties zookeeper.connect=zk:2181 --cluster kafka-cluster');
+  expect(coordinatorsOf(values)).toBe('zk:2181');
+  expect(patternsOf(values)).toEqual([{ type: 'cluster', name: 'kafka-cluster', patternType: 'literal' }]);
 });

@@ -114,10 +114,6 @@ export async function stopNodes(usual: Kind, argv: readonly string[]): Promise<n
   return 0;
 }
 
-export function stopBrokers(file: string | undefined): Promise<number> {
-  return stopNodes('broker', file === undefined ? [] : [file]);
-}
-
 interface Process {
   readonly pid: number;
   readonly argv: readonly string[];
