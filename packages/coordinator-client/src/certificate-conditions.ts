@@ -3,7 +3,7 @@ import type { ExpiryProblem } from '@naru/runtime/certificates';
 
 /**
  * The conditions that brokers and coordinators share. Both are warnings, so that the node stays ready: an orchestrator
- * does not continue a rolling restart while nodes are not ready, and such a restart may be how certificates are renewed.
+ * does not continue a rolling restart while nodes are not ready, and such a restart may deliver new certificates.
  */
 export const certificateConditions = {
   'certificate-expiring': { severity: 'warning', over: 'no certificate is about to expire' },

@@ -63,7 +63,7 @@ function settingsOf([name, value]: [string, unknown]): [string, string][] {
   return settingNames[name as keyof SslFiles].map((setting) => [setting, text]);
 }
 
-/** Settings are text, so binary content becomes a PEM block. Its format is detected from the data, not from the label. */
+/** Settings are text, so binary content becomes a PEM block. Its format is detected from the data, not the label. */
 function textOf(content: Text): string {
   if (typeof content === 'string') return content;
   const bytes = Buffer.from(content);

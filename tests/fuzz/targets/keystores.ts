@@ -8,8 +8,8 @@ const authority = new CertificateAuthority();
 const { certificate, key } = authority.issue({ subject: [['CN', 'broker']], names: ['localhost'] });
 const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store', 'ssl.key.password': 'secret' };
 /**
- * Without a password of the store, no checksum hides the changed bytes from the decoders. These stores have no iteration
- * counts, whose valid values can take seconds.
+ * Without a password of the store, no checksum hides the changed bytes from the decoders. These stores have no
+ * iteration counts, whose valid values can take seconds.
  */
 const stores = ['rsa.jks', 'trust-open.p12', 'chain.p7b'];
 

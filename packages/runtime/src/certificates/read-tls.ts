@@ -22,8 +22,8 @@ const extendedKeyUsages = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.
 const clientCertificates = { none: 'none', requested: 'requested', required: 'required' } as const;
 
 /**
- * Reads the stores that the settings name. Returns one choice for each usable key, the most suitable first, and at least
- * one choice. Throws `SslError`.
+ * Reads the stores that the settings name. Returns one choice for each usable key, the most suitable first, and at
+ * least one choice. Throws `SslError`.
  */
 export function readTls(values: SslValues, read: ReadStore, role: TlsRole = 'client'): TlsChoice[] {
   const identities = readIdentities(values, read);

@@ -84,8 +84,8 @@ export function hashOf(digest: string, ...parts: readonly Buffer[]): Buffer {
 }
 
 /**
- * The latest results of `iterated`. A keystore from Java 8 takes about a second to open, and a running broker reloads it
- * for each of its listeners.
+ * The latest results of `iterated`. A keystore from Java 8 takes about a second to open, and a running broker reloads
+ * it for each of its listeners.
  */
 const derivations = new Map<string, Buffer>();
 const derivationsMax = 32;
