@@ -9,8 +9,14 @@ export class ProcessingError extends Error {
   /** Name of the operator, as in `describe()`. */
   readonly operator: string;
 
-  constructor(operator: string, cause: unknown) {
-    super(`${operator}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+  /** `source` is the input record, for a cause that does not identify it. */
+  constructor(
+    operator: string,
+    cause: unknown,
+    source?: { readonly topic: string; readonly partition: number; readonly offset: bigint },
+  ) {
+    const place = source === undefined ? '' : ` (input record ${source.topic}-${source.partition}@${source.offset})`;
+    super(`${operator}: ${cause instanceof Error ? cause.message : String(cause)}${place}`, { cause });
     this.operator = operator;
   }
 }

@@ -75,7 +75,7 @@ export type {
   TimeRange,
 } from './queries/options.ts';
 export type { StreamRecord, Window, Windowed } from './record.ts';
-export type { SerdeOf } from './serialization/serde-of.ts';
+export type { AsyncDeserializer, AsyncSerdeOf, AsyncSerializer, SerdeOf } from './serialization/serde-of.ts';
 export { serdes } from './serialization/serdes.ts';
 export { StateDirectoryError, type StateDirectoryProblem } from './stores/engine/errors.ts';
 export type { KeyedRow, KeyValueStore, TableStore } from './stores/key-value-store.ts';

@@ -33,4 +33,15 @@ export interface Change<V> {
   readonly oldValue: V | null;
   /** False if a versioned store has a later version of the row. Joins and groupings skip it then. Default: true. */
   readonly isLatest?: boolean | undefined;
+  /** Set only upstream of a join of two views of one table. */
+  readonly lineage?: Lineage | undefined;
+}
+
+/** The update of a row in one table, with the update of an upstream table that has caused it. */
+export interface Lineage {
+  readonly table: object;
+  readonly before: unknown;
+  readonly after: unknown;
+  readonly timestamp: number;
+  readonly parent: Lineage | undefined;
 }

@@ -32,6 +32,11 @@ export interface StreamsOptions extends ClientOptions, ErrorHandlers {
    * broker already has. Default: 0.
    */
   readonly maxTaskIdle?: Duration | undefined;
+  /**
+   * A timestamp that is further ahead of the wall clock is invalid, and `onDeserializationError` applies. -1 disables
+   * the check. Default: the grace period, but from 15 minutes to 1 hour, and no limit for records that reach no store.
+   */
+  readonly maxTimestampAhead?: Duration | undefined;
   /** A partition is paused while more than this number of its records are buffered. Default: 1,000. */
   readonly bufferedRecordsPerPartition?: number | undefined;
   /** Tasks are assigned by one of the instances (`classic`, the default) or by the brokers (`streams`, KIP-1071). */

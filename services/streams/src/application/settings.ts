@@ -21,6 +21,7 @@ function checked<T>(wanted: string, isValid: (given: unknown) => boolean): Reade
 const numeric = (given: unknown): unknown =>
   typeof given === 'string' && /^-?\d+$/.test(given) ? Number(given) : given;
 const duration: Reader<number> = (given) => milliseconds(numeric(given) as Duration);
+const durationOrNone: Reader<number> = (given) => (numeric(given) === -1 ? -1 : duration(given));
 const text = (wanted: string, form: RegExp): Reader<string> =>
   checked(wanted, (given) => typeof given === 'string' && form.test(given));
 const name = text("a name of letters, digits, '.', '_' and '-'", /^[\w.-]{1,240}$/);
@@ -57,7 +58,8 @@ const readers = {
   stateCleanupDelay: duration,
   cacheMaxBytes: atLeast(0),
   threads: atLeast(1),
-  maxTaskIdle: (given: unknown): number => (numeric(given) === -1 ? -1 : duration(given)),
+  maxTaskIdle: durationOrNone,
+  maxTimestampAhead: durationOrNone,
   bufferedRecordsPerPartition: atLeast(1),
   groupProtocol: oneOf('classic', 'streams'),
   numStandbyReplicas: atLeast(0),
@@ -93,6 +95,7 @@ const javaNames: ReadonlyMap<string, Name> = new Map([
   ['cacheMaxBytesBuffering', 'cacheMaxBytes'],
   ['numStreamThreads', 'threads'],
   ['maxTaskIdleMs', 'maxTaskIdle'],
+  ['maxTimestampAheadMs', 'maxTimestampAhead'],
   ['probingRebalanceIntervalMs', 'probingRebalanceInterval'],
   ['errorsDeadLetterQueueTopicName', 'deadLetter'],
 ]);
@@ -145,6 +148,13 @@ export function settingsOf(options: object): Settings {
   const isExactlyOnce = own.processingGuarantee === 'exactly_once_v2';
   const derived = { applicationId, isExactlyOnce, client, withoutEffect: shared.withoutEffect };
   return { ...defaults, commitInterval: isExactlyOnce ? 100 : 30_000, ...own, ...derived };
+}
+
+/** Whether an application or its clients have a setting with this name, or the name is in Java's dotted form. */
+export function isSetting(key: string): boolean {
+  const ofClients = Object.values(clientSettings).flatMap((settings) => Object.keys(settings).map(camelCase));
+  const others = ['runtime', 'ssl', 'sasl', 'protocol'];
+  return key.includes('.') || Object.hasOwn(readers, ownName(key)) || [...ofClients, ...others].includes(key);
 }
 
 function ownName(key: string): string {

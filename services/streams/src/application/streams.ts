@@ -20,6 +20,7 @@ import { InstanceStores } from './instance-stores.ts';
 import { warnOfMissingOutputs } from './missing-outputs.ts';
 import type { StreamsOptions, StreamsProperties } from './options.ts';
 import { type Settings, settingsOf } from './settings.ts';
+import { warnOfUnusedChangelogs } from './unused-changelogs.ts';
 
 /** The lifecycle state of an application. It remains `running` during a rebalance; see `Streams.tasks`. */
 export type StreamsState = 'created' | 'starting' | 'running' | 'closed' | 'failed';
@@ -177,6 +178,23 @@ export class Streams {
     if (this.#state !== 'failed') this.#become('closed');
   }
 
+  /**
+   * Deletes the local state of this instance, which the next start restores from the changelog topics. Call it before
+   * `start` or after `close`. Throws a `StateDirectoryError` if another instance is using the directory.
+   */
+  cleanUp(): void {
+    if (this.#state === 'starting' || this.#state === 'running')
+      throw new IllegalStateError(
+        'the state cannot be deleted while it is in use: call cleanUp() before start() or after close()',
+      );
+    const directory = lockStateDirectory(this.#settings, randomUuid(this.#runtime.random), this.#logger);
+    try {
+      directory.removeAll();
+    } finally {
+      directory.close();
+    }
+  }
+
   /** Same as `close()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
@@ -204,7 +222,9 @@ export class Streams {
     this.#preparing = new Client(settings.client);
     try {
       const admin = this.#preparing.admin();
-      this.#stores?.layOut(await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor));
+      const counts = await prepareTopics(admin, topology, settings.applicationId, settings.replicationFactor);
+      this.#stores?.layOut(counts);
+      await warnOfUnusedChangelogs(admin, settings.applicationId, counts, this.#logger);
       await warnOfMissingOutputs(admin, topology, settings, this.#logger);
     } catch (error) {
       if (!this.#isClosing) throw error;

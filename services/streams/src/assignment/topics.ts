@@ -36,10 +36,11 @@ export async function prepareTopics(
   const needed = internalTopics(topology, applicationId, counts).map((topic) =>
     replicationFactor > 0 ? { ...topic, replicationFactor } : topic,
   );
-  checkPartitions(needed, counts);
+  checkPartitions(needed, counts, applicationId);
   await create(
     admin,
     needed.filter(({ name }) => !counts.has(name)),
+    applicationId,
   );
   for (const { name, partitions } of needed) counts.set(name, partitions as number);
   return counts;
@@ -65,7 +66,7 @@ function missingTopics(topology: Topology, missing: readonly string[]): Topology
   return new TopologyError(`create the topics that the application reads: ${missing.join(', ')} (read by ${names})`);
 }
 
-async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> {
+async function create(admin: Admin, topics: readonly NewTopic[], applicationId: string): Promise<void> {
   if (topics.length === 0) return;
   for (const { error } of await admin.createTopics(topics))
     if (error !== undefined && !(error instanceof TopicExistsError)) throw error;
@@ -76,6 +77,7 @@ async function create(admin: Admin, topics: readonly NewTopic[]): Promise<void> 
       admin,
       topics.map(({ name }) => name),
     ),
+    applicationId,
   );
 }
 
@@ -89,13 +91,19 @@ async function partitionCounts(admin: Admin, topics: readonly string[]): Promise
   return counts;
 }
 
-function checkPartitions(needed: readonly NewTopic[], existing: ReadonlyMap<string, number>): void {
+function checkPartitions(
+  needed: readonly NewTopic[],
+  existing: ReadonlyMap<string, number>,
+  applicationId: string,
+): void {
   for (const { name, partitions } of needed) {
     const count = existing.get(name);
     if (count !== undefined && count !== partitions)
       throw new TopologyError(
         `the topic ${name} has ${count} partitions, but the application needs ${partitions}. ` +
-          'If its input topics have changed, stop all instances and delete its internal topics',
+          'If its input topics have changed, stop all instances and rebuild the state from the input with ' +
+          `kafka-streams-application-reset --application-id ${applicationId} --input-topics TOPICS. ` +
+          'Deleting only the internal topics loses the state, because the committed offsets remain',
       );
   }
 }

@@ -24,8 +24,8 @@ import type { KnownSerdes, TableOrigin } from './origins.ts';
 
 /** Options of a foreign-key join of tables. The serdes and the store apply to the result. */
 export interface ForeignKeyJoined<K, V, F, Result> extends Stored<K, Result> {
-  /** Returns the key of the row in the other table, or null if there is none. */
-  foreignKey(row: KeyValue<K, V>): NoInfer<F> | null;
+  /** Returns the key of the row in the other table, or null or undefined if there is none. */
+  foreignKey(row: KeyValue<K, V>): NoInfer<F> | null | undefined;
   /** Returns the partition of a key in the other table. Required if its topic does not use the default partitioner. */
   readonly otherPartitioner?: ((key: F, sink: SinkTopic) => number | undefined) | undefined;
 }
@@ -56,7 +56,7 @@ export function joinedByForeignKey<K, L, F, R, Result>(
       const join = {
         left: { reader: leftReader, ...completeSerdes(left.operator.name, left) },
         right: { reader: rightReader, ...completeSerdes(right.operator.name, right) },
-        foreignKey,
+        foreignKey: (row: KeyValue<K, L>) => foreignKey(row) ?? null,
         joiner,
         isLeft,
         topic: names.subscriptionTopic,

@@ -1,11 +1,15 @@
 // Joins in which each record of a stream looks up one row.
-import { type Duration, milliseconds } from '../duration.ts';
+
+import type { Duration } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { type Joiner, joinWithTable } from '../operators/joins.ts';
+import { checked, durationOption } from '../option-checks.ts';
 import type { StreamRecord } from '../record.ts';
 import { graceBuffer } from '../stores/grace-buffer.ts';
+import { synchronized } from '../topology/timing.ts';
 import type { GlobalKTable } from './global-table.ts';
 import { completeSerdes, follow, lazy, withSerdes } from './operators.ts';
+import { grouped } from './option-names.ts';
 import type { Named, Serdes } from './options.ts';
 import type { StreamOrigin, TableOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
@@ -18,8 +22,8 @@ export interface Joined<K, V> extends Named, Serdes<K, V> {
 
 /** Options of a join between a stream and a global table. */
 export interface GlobalJoined<K, V, F> extends Named {
-  /** Returns the key of the row that a record is joined with, or null if there is none. */
-  readonly foreignKey: (record: StreamRecord<K, NonNullable<V>>) => NoInfer<F> | null;
+  /** Returns the key of the row that a record is joined with, or null or undefined if there is none. */
+  readonly foreignKey: (record: StreamRecord<K, NonNullable<V>>) => NoInfer<F> | null | undefined;
 }
 
 export function joinedWithTable<K, L, R, Result>(
@@ -29,10 +33,11 @@ export function joinedWithTable<K, L, R, Result>(
   isLeft: boolean,
   options: Joined<K, L>,
 ): StreamOrigin<K, Result> {
+  checked(isLeft ? 'leftJoin with a table' : 'join with a table', options, [...grouped, 'grace']);
   const stream = partitionedForJoin(withSerdes({ ...given, key: given.key ?? table.key }, options), options.name);
   const { graph, key } = stream;
   const name = graph.nameOf(isLeft ? 'KSTREAM-LEFTJOIN-' : 'KSTREAM-JOIN-', options.name);
-  const grace = options.grace === undefined ? undefined : milliseconds(options.grace);
+  const grace = options.grace === undefined ? undefined : durationOption(name, 'grace', options.grace);
   if (grace !== undefined && !table.isVersioned)
     throw new TopologyError(
       `${name} has a 'grace', which needs a versioned table: give the table a 'historyRetention'`,
@@ -41,7 +46,7 @@ export function joinedWithTable<K, L, R, Result>(
   const buffer =
     grace === undefined ? undefined : lazy(() => graceBuffer(store, completeSerdes(`Store ${store}`, stream), grace));
   const reader = table.table.reader();
-  const processor = joinWithTable({ reader, joiner, isLeft, buffer, keyOf: (record) => record.key });
+  const processor = synchronized(joinWithTable({ reader, joiner, isLeft, buffer, keyOf: (record) => record.key }));
   const operator = follow(stream, name, processor, {
     stores: () => [...(buffer === undefined ? [] : [buffer()]), ...reader.stores()],
     joinsNullKeys: isLeft,
@@ -57,11 +62,13 @@ export function joinedWithGlobalTable<K, L, F, R, Result>(
   isLeft: boolean,
   options: Partial<GlobalJoined<K, L, F>>,
 ): StreamOrigin<K, Result> {
+  checked(isLeft ? 'leftJoin with a global table' : 'join with a global table', options, ['name', 'foreignKey']);
   // Java also uses this prefix for inner joins.
   const name = stream.graph.nameOf('KSTREAM-LEFTJOIN-', options.name);
   if (typeof options.foreignKey !== 'function')
     throw new TopologyError(`${name} joins a global table: it needs the option 'foreignKey', such as ({ key }) => key`);
-  const keyOf = options.foreignKey as (record: StreamRecord<K, L>) => F | null;
+  const foreignKey = options.foreignKey as (record: StreamRecord<K, L>) => F | null | undefined;
+  const keyOf = (record: StreamRecord<K, L>): F | null => foreignKey(record) ?? null;
   const processor = joinWithTable({ reader, joiner, isLeft, keyOf });
   const operator = follow(stream, name, processor, { stores: () => [store], joinsNullKeys: isLeft });
   return { ...stream, operator, value: undefined };

@@ -1,6 +1,6 @@
 import type { Duration } from '../duration.ts';
 import type { StreamRecord } from '../record.ts';
-import type { SerdeOf } from '../serialization/serde-of.ts';
+import type { AsyncSerdeOf, SerdeOf } from '../serialization/serde-of.ts';
 import type { SinkTopic } from '../topology/node.ts';
 import type { ReadOptions, StoreList } from '../topology/options.ts';
 
@@ -15,8 +15,8 @@ export interface Named {
 
 /** The serdes of keys and values. Default: the upstream serdes, unless the type has changed. */
 export interface Serdes<K, V> {
-  readonly key?: SerdeOf<NonNullable<K>> | undefined;
-  readonly value?: SerdeOf<NonNullable<V>> | undefined;
+  readonly key?: AsyncSerdeOf<NonNullable<K>> | undefined;
+  readonly value?: AsyncSerdeOf<NonNullable<V>> | undefined;
 }
 
 /** Options of operators whose function may be asynchronous. */
@@ -28,9 +28,9 @@ export interface Concurrent extends Named {
 /** The serdes that deserialize the records of a topic. Default: keys and values remain bytes. */
 export interface Deserialized<K, V> extends Named {
   /** Use `nullable(serde)` if keys may be null. */
-  readonly key?: SerdeOf<K> | undefined;
+  readonly key?: AsyncSerdeOf<K> | undefined;
   /** Use `nullable(serde)` if values may be null. */
-  readonly value?: SerdeOf<V> | undefined;
+  readonly value?: AsyncSerdeOf<V> | undefined;
 }
 
 /** Options for reading a topic. */
@@ -74,7 +74,11 @@ export interface StoreOptions extends Logged {
 }
 
 /** Options of operators whose results are the rows of a table. */
-export interface Stored<K, V> extends Named, Serdes<K, V>, StoreOptions {}
+export interface Stored<K, V> extends Named, Serdes<K, V>, StoreOptions {
+  /** The serdes of a store must be synchronous. */
+  readonly key?: SerdeOf<NonNullable<K>> | undefined;
+  readonly value?: SerdeOf<NonNullable<V>> | undefined;
+}
 
 /** Options of windowed aggregations. */
 export interface StoredWindows<K, V> extends Omit<Stored<K, V>, 'historyRetention'> {

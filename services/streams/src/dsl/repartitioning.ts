@@ -1,5 +1,5 @@
 // Moves records to the partition of their key through an internal topic.
-import { filter } from '../operators/stateless.ts';
+import { passThrough, withKeys } from '../operators/stateless.ts';
 import type { StreamPartitioner } from '../topology/node.ts';
 import type { Graph } from './graph.ts';
 import { childrenOf, type Edges, type Operator } from './operator.ts';
@@ -66,7 +66,7 @@ function throughTopic<K, V>(plan: Repartitioning<K, V>, names: NodeNames, canBeS
       const passesAll = plan.keepsNullKeys === true || needsNullKeys(edges, operator);
       topology
         .addInternalTopic(topic, plan.partitions)
-        .addProcessor(nullKeyFilter, { parents }, filter(passesAll ? () => true : (record) => record.key !== null))
+        .addProcessor(nullKeyFilter, { parents }, passesAll ? passThrough : withKeys)
         .addSink(sink, { topic, parents: [nullKeyFilter], ...serdes, partitioner: plan.partitioner })
         .addSource(source, { topics: [topic], ...serdes });
     },

@@ -4,6 +4,7 @@ import type { Joiner } from '../operators/joins.ts';
 import { joinWithItself } from '../operators/self-join.ts';
 import { passThrough } from '../operators/stateless.ts';
 import type { JoinWindows } from '../operators/windows.ts';
+import { checked } from '../option-checks.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import { type JoinWindowStore, joinWindowStore, type OuterJoinStore, outerJoinStore } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
@@ -12,6 +13,7 @@ import type { Graph } from './graph.ts';
 import { withLogging } from './materialization.ts';
 import { type Build, type Operator, parentsOf } from './operator.ts';
 import { completeSerdes, lazy } from './operators.ts';
+import { grouped } from './option-names.ts';
 import type { Logged, Named, Serdes } from './options.ts';
 import type { KnownSerdes, StreamOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
@@ -36,7 +38,13 @@ export function joinedStreams<K, L, R, Result>(
   outer: OuterSides,
   options: StreamJoined<K, L, R>,
 ): StreamOrigin<K, Result> {
-  const { name, windows } = options;
+  const { name, windows } = checked('a join of two streams', options, [
+    ...grouped,
+    'windows',
+    'otherValue',
+    'store',
+    'logging',
+  ]);
   if (windows === undefined) throw new TopologyError("a join of two streams needs the option 'windows'");
   const [{ graph }] = given;
   const key = (options.key ?? given[0].key ?? given[1].key) as KnownSerdes<K, L>['key'];
@@ -91,7 +99,10 @@ function storesOf<K, L, R>(
   const ofLeft = completeSerdes(`Store ${names.leftStore}`, left);
   const ofRight = completeSerdes(`Store ${names.rightStore}`, right);
   return {
-    left: withLogging(joinWindowStore(names.leftStore, ofLeft, before + after + grace), options),
+    left: {
+      ...withLogging(joinWindowStore(names.leftStore, ofLeft, before + after + grace), options),
+      timing: { grace },
+    },
     right: withLogging(joinWindowStore(names.rightStore, ofRight, before + after + grace), options),
     unmatched: withLogging(
       outerJoinStore(names.outerJoinStore, { key: ofLeft.key, left: ofLeft.value, right: ofRight.value }),

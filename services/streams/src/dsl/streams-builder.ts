@@ -1,9 +1,11 @@
+import { checked } from '../option-checks.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ConnectedStores } from '../topology/options.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { GlobalKTable } from './global-table.ts';
 import { Graph } from './graph.ts';
+import { consumed, grouped, storeOptions } from './option-names.ts';
 import type { BuildOptions, Consumed, Deserialized, StoreOptions } from './options.ts';
 import { globalStore, globalTable, sourceStream, sourceTable } from './sources.ts';
 import { KStream, KTable } from './streams.ts';
@@ -17,6 +19,7 @@ export class StreamsBuilder {
     topics: string | readonly string[] | RegExp,
     options: Consumed<K, V> = {},
   ): KStream<K, V> {
+    checked('stream', options, consumed);
     return new KStream(sourceStream(this.#graph, typeof topics === 'string' ? [topics] : topics, options));
   }
 
@@ -25,6 +28,7 @@ export class StreamsBuilder {
     topic: string,
     options: Consumed<K, V> & StoreOptions = {},
   ): KTable<NonNullable<K>, NonNullable<V>> {
+    checked('table', options, [...consumed, ...storeOptions]);
     return new KTable(sourceTable(this.#graph, topic, options as Consumed<NonNullable<K>, NonNullable<V>>));
   }
 
@@ -33,6 +37,8 @@ export class StreamsBuilder {
     topic: string,
     options: Deserialized<K, V> & Pick<StoreOptions, 'store'> = {},
   ): GlobalKTable<NonNullable<K>, NonNullable<V>> {
+    // `globalTable` rejects `historyRetention` with a more specific message.
+    checked('globalTable', { ...options, historyRetention: undefined }, [...grouped, 'store']);
     return globalTable(this.#graph, topic, options as Deserialized<NonNullable<K>, NonNullable<V>>);
   }
 
@@ -48,12 +54,13 @@ export class StreamsBuilder {
     options: Deserialized<K, V> & { readonly topic: string },
     supplier: ProcessorSupplier<K, V, never, never, ConnectedStores<readonly [Store]>>,
   ): this {
+    checked('addGlobalStore', options, grouped, ['topic']);
     globalStore(this.#graph, store, options, supplier as ProcessorSupplier<K, V, never, never>);
     return this;
   }
 
   /** Builds the topology. Throws a `TopologyError` that names the invalid operator. */
   build(options: BuildOptions = {}): Topology {
-    return this.#graph.build(options);
+    return this.#graph.build(checked('build', options, ['optimize', 'requireNames']));
   }
 }

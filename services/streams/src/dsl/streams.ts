@@ -5,6 +5,7 @@ import { resultOf } from '../operators/result.ts';
 import type { KeyValue, ValueMapper } from '../operators/stateless.ts';
 import * as stateless from '../operators/stateless.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
+import { checked, functionsOf } from '../option-checks.ts';
 import type { StreamRecord, Windowed } from '../record.ts';
 import type { TopicOf } from '../topology/node.ts';
 import type { ConnectedStores, StoreList } from '../topology/options.ts';
@@ -17,6 +18,7 @@ import type { RecordMapper, Sync } from './functions.ts';
 import { GlobalKTable } from './global-table.ts';
 import { type GlobalJoined, type Joined, joinedWithGlobalTable, joinedWithTable } from './lookup-joins.ts';
 import { withSerdes } from './operators.ts';
+import * as names from './option-names.ts';
 import type {
   Concurrent,
   Named,
@@ -54,52 +56,62 @@ export class KStream<K, V> {
   ): KStream<K, V2>;
   filter(predicate: RecordMapper<K, V, boolean>, options?: Concurrent): KStream<K, V>;
   filter(predicate: RecordMapper<K, V, boolean>, options: Concurrent = {}): KStream<K, V> {
+    checked('filter', options, names.concurrent);
     return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate), options));
   }
 
   /** Drops the records that match the predicate. */
   filterNot(predicate: RecordMapper<K, V, boolean>, options: Concurrent = {}): KStream<K, V> {
+    checked('filterNot', options, names.concurrent);
     return new KStream(step(this.#origin, 'FILTER', stateless.filter(predicate, false), options));
   }
 
   /** Transforms each record. The stream is repartitioned by the new key if a later operator requires it. */
   map<K2, V2>(mapper: RecordMapper<K, V, KeyValue<K2, V2>>, options: Concurrent = {}): KStream<K2, V2> {
+    checked('map', options, names.concurrent);
     return new KStream(step(this.#origin, 'MAP', stateless.map(mapper), options));
   }
 
   /** Transforms each record into zero or more records. */
   flatMap<K2, V2>(mapper: RecordMapper<K, V, Iterable<KeyValue<K2, V2>>>, options: Concurrent = {}): KStream<K2, V2> {
+    checked('flatMap', options, names.concurrent);
     return new KStream(step(this.#origin, 'FLATMAP', stateless.flatMap(mapper), options));
   }
 
   /** Transforms the value of each record. */
   mapValues<R>(mapper: ValueMapper<K, V, Awaitable<R>>, options: Concurrent = {}): KStream<K, R> {
+    checked('mapValues', options, names.concurrent);
     return new KStream(step(this.#origin, 'MAPVALUES', stateless.mapValues(mapper), options));
   }
 
   /** Transforms each record into zero or more records with the same key. */
   flatMapValues<R>(mapper: ValueMapper<K, V, Awaitable<Iterable<R>>>, options: Concurrent = {}): KStream<K, R> {
+    checked('flatMapValues', options, names.concurrent);
     return new KStream(step(this.#origin, 'FLATMAPVALUES', stateless.flatMapValues(mapper), options));
   }
 
   /** Sets a new key for each record. */
   selectKey<K2>(selector: (record: StreamRecord<K, V>) => K2, options: Named = {}): KStream<K2, V> {
+    checked('selectKey', options, names.named);
     const mapper = (record: StreamRecord<K, V>): KeyValue<K2, V> => ({ key: selector(record), value: record.value });
     return new KStream(step(this.#origin, 'KEY-SELECT', stateless.map(mapper), options));
   }
 
   /** Calls a function for each record, and forwards the record unchanged. */
   peek(action: RecordMapper<K, V, unknown>, options: Concurrent = {}): KStream<K, V> {
+    checked('peek', options, names.concurrent);
     return new KStream(step(this.#origin, 'PEEK', stateless.peek(action), options));
   }
 
   /** Calls a function for each record. */
   forEach(action: RecordMapper<K, V, unknown>, options: Concurrent = {}): void {
+    checked('forEach', options, names.concurrent);
     step(this.#origin, 'FOREACH', stateless.peek(action), options);
   }
 
   /** Prints each record. */
-  print({ label = this.#origin.operator.name, name }: Named & { readonly label?: string } = {}): void {
+  print(options: Named & { readonly label?: string } = {}): void {
+    const { label = this.#origin.operator.name, name } = checked('print', options, ['name', 'label']);
     const print = ({ key, value }: StreamRecord<K, V>): void => console.log(`[${label}]:`, key, value);
     step(this.#origin, 'PRINTER', stateless.peek(print), { name });
   }
@@ -110,32 +122,38 @@ export class KStream<K, V> {
    * branch are dropped.
    */
   branch<B extends Branches<K, V>>(branches: B, options: Named = {}): BranchStreams<B, KStream<K, V>> {
+    checked('branch', options, names.named);
     const streams = branched(this.#origin, branches, options).map(([name, origin]) => [name, new KStream(origin)]);
     return Object.fromEntries(streams);
   }
 
   /** Merges two streams. Records are forwarded in the order in which they are processed. */
   merge(other: KStream<K, V>, options: Named = {}): KStream<K, V> {
+    checked('merge', options, names.named);
     return new KStream(merged(this.#origin, other.#origin, options));
   }
 
   /** Writes the records to an internal topic and reads them back, partitioned by key. */
   repartition(options: Repartitioned<K, V> = {}): KStream<K, V> {
+    checked('repartition', options, names.repartitioned);
     return new KStream(repartitioned(this.#origin, options));
   }
 
   /** Writes the records to an existing topic, and reads them back from that topic. */
   through(topic: string, options: Produced<K, V> = {}): KStream<K, V> {
+    checked('through', options, names.produced);
     return new KStream(through(this.#origin, topic, options));
   }
 
   /** Converts the stream to a table that holds the latest value of each key. */
   toTable(options: Stored<K, V> = {}): KTable<NonNullable<K>, NonNullable<V>> {
+    checked('toTable', options, names.stored);
     return new KTable(tableOf(this.#origin, options));
   }
 
   /** Groups the records by their current key for aggregation. */
-  groupByKey({ name, key, value }: Named & Serdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
+  groupByKey(options: Named & Serdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
+    const { name, key, value } = checked('groupByKey', options, names.grouped);
     const group = { ...withSerdes(this.#origin, { key, value }), name } as StreamGroup<NonNullable<K>, V>;
     return new KGroupedStream<NonNullable<K>, V>({ group, layout: byKey });
   }
@@ -143,8 +161,9 @@ export class KStream<K, V> {
   /** Groups the records by a new key for aggregation. */
   groupBy<K2>(
     selector: (record: StreamRecord<K, V>) => K2,
-    { name, key, value }: Named & Serdes<K2, V> = {},
+    options: Named & Serdes<K2, V> = {},
   ): KGroupedStream<NonNullable<K2>, V> {
+    const { name, key, value } = checked('groupBy', options, names.grouped);
     return this.selectKey(selector, { name }).groupByKey({ name, key, value });
   }
 
@@ -206,6 +225,7 @@ export class KStream<K, V> {
     supplier: ProcessorSupplier<K, V, K2, V2, ConnectedStores<Stores>>,
     options: Processed<K2, V2, Stores> = {},
   ): KStream<K2, V2> {
+    checked('process', options, names.processed);
     return new KStream(processed(this.#origin, supplier as ProcessorSupplier<K, V, K2, V2>, options));
   }
 
@@ -214,11 +234,13 @@ export class KStream<K, V> {
     supplier: ProcessorSupplier<K, V, K, R, ConnectedStores<Stores>>,
     options: Processed<K, R, Stores> = {},
   ): KStream<K, R> {
+    checked('processValues', options, names.processed);
     return new KStream(processedValues(this.#origin, supplier as ProcessorSupplier<K, V, K, R>, options));
   }
 
   /** Writes the records to a topic. A function can choose the topic for each record. */
   to(topic: string | TopicOf<K, V>, options: Produced<K, V> = {}): void {
+    checked('to', options, names.produced);
     writeTo(this.#origin, topic, options);
   }
 
@@ -246,25 +268,28 @@ export class KTable<K, V> {
 
   /** Keeps the rows that match the predicate. */
   filter(predicate: (row: KeyValue<K, V>) => boolean, options: Stored<K, V> = {}): KTable<K, V> {
+    checked('filter', options, names.stored);
     return new KTable(derive(this.origin, 'FILTER', (row) => (resultOf(predicate(row)) ? row.value : null), options));
   }
 
   /** Drops the rows that match the predicate. */
   filterNot(predicate: (row: KeyValue<K, V>) => boolean, options: Stored<K, V> = {}): KTable<K, V> {
+    checked('filterNot', options, names.stored);
     return this.filter((row) => !resultOf(predicate(row)), options);
   }
 
   /** Transforms the value of each row. If the function returns null, the result has no row for that key. */
   mapValues<R>(mapper: (value: V, row: KeyValue<K, V>) => Sync<R> | null, options: Stored<K, R> = {}): KTable<K, R> {
+    checked('mapValues', options, names.stored);
     return new KTable(derive<K, V, R>(this.origin, 'MAPVALUES', (row) => mapper(row.value, row), options));
   }
 
   /** Maps the rows to new keys and values for aggregation. A row whose new key or value is null is dropped. */
   groupBy<K2, V2>(
     selector: (row: KeyValue<K, V>) => KeyValue<K2, V2>,
-    { name, key, value }: Named & Serdes<K2, V2> = {},
+    options: Named & Serdes<K2, V2> = {},
   ): KGroupedTable<NonNullable<K2>, NonNullable<V2>> {
-    return new KGroupedTable(regrouped(this.origin, selector, { name, key, value }));
+    return new KGroupedTable(regrouped(this.origin, selector, checked('groupBy', options, names.grouped)));
   }
 
   /** Joins each row with the row of the other table that has the same key, or the key that `foreignKey` returns. */
@@ -313,6 +338,7 @@ export class KTable<K, V> {
 
   /** Converts the table to a stream of its updates. A deleted row becomes a record with a null value. */
   toStream(options: Named = {}): KStream<K, V | null> {
+    checked('toStream', options, names.named);
     return new KStream(changesOf(this.origin, options));
   }
 }
@@ -328,11 +354,13 @@ export class KGroupedStream<K, V> {
 
   /** Counts the records of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
+    checked('count', options, names.stored);
     return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key into a value of the same type. The first value is the initial result. */
   reduce(reducer: Reducer<V>, options: Stored<K, NonNullable<V>> = {}): KTable<K, NonNullable<V>> {
+    checked('reduce', options, names.stored);
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
@@ -342,6 +370,7 @@ export class KGroupedStream<K, V> {
     aggregator: Aggregator<A, StreamRecord<K, NonNullable<V>>>,
     options: Stored<K, A> = {},
   ): KTable<K, A> {
+    checked('aggregate', options, names.stored);
     return new KTable(aggregated(this.#grouping, { initial, add: aggregator }, options));
   }
 
@@ -375,11 +404,13 @@ export class TimeWindowedKStream<K, V> {
 
   /** Counts the records of each key and window. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
+    checked('count', options, names.storedWindows);
     return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key and window into a value of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
+    checked('reduce', options, names.storedWindows);
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
@@ -389,6 +420,7 @@ export class TimeWindowedKStream<K, V> {
     aggregator: Aggregator<A, StreamRecord<K, V>>,
     options: StoredWindows<K, A> = {},
   ): KTable<Windowed<K>, A> {
+    checked('aggregate', options, names.storedWindows);
     return new KTable(aggregated(this.#grouping, { initial, add: aggregator }, options));
   }
 }
@@ -404,20 +436,24 @@ export class SessionWindowedKStream<K, V> {
 
   /** Counts the records of each key and session. */
   count(options: StoredWindows<K, bigint> = {}): KTable<Windowed<K>, bigint> {
+    checked('count', options, names.storedWindows);
     return new KTable(counted(this.#grouping, options));
   }
 
   /** Combines the values of each key and session into a value of the same type. */
   reduce(reducer: Reducer<V>, options: StoredWindows<K, NonNullable<V>> = {}): KTable<Windowed<K>, NonNullable<V>> {
+    checked('reduce', options, names.storedWindows);
     return new KTable(reduced(this.#grouping, reducer, options));
   }
 
   /** Aggregates the records of each key and session into a value of any type. `merge` combines two sessions. */
   aggregate<A>(
     initial: () => A,
-    { add, merge }: SessionAggregators<A, StreamRecord<K, V>>,
+    aggregators: SessionAggregators<A, StreamRecord<K, V>>,
     options: StoredWindows<K, A> = {},
   ): KTable<Windowed<K>, A> {
+    checked('aggregate', options, names.storedWindows);
+    const { add, merge } = functionsOf('aggregate', aggregators, ['add']);
     return new KTable(aggregated(this.#grouping, { initial, add, merge }, options));
   }
 }
@@ -441,6 +477,7 @@ export class CogroupedKStream<K, A> {
 
   /** Aggregates the records of each key. */
   aggregate(initial: () => A, options: Stored<K, A> = {}): KTable<K, A> {
+    checked('aggregate', options, names.stored);
     return new KTable(aggregatedTogether<K, A, K>({ members: this.#members, layout: byKey }, initial, options));
   }
 
@@ -449,6 +486,7 @@ export class CogroupedKStream<K, A> {
   windowedBy(windows: SessionWindows, options: SessionMerger<A>): WindowedCogroupedKStream<K, A>;
   windowedBy(windows: SessionWindows | TimeWindows | SlidingWindows, options?: SessionMerger<A>): unknown {
     const layout = inWindows<K>(windows);
+    checked('windowedBy', options, ['merge']);
     return new WindowedCogroupedKStream({ members: this.#members, layout, merge: options?.merge });
   }
 }
@@ -464,6 +502,7 @@ export class WindowedCogroupedKStream<K, A> {
 
   /** Aggregates the records of each key and window. */
   aggregate(initial: () => A, options: StoredWindows<K, A> = {}): KTable<Windowed<K>, A> {
+    checked('aggregate', options, names.storedWindows);
     return new KTable(aggregatedTogether(this.#cogrouping, initial, options));
   }
 }
@@ -479,16 +518,21 @@ export class KGroupedTable<K, V> {
 
   /** Counts the rows of each key. */
   count(options: Stored<K, bigint> = {}): KTable<K, bigint> {
+    checked('count', options, names.stored);
     return new KTable(countRows(this.#group, options));
   }
 
   /** Combines the values of each key into a value of the same type. */
-  reduce({ add, subtract }: RowAggregators<V, V>, options: Stored<K, V> = {}): KTable<K, V> {
+  reduce(aggregators: RowAggregators<V, V>, options: Stored<K, V> = {}): KTable<K, V> {
+    checked('reduce', options, names.stored);
+    const { add, subtract } = functionsOf('reduce', aggregators, ['add', 'subtract']);
     return new KTable(reduceRows(this.#group, { add, subtract }, options));
   }
 
   /** Aggregates the values of each key into a value of any type. */
-  aggregate<A>(initial: () => A, { add, subtract }: RowAggregators<A, V>, options: Stored<K, A> = {}): KTable<K, A> {
+  aggregate<A>(initial: () => A, aggregators: RowAggregators<A, V>, options: Stored<K, A> = {}): KTable<K, A> {
+    checked('aggregate', options, names.stored);
+    const { add, subtract } = functionsOf('aggregate', aggregators, ['add', 'subtract']);
     const aggregation = { initial, add: add as Aggregator<A | null, V>, subtract };
     return new KTable(aggregateRows(this.#group, 'AGGREGATE', aggregation, options));
   }

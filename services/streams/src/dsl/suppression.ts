@@ -1,6 +1,7 @@
-import { type Duration, milliseconds } from '../duration.ts';
+import type { Duration } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { SuppressedTable, type Suppression } from '../operators/suppress.ts';
+import { checked, durationOption } from '../option-checks.ts';
 import type { Windowed } from '../record.ts';
 import { suppressionBuffer } from '../stores/suppression-buffer.ts';
 import { withLogging } from './materialization.ts';
@@ -40,11 +41,16 @@ export function suppressed<K, V>(origin: TableOrigin<K, V>, options: SuppressOpt
 }
 
 function suppressionOf<K>(options: SuppressOptions, finalAfter: number | undefined): Suppression<K> {
+  checked('suppress', options, ['name', 'logging', 'maxRecords', 'maxBytes', 'whenFull'], ['until']);
   const { until, maxRecords = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
   const { whenFull = 'fail' } = options;
   const limits = { maxRecords, maxBytes, whenFull };
-  if (until !== 'window-closes')
-    return { ...limits, timeOf: (_, timestamp) => timestamp, wait: milliseconds(until.after), dropsTombstones: false };
+  if (until !== 'window-closes') {
+    if (typeof until !== 'object')
+      throw new TopologyError("The option 'until' of suppress must be 'window-closes' or { after: duration }");
+    const wait = durationOption('suppress', 'after', checked("the option 'until'", until, [], ['after']).after);
+    return { ...limits, timeOf: (_, timestamp) => timestamp, wait, dropsTombstones: false };
+  }
   if (finalAfter === undefined)
     throw new TopologyError("suppress({ until: 'window-closes' }) needs a table of windows: use it after windowedBy");
   if (whenFull === 'emit')

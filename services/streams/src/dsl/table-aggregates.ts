@@ -25,7 +25,7 @@ export function regrouped<K, V, K2, V2>(
   const { graph, table } = origin;
   const operator = follow(origin, graph.nameOf('KTABLE-SELECT-', name), regroup(selector, origin.isVersioned));
   table.sendOldValues(true);
-  return { graph, operator, key, value, name };
+  return { graph, operator, key, value, name } as GroupOrigin<NonNullable<K2>, NonNullable<V2>>;
 }
 
 export function countRows<K, V>(group: GroupOrigin<K, V>, options: Stored<K, bigint>): TableOrigin<K, bigint> {

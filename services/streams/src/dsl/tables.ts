@@ -1,13 +1,16 @@
 // Operators that create a table from a stream or from other tables.
+
 import { TopologyError } from '../errors.ts';
 import { DerivedTable, toStream } from '../operators/derived-table.ts';
 import { JoinedTable, type Joiner } from '../operators/joins.ts';
 import type { KeyValue } from '../operators/stateless.ts';
 import { tableSource } from '../operators/table.ts';
+import { checked } from '../option-checks.ts';
 import { type ForeignKeyJoined, joinedByForeignKey } from './foreign-key-joins.ts';
 import { isMaterialized, isVersioned, storedTable } from './materialization.ts';
 import type { Operator } from './operator.ts';
 import { follow, withSerdes } from './operators.ts';
+import * as optionNames from './option-names.ts';
 import type { Named, Stored } from './options.ts';
 import type { KnownSerdes, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartition } from './repartitioning.ts';
@@ -70,6 +73,12 @@ export function joinTables<K, L, R, Result>(
   if (right?.table === undefined) throw new TopologyError('a table can only be joined with a KTable');
   if (typeof options === 'function')
     throw new TopologyError('a foreign key is an option of the join: join(other, joiner, { foreignKey })');
+  const owner = { none: 'join', left: 'leftJoin', both: 'outerJoin' }[outer];
+  checked(owner, options, [
+    ...optionNames.stored,
+    'foreignKey',
+    ...('foreignKey' in options ? ['otherPartitioner'] : []),
+  ]);
   if ('foreignKey' in options) {
     if (outer === 'both') throw new TopologyError('foreign-key outer joins are not supported: use join or leftJoin');
     return joinedByForeignKey(left, right, joiner, outer === 'left', options);
@@ -86,10 +95,13 @@ export function joinTables<K, L, R, Result>(
   const operator: Operator = {
     name: merger,
     addTo: (topology) => {
-      const { leftReader, rightReader } = table;
       topology
-        .addProcessor(ofLeft, { parents: [left.operator.name], stores: rightReader.stores() }, table.leftProcessor())
-        .addProcessor(ofRight, { parents: [right.operator.name], stores: leftReader.stores() }, table.rightProcessor())
+        .addProcessor(ofLeft, { parents: [left.operator.name], stores: table.storesOf('left') }, table.leftProcessor())
+        .addProcessor(
+          ofRight,
+          { parents: [right.operator.name], stores: table.storesOf('right') },
+          table.rightProcessor(),
+        )
         .addProcessor(merger, { parents: [ofLeft, ofRight], stores: stored?.stores() ?? [] }, table.merger());
     },
   };

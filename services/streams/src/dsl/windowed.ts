@@ -1,9 +1,10 @@
-import { type Duration, milliseconds } from '../duration.ts';
+import { commonDivisor, type Duration } from '../duration.ts';
 import { TopologyError } from '../errors.ts';
 import { aggregateSlidingWindows } from '../operators/sliding-windows.ts';
 import { StoredTable } from '../operators/table.ts';
 import { aggregateSessions, aggregateTimeWindows } from '../operators/window-aggregates.ts';
 import type { SessionWindows, SlidingWindows, TimeWindows } from '../operators/windows.ts';
+import { checked, durationOption } from '../option-checks.ts';
 import type { Windowed } from '../record.ts';
 import { sessionWindowed, timeWindowed } from '../serialization/windowed-serdes.ts';
 import { type SessionStore, session } from '../stores/session-store.ts';
@@ -23,8 +24,11 @@ export interface EmitOptions {
 /** The layout with a row for each key and window, or for each key and session. */
 export function inWindows<K>(
   windows: TimeWindows | SlidingWindows | SessionWindows,
-  { emit }: EmitOptions = {},
+  options: EmitOptions = {},
 ): Layout<K, Windowed<K>> {
+  if (!['time', 'sliding', 'session'].includes(windows?.kind))
+    throw new TopologyError('windowedBy needs the result of windows.tumbling, hopping, sliding or session');
+  const { emit } = checked('windowedBy', options, ['emit']);
   const emitsFinal = emit === 'window-closes';
   const layout = windows.kind === 'session' ? bySession<K>(windows, emitsFinal) : byWindow<K>(windows, emitsFinal);
   return (store, serdes, options) => {
@@ -42,9 +46,16 @@ function byWindow<K>(windows: TimeWindows | SlidingWindows, emitsFinal: boolean)
     serdes: KnownSerdes<K, A>,
     options: StoredWindows<K, A>,
   ): AggregateTable<K, Windowed<K>, A> => {
+    const timing = {
+      grace: windows.grace,
+      ...(windows.kind === 'time' && { step: commonDivisor(size, windows.advance) }),
+    };
     const retention = retained(store, options.retention, needed + windows.grace);
     const table = new StoredTable<Windowed<K>, A, WindowStore<K, A>>(
-      () => tableStore(window(store, completeSerdes(`Store ${store}`, serdes), { size, retention }), options),
+      () => ({
+        ...tableStore(window(store, completeSerdes(`Store ${store}`, serdes), { size, retention }), options),
+        timing,
+      }),
       true,
     );
     return {
@@ -68,7 +79,10 @@ function bySession<K>(windows: SessionWindows, emitsFinal: boolean): Layout<K, W
   ): AggregateTable<K, Windowed<K>, A> => {
     const retention = retained(store, options.retention, finalAfter);
     const table = new StoredTable<Windowed<K>, A, SessionStore<K, A>>(
-      () => tableStore(session(store, completeSerdes(`Store ${store}`, serdes), { retention }), options),
+      () => ({
+        ...tableStore(session(store, completeSerdes(`Store ${store}`, serdes), { retention }), options),
+        timing: { grace: finalAfter },
+      }),
       true,
     );
     return {
@@ -84,7 +98,7 @@ function bySession<K>(windows: SessionWindows, emitsFinal: boolean): Layout<K, W
 }
 
 function retained(store: string, given: Duration | undefined, needed: number): number {
-  const retention = given === undefined ? needed : milliseconds(given);
+  const retention = given === undefined ? needed : durationOption(store, 'retention', given);
   if (retention >= needed) return retention;
   throw new RangeError(`the retention of ${store} is ${retention} ms; its windows need at least ${needed} ms`);
 }

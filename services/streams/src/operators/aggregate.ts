@@ -1,5 +1,6 @@
 import type { Change, StreamRecord } from '../record.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { nullPart } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';
 
@@ -23,11 +24,12 @@ export function aggregateStream<K, V, A>(
     return {
       process: (record) => {
         const { key, headers } = record;
-        if (key === null || record.value === null) return context.drop();
+        if (key === null || record.value === null) return context.drop(nullPart(record));
         const row = store.row(key);
         // As in Java, the old value of the first update is the initial value.
-        const oldValue = row === undefined ? resultOf(initial()) : row.value;
-        const newValue = resultOf(add(oldValue, record as StreamRecord<K, NonNullable<V>>));
+        const aggregate = row === undefined ? resultOf(initial()) : row.value;
+        const oldValue = table.preserved(aggregate, () => (row === undefined ? initial() : (store.get(key) as A)));
+        const newValue = resultOf(add(aggregate, record as StreamRecord<K, NonNullable<V>>));
         const timestamp = Math.max(record.timestamp, row?.timestamp ?? 0);
         write({ key, value: { newValue, oldValue }, timestamp, headers });
       },
@@ -46,8 +48,8 @@ export function aggregateTable<K, V, A>(
     return {
       process: ({ key, value: { newValue: added, oldValue: removed }, timestamp: time, headers }) => {
         const row = store.row(key);
-        const oldValue: A | null = row === undefined ? null : row.value;
-        let newValue: A | null = oldValue;
+        let newValue: A | null = row === undefined ? null : row.value;
+        const oldValue = table.preserved(newValue, () => store.get(key) as A);
         if (removed !== null && newValue !== null) newValue = resultOf(subtract(newValue, removed));
         if (added !== null) newValue = resultOf(add(newValue ?? resultOf(initial()), added));
         const timestamp = Math.max(time, row?.timestamp ?? 0);

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Change, withValue } from '../record.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
-import type { StoredTable, Table, TableReader } from './table.ts';
+import type { StoredTable, Table, TableReader, Traceable } from './table.ts';
 
 /** Defines how the rows of a table are computed from the rows of another table. */
 export interface Derivation<K, V, R> {
@@ -36,13 +37,17 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
       stores: () => parent.stores(),
       open: (context, view) => {
         const read = parent.open(context, view);
-        return (key, asOf) => {
-          const row = read(key, asOf);
+        return (key, asOf, moment) => {
+          const row = read(key, asOf, moment);
           const value = this.#valueOf(key, row?.value ?? null);
           return row === undefined || value === null ? undefined : { value, timestamp: row.timestamp };
         };
       },
     };
+  }
+
+  sources(): readonly Traceable[] {
+    return [...this.#parent.sources(), ...(this.#derivation.stored?.sources() ?? [])];
   }
 
   sendOldValues(force: boolean): boolean {
@@ -63,7 +68,7 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
           const newValue = this.#valueOf(key, change.newValue);
           const oldValue = this.#sendsOldValues ? oldValueOf(key, change) : null;
           if (isFilter && this.#sendsOldValues && newValue === null && oldValue === null) return;
-          write(withValue(record, { newValue, oldValue, isLatest: change.isLatest }));
+          write(withValue(record, { newValue, oldValue, isLatest: change.isLatest, lineage: change.lineage }));
         },
       };
     };
@@ -84,15 +89,16 @@ export function regroup<K, V, K2, V2>(
   select: (row: KeyValue<K, V>) => KeyValue<K2 | null, V2 | null>,
   skipsOld = false,
 ): ProcessorSupplier<K, Change<V>, K2, Change<V2>> {
-  return ({ forward }) => ({
+  return ({ forward, drop }) => ({
     process: ({ key, value: { newValue, oldValue, isLatest }, timestamp, headers }) => {
-      if (skipsOld && isLatest === false) return;
+      if (skipsOld && isLatest === false) return drop(because.olderVersion);
       const selected = (value: V | null): KeyValue<K2, V2> | undefined => {
         const row = value === null ? undefined : resultOf(select({ key, value }));
         return row === undefined || row.key === null || row.value === null ? undefined : (row as KeyValue<K2, V2>);
       };
       const send = (to: K2, change: Change<V2>): void => forward({ key: to, value: change, timestamp, headers });
       const [added, removed] = [selected(newValue), selected(oldValue)];
+      if (newValue !== null && added === undefined) drop(because.nullGroup);
       if (added !== undefined && removed !== undefined && isDeepStrictEqual(added.key, removed.key))
         return send(added.key, { newValue: added.value, oldValue: removed.value });
       if (removed !== undefined) send(removed.key, { newValue: null, oldValue: removed.value });

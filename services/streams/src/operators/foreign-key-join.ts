@@ -16,6 +16,7 @@ import {
 import type { KeyValueStore } from '../stores/key-value-store.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
@@ -47,14 +48,14 @@ export function subscribe<K, L, F, R, Result>(
     const rows = new RowCodec(join, context);
     return {
       process: ({ key, value: { newValue, oldValue, isLatest }, timestamp, headers }) => {
-        if (isLatest === false) return context.drop();
+        if (isLatest === false) return context.drop(because.olderVersion);
         if (newValue === null && oldValue === null) return;
         const subscriber = rows.subscriber(key, newValue);
         const send = (foreignKey: F | null, instruction: Instruction): void =>
           context.forward({ key: foreignKey, value: { ...subscriber, instruction }, timestamp, headers });
         const [from, to] = [rows.foreignKey(key, oldValue), rows.foreignKey(key, newValue)];
         if (to === null && !join.isLeft) {
-          if (newValue !== null) context.drop();
+          if (newValue !== null) context.drop(because.nullForeignKey);
           if (from !== null) send(from, 'unsubscribe-and-respond');
           return;
         }
@@ -115,7 +116,7 @@ export function notifySubscribers<K, L, F, R, Result>(
     const store = context.store(join.subscriptions);
     return {
       process: ({ key, value: { newValue, isLatest }, timestamp, headers }) => {
-        if (isLatest === false) return context.drop();
+        if (isLatest === false) return context.drop(because.olderVersion);
         const from = rows.storeKey(key);
         const to = afterPrefix(from);
         for (const { key: stored, value } of store.range({ from, to })) {
@@ -154,7 +155,7 @@ export function resolveResponses<K, L, F, R, Result>(
           const result = isMissing ? null : resultOf(join.joiner(left, response.right, key));
           return context.forward(withValue(record, result), children.result);
         }
-        context.drop();
+        context.drop(because.staleResponse);
         if (join.isLeft || response.right !== null) return;
         const foreignKey = rows.foreignKey(key, left);
         if (row === undefined || foreignKey === null) return context.forward(withValue(record, null), children.result);

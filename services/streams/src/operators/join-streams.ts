@@ -2,6 +2,7 @@ import { type StreamRecord, withValue } from '../record.ts';
 import type { JoinWindowStore, OuterJoinStore, Side } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
 import { UnmatchedRecords } from './unmatched-records.ts';
@@ -54,8 +55,8 @@ export function joinStreams<K, L, R, Result>(
       process: (record) => {
         const { key, value, timestamp, headers } = record;
         const streamTime = unmatched?.advance(timestamp) ?? timestamp;
-        if (value === null) return context.drop();
-        if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop();
+        if (value === null) return context.drop(because.nullValue);
+        if (key === null) return isOuter ? emitAlone(record, value, side) : context.drop(because.nullKey);
         if (
           unmatched !== undefined &&
           streamTime === timestamp &&

@@ -1,9 +1,12 @@
-import { type Change, type StreamRecord, withValue } from '../record.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type Change, type Lineage, type StreamRecord, withValue } from '../record.ts';
 import type { GraceBuffer } from '../stores/grace-buffer.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
+import { type Moment, rootOf } from './lineage.ts';
 import { resultOf } from './result.ts';
-import type { StoredTable, Table, TableReader } from './table.ts';
+import type { StoredTable, Table, TableReader, Traceable } from './table.ts';
 
 /** Combines the values of two sides that have the same key. */
 export type Joiner<K, L, R, Result> = (left: L, right: R, key: K) => Result;
@@ -32,11 +35,11 @@ export function joinWithTable<K, L, F, R, Result>(
       const right = key === null ? undefined : read(key, record.timestamp);
       if (right !== undefined || isLeft)
         context.forward(withValue(record, resultOf(joiner(record.value, right?.value ?? null, record.key))));
-      else if (key === null) context.drop();
+      else if (key === null) context.drop(record.key === null ? because.nullKey : because.nullForeignKey);
     };
     return {
       process: (record) => {
-        if (record.value === null) context.drop();
+        if (record.value === null) context.drop(because.nullValue);
         else if (buffer === undefined || record.key === null) join(record);
         else buffer.delay(record, join);
       },
@@ -65,15 +68,32 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
   readonly leftReader: TableReader<K, L>;
   readonly rightReader: TableReader<K, R>;
   readonly #join: TableJoin<K, L, R, Result>;
+  /** True if one update can reach both sides, because they are views of the same table. */
+  readonly #isRelated: boolean;
+  /** The rows and the result with which an update was last forwarded. */
+  readonly #forwarded = new WeakMap<Lineage, { readonly rows: unknown; readonly result: Result | null }>();
   #sendsOldValues = false;
 
   constructor(join: TableJoin<K, L, R, Result>) {
     this.#join = join;
     this.leftReader = join.left.reader();
     this.rightReader = join.right.reader();
+    const [ofLeft, ofRight] = [join.left.sources(), join.right.sources()];
+    this.#isRelated = ofLeft.some((table) => ofRight.includes(table));
+    if (this.#isRelated) for (const table of [...ofLeft, ...ofRight]) table.isTraced = true;
     // An unmatched result is deleted together with its row, so the join must know whether the row existed.
     if (!join.required.right) join.left.sendOldValues(true);
     if (!join.required.left) join.right.sendOldValues(true);
+  }
+
+  /** The stores that the processor of a side reads. */
+  storesOf(side: 'left' | 'right'): readonly StoreDefinition[] {
+    return this.#isRelated ? this.#allStores() : (side === 'left' ? this.rightReader : this.leftReader).stores();
+  }
+
+  sources(): readonly Traceable[] {
+    const { left, right, stored } = this.#join;
+    return [...new Set([...left.sources(), ...right.sources(), ...(stored?.sources() ?? [])])];
   }
 
   /** Handles changes of the left table. */
@@ -99,11 +119,11 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
   reader(): TableReader<K, Result> {
     if (this.#join.stored !== undefined) return this.#join.stored.reader();
     return {
-      stores: () => [...new Set([...this.leftReader.stores(), ...this.rightReader.stores()])],
+      stores: () => this.#allStores(),
       open: (context, view) => {
         const [readLeft, readRight] = [this.leftReader.open(context, view), this.rightReader.open(context, view)];
-        return (key) => {
-          const [left, right] = [readLeft(key), readRight(key)];
+        return (key, _, moment) => {
+          const [left, right] = [readLeft(key, undefined, moment), readRight(key, undefined, moment)];
           const value = this.#combine(left?.value ?? null, right?.value ?? null, key);
           return value === null
             ? undefined
@@ -126,11 +146,13 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     isOtherRequired: boolean,
     combine: (own: Own | null, other: Other | null, key: K) => Result | null,
   ): ProcessorSupplier<K | null, Change<Own>, K, Change<Result>> {
+    if (this.#isRelated) return this.#relatedSide();
     return (context) => {
       const read = reader.open(context, 'forwarded');
       return {
         process: ({ key, value: change, timestamp, headers }) => {
-          if (key === null || change.isLatest === false) return context.drop();
+          if (key === null || change.isLatest === false)
+            return context.drop(key === null ? because.nullKey : because.olderVersion);
           const other = read(key);
           const isNothing = change.newValue === null && change.oldValue === null;
           if (other === undefined && (isOtherRequired || isNothing)) return;
@@ -138,10 +160,51 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
           const newValue = combine(change.newValue, value, key);
           const oldValue = this.#sendsOldValues ? combine(change.oldValue, value, key) : null;
           const latest = Math.max(timestamp, other?.timestamp ?? 0);
-          context.forward({ key, value: { newValue, oldValue }, timestamp: latest, headers });
+          context.forward({ key, value: { newValue, oldValue, lineage: change.lineage }, timestamp: latest, headers });
         },
       };
     };
+  }
+
+  /**
+   * Reads both sides before and after the update, so the first side that receives the update forwards the complete
+   * result. The other side forwards a result only if a view with its own store has changed in the meantime.
+   */
+  #relatedSide(): ProcessorSupplier<K | null, Change<unknown>, K, Change<Result>> {
+    return (context) => {
+      const [readLeft, readRight] = [
+        this.leftReader.open(context, 'forwarded'),
+        this.rightReader.open(context, 'forwarded'),
+      ];
+      const rowsAt = (key: K, moment: Moment) => {
+        const [left, right] = [readLeft(key, undefined, moment), readRight(key, undefined, moment)];
+        const rows = [left?.value ?? null, right?.value ?? null] as const;
+        return { rows, timestamp: Math.max(left?.timestamp ?? 0, right?.timestamp ?? 0) };
+      };
+      return {
+        process: ({ key, value: { isLatest, lineage: given }, timestamp, headers }) => {
+          if (key === null || isLatest === false)
+            return context.drop(key === null ? because.nullKey : because.olderVersion);
+          const lineage = given as Lineage;
+          const earlier = this.#forwarded.get(rootOf(lineage));
+          const { rows, timestamp: latest } = rowsAt(key, { lineage, side: 'after' });
+          if (earlier !== undefined && isDeepStrictEqual(earlier.rows, rows)) return;
+          const before =
+            earlier === undefined
+              ? this.#combine(...rowsAt(key, { lineage, side: 'before' }).rows, key)
+              : earlier.result;
+          const newValue = this.#combine(...rows, key);
+          this.#forwarded.set(rootOf(lineage), { rows, result: newValue });
+          if (newValue === null && before === null) return;
+          const value = { newValue, oldValue: this.#sendsOldValues ? before : null, lineage };
+          context.forward({ key, value, timestamp: Math.max(timestamp, latest), headers });
+        },
+      };
+    };
+  }
+
+  #allStores(): readonly StoreDefinition[] {
+    return [...new Set([...this.leftReader.stores(), ...this.rightReader.stores()])];
   }
 
   #combine(left: L | null, right: R | null, key: K): Result | null {

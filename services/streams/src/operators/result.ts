@@ -1,10 +1,12 @@
+import { isPromise } from '../awaitable.ts';
+
 /**
  * Validates the result of an application function. Otherwise a promise would be written as a value, and a missing
  * `return` would delete a row.
  */
 export function resultOf<T>(result: T): T {
-  if (result instanceof Promise) {
-    result.catch(() => {});
+  if (isPromise(result)) {
+    result.then(undefined, () => {});
     throw new TypeError(
       'the function returned a promise but must be synchronous: move the call to a preceding mapValues',
     );

@@ -1,6 +1,7 @@
 import type { JoinWindowStore } from '../stores/join-stores.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { nullPart } from './drop-reasons.ts';
 import type { Joiner } from './joins.ts';
 import { resultOf } from './result.ts';
 import type { JoinWindows } from './windows.ts';
@@ -18,7 +19,7 @@ export function joinWithItself<K, V, Result>(
     let streamTime = -1;
     return {
       process: ({ key, value, timestamp, headers }) => {
-        if (key === null || value === null) return context.drop();
+        if (key === null || value === null) return context.drop(nullPart({ key }));
         streamTime = Math.max(streamTime, timestamp);
         const emit = (left: V, right: V, time: number): void =>
           context.forward({

@@ -1,6 +1,7 @@
 import type { StreamRecord, Window } from '../record.ts';
 import type { Row } from '../stores/rows.ts';
 import type { WindowStore } from '../stores/window-store.ts';
+import { because, nullPart } from './drop-reasons.ts';
 import { hasKey, type WindowPlan, type WindowProcessor } from './window-aggregates.ts';
 import { WindowResults } from './window-results.ts';
 import type { SlidingWindows } from './windows.ts';
@@ -28,18 +29,18 @@ export function aggregateSlidingWindows<K, V, A>(
   const operator = plan.table.nextOperator();
   return (context) => {
     const store = plan.table.openStore(context)!;
-    const results = new WindowResults(context, plan, operator);
+    const results = new WindowResults(context, { ...plan, sharesRows: true }, operator);
     return {
       process: (record) => {
-        if (!hasKey(record) || record.value === null) return context.drop();
+        if (!hasKey(record) || record.value === null) return context.drop(nullPart(record));
         const present = record as StreamRecord<K, V>;
         const { key, timestamp: time } = present;
         const closeTime = results.advance(present, grace, (after, until) =>
           store.fetchAll({ from: after - difference, to: until - difference - 1 }),
         );
-        if (time + difference < closeTime) return context.drop();
+        if (time + difference < closeTime) return context.drop(because.closedWindow);
         const add = (window: Window, row: Row<A> | undefined): void => {
-          if (window.end < closeTime) context.drop();
+          if (window.end < closeTime) context.drop(because.closedWindow);
           else results.add(present, window, row);
         };
         const copy = ({ value: newValue, timestamp }: Row<A>): void => {

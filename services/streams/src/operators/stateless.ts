@@ -1,6 +1,8 @@
 // The stream operators that process one record at a time.
+
 import { type StreamRecord, withValue } from '../record.ts';
 import { type Awaitable, isPromise, type ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
 
 /** A key with its value. */
@@ -91,11 +93,16 @@ export function branch<K, V>(
   return (context) => ({
     process: (record) => {
       const child = branches.find(({ predicate }) => resultOf(predicate(record)))?.child ?? otherwise;
-      if (child === undefined) context.drop();
+      if (child === undefined) context.drop(because.noBranch);
       else context.forward(record, child);
     },
   });
 }
+
+/** Drops the records without a key, which have no partition in a repartition topic. */
+export const withKeys: ProcessorSupplier<unknown, unknown, unknown, unknown> = (context) => ({
+  process: (record) => (record.key === null ? context.drop(because.nullKey) : context.forward(record)),
+});
 
 /** Forwards every record unchanged. Used as the node at which streams are merged. */
 export const passThrough: ProcessorSupplier<unknown, unknown, unknown, unknown> = ({ forward }) => ({

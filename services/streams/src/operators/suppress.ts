@@ -1,9 +1,11 @@
-import type { Change } from '../record.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { Change, Lineage } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { CommittedTime } from './committed-time.ts';
-import type { Table, TableReader } from './table.ts';
+import { rootOf, rowAt } from './lineage.ts';
+import type { Table, TableReader, Traceable } from './table.ts';
 
 /** Defines which updates of a table are suppressed, and for how long. */
 export interface Suppression<K> {
@@ -21,6 +23,9 @@ export interface Suppression<K> {
 
 /** A table that delays its updates and forwards only the latest update of each row. */
 export class SuppressedTable<K, V> implements Table<K, V> {
+  isTraced = false;
+  /** The updates that have reached this table. Until then, a reader must not see their rows in the parent. */
+  readonly #received = new WeakSet<Lineage>();
   readonly #parent: Table<K, V>;
   readonly #define: () => StoreDefinition<string, SuppressionBuffer<K, V>>;
   readonly #suppression: Suppression<K>;
@@ -50,13 +55,20 @@ export class SuppressedTable<K, V> implements Table<K, V> {
       stores: () => [this.buffer, ...parent.stores()],
       open: (context, view) => {
         const [buffer, read] = [context.store(this.buffer), parent.open(context, view)];
-        return (key) => {
-          const buffered = buffer.before(key);
-          if (buffered === undefined) return read(key);
-          return buffered.value === null ? undefined : { value: buffered.value, timestamp: 0 };
-        };
+        return (key, _, moment) =>
+          rowAt(this, moment, () => {
+            const buffered = buffer.before(key);
+            if (buffered !== undefined)
+              return buffered.value === null ? undefined : { value: buffered.value, timestamp: 0 };
+            const isAhead = moment !== undefined && !this.#received.has(rootOf(moment.lineage));
+            return read(key, undefined, isAhead ? { ...moment, side: 'before' } : moment);
+          });
       },
     };
+  }
+
+  sources(): readonly Traceable[] {
+    return [...this.#parent.sources(), this];
   }
 
   sendOldValues(force: boolean): boolean {
@@ -74,8 +86,17 @@ export class SuppressedTable<K, V> implements Table<K, V> {
         process: ({ key, value, timestamp }) => {
           streamTime.advance(timestamp);
           buffer.put(timeOf(key, timestamp), key, value);
-          for (const buffered of buffer.takeWhile(isDue))
-            if (buffered.value.newValue !== null || !dropsTombstones) context.forward(buffered);
+          if (value.lineage !== undefined) this.#received.add(rootOf(value.lineage));
+          for (const { before, ...buffered } of buffer.takeWhile(isDue)) {
+            const { newValue: after } = buffered.value;
+            if (after === null && dropsTombstones) continue;
+            if (!this.isTraced) context.forward(buffered);
+            else {
+              const parent = isDeepStrictEqual(buffered.key, key) ? value.lineage : undefined;
+              const lineage = { table: this, before: before(), after, timestamp: buffered.timestamp, parent };
+              context.forward({ ...buffered, value: { ...buffered.value, lineage } });
+            }
+          }
           if (isFull())
             throw new RangeError(
               `the buffer is full: ${buffer.size} of ${maxRecords} records, ${buffer.bytes} of ${maxBytes} bytes`,

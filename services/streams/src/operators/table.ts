@@ -1,10 +1,13 @@
-import { type Change, type StreamRecord, withValue } from '../record.ts';
+import { type Change, type Lineage, type StreamRecord, withValue } from '../record.ts';
 import type { TableStore } from '../stores/key-value-store.ts';
+import type { FlushListener } from '../stores/logged-rows.ts';
 import { LoggedStore } from '../stores/logged-store.ts';
 import type { Row } from '../stores/rows.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import { LoggedVersionedStore, latestVersion } from '../stores/versioned-store.ts';
 import type { ProcessorContext, ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
+import { type Moment, rowAt } from './lineage.ts';
 
 /** The interface through which other operators use a table. */
 export interface Table<K, V> {
@@ -12,7 +15,17 @@ export interface Table<K, V> {
   reader(): TableReader<K, V>;
   /** Requests old values in updates. Returns false if that requires a new store and `force` is not set. */
   sendOldValues(force: boolean): boolean;
+  /** Returns the tables with their own state whose updates reach this table without passing through a topic. */
+  sources(): readonly Traceable[];
 }
+
+/** A table that can add itself to the lineage of its updates. */
+export interface Traceable {
+  isTraced: boolean;
+}
+
+/** Returns the row of a key. `asOf` applies only to a versioned table. */
+export type ReadRow<K, V> = (key: K, asOf?: number, moment?: Moment) => Row<V> | undefined;
 
 /**
  * Operators that also receive the updates of a table read its `forwarded` rows, which exclude cached updates. With the
@@ -24,8 +37,7 @@ export type TableView = 'newest' | 'forwarded';
 export interface TableReader<K, V> {
   /** The stores that the reading processor must be declared with. */
   stores(): readonly StoreDefinition[];
-  /** `asOf` applies only to a versioned table. */
-  open(context: ProcessorContext, view: TableView): (key: K, asOf?: number) => Row<V> | undefined;
+  open(context: ProcessorContext, view: TableView): ReadRow<K, V>;
 }
 
 export type TableWriter<K, V> = (record: StreamRecord<K, Change<V>>) => void;
@@ -36,6 +48,7 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
 {
   isStored: boolean;
   sendsOldValues = false;
+  isTraced = false;
   readonly #define: () => StoreDefinition<string, Store>;
   #definition: StoreDefinition<string, Store> | undefined;
   #operators = 0;
@@ -55,7 +68,26 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
     return this.isStored ? [this.#store] : [];
   }
 
-  open(context: ProcessorContext, view: TableView): (key: K, asOf?: number) => Row<V> | undefined {
+  sources(): readonly Traceable[] {
+    return [this];
+  }
+
+  open(context: ProcessorContext, view: TableView): ReadRow<K, V> {
+    const read = this.#open(context, view);
+    return this.isTraced ? (key, asOf, moment) => rowAt(this, moment, () => read(key, asOf)) : read;
+  }
+
+  /** Returns the lineage of an update of this table. */
+  trace(parent: Lineage | undefined, before: V | null, after: V | null, timestamp: number): Lineage | undefined {
+    return this.isTraced ? { table: this, before, after, timestamp, parent } : parent;
+  }
+
+  /** Returns the old value for an update. An aggregator may modify its argument, so an object is obtained again. */
+  preserved<T>(value: T, again: () => T): T {
+    return this.sendsOldValues && typeof value === 'object' && value !== null ? again() : value;
+  }
+
+  #open(context: ProcessorContext, view: TableView): ReadRow<K, V> {
     const store = context.store(this.#store);
     if (view === 'forwarded' && store instanceof LoggedStore) return (key) => store.forwardedRow(key);
     return store instanceof LoggedVersionedStore ? (key, asOf) => store.row(key, asOf) : (key) => store.row(key);
@@ -73,26 +105,28 @@ export class StoredTable<K, V, Store extends TableStore<K, V> = TableStore<K, V>
   writer(context: ProcessorContext<K, Change<V>>): TableWriter<K, V> {
     const store = this.openStore(context);
     const wantsOldValues = this.sendsOldValues;
-    const { forward } = context;
-    if (store instanceof LoggedStore && store.listen({ wantsOldValues, forward }))
-      return ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp);
-    if (store instanceof LoggedVersionedStore)
-      return (record) => {
-        const { newValue, oldValue } = record.value;
-        const validTo = store.put(record.key, newValue, record.timestamp);
-        if (validTo === undefined) return context.drop();
-        forward(
-          withValue(record, {
-            newValue,
-            oldValue: wantsOldValues ? oldValue : null,
-            isLatest: validTo === latestVersion,
-          }),
-        );
-      };
-    return (record) => {
+    const forward = (record: StreamRecord<K, Change<V>>, before: V | null, isLatest?: boolean): void => {
       const { newValue, oldValue } = record.value;
-      store?.put(record.key, newValue, record.timestamp);
-      forward(withValue(record, { newValue, oldValue: wantsOldValues ? oldValue : null }));
+      const lineage = this.trace(record.value.lineage, before, newValue, record.timestamp);
+      context.forward(withValue(record, { newValue, oldValue: wantsOldValues ? oldValue : null, isLatest, lineage }));
+    };
+    const listener: FlushListener<K, V> = {
+      wantsOldValues: wantsOldValues || this.isTraced,
+      forward: this.isTraced ? (record) => forward(record, record.value.oldValue) : context.forward,
+    };
+    if (store instanceof LoggedStore && store.listen(listener))
+      return ({ key, value, timestamp }) => store.put(key, value.newValue, timestamp);
+    return (record) => {
+      const { key, value, timestamp } = record;
+      const before = this.isTraced ? (store?.get(key) ?? null) : null;
+      if (store instanceof LoggedVersionedStore) {
+        const validTo = store.put(key, value.newValue, timestamp);
+        if (validTo === undefined) context.drop(because.expiredVersion);
+        else forward(record, before, validTo === latestVersion);
+        return;
+      }
+      store?.put(key, value.newValue, timestamp);
+      forward(record, before);
     };
   }
 
@@ -132,7 +166,7 @@ export function tableSource<K, V>(table: StoredTable<K, V>): ProcessorSupplier<K
     const write = table.writer(context);
     return {
       process: ({ key, value, timestamp, headers }) => {
-        if (key === null) return context.drop();
+        if (key === null) return context.drop(because.nullKey);
         const oldValue = table.sendsOldValues ? (store?.get(key) ?? null) : null;
         write({ key, value: { newValue: value, oldValue }, timestamp, headers });
       },

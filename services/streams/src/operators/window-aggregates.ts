@@ -2,6 +2,7 @@ import type { Change, StreamRecord, Windowed } from '../record.ts';
 import type { SessionStore } from '../stores/session-store.ts';
 import type { WindowStore } from '../stores/window-store.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
+import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
 import type { StoredTable } from './table.ts';
 import { type WindowedStore, WindowResults, type WindowRules } from './window-results.ts';
@@ -26,7 +27,7 @@ export function aggregateTimeWindows<K, V, A>(
     const results = new WindowResults(context, plan, operator);
     return {
       process: (record) => {
-        if (!hasKey(record)) return context.drop();
+        if (!hasKey(record)) return context.drop(because.nullKey);
         const { key, timestamp } = record;
         const closeTime = results.advance(record, grace, (after, until) =>
           // Rounded up to the start of a window, the span is empty for most records.
@@ -35,7 +36,7 @@ export function aggregateTimeWindows<K, V, A>(
         const first = Math.floor(Math.max(0, timestamp - size + advance) / advance) * advance;
         for (let start = first; start <= timestamp; start += advance) {
           const window = { start, end: start + size };
-          if (window.end <= closeTime) context.drop();
+          if (window.end <= closeTime) context.drop(because.closedWindow);
           else results.add(record, window, store.row({ key, window }));
         }
       },
@@ -56,7 +57,7 @@ export function aggregateSessions<K, V, A>(
     const results = new WindowResults(context, plan, operator);
     return {
       process: (record) => {
-        if (!hasKey(record)) return context.drop();
+        if (!hasKey(record)) return context.drop(because.nullKey);
         const { key, timestamp } = record;
         const closeTime = results.advance(record, grace + gap, (after, until) =>
           store.endedIn({ from: after, to: until - 1 }),
@@ -64,13 +65,18 @@ export function aggregateSessions<K, V, A>(
         const found = [...store.findSessions(key, { from: timestamp - gap, to: timestamp + gap })];
         const start = Math.min(timestamp, ...found.map((session) => session.key.window.start));
         const end = Math.max(timestamp, ...found.map((session) => session.key.window.end));
-        if (end < closeTime) return context.drop();
+        if (end < closeTime) return context.drop(because.closedWindow);
         // A session that consists only of the record's own timestamp is not replaced.
         for (const session of start === end ? [] : found) {
           const change = { newValue: null, oldValue: session.value };
           results.write({ key: session.key, value: change, timestamp: session.timestamp, headers: [] });
         }
-        const merged = found.reduce((all, { value }) => plan.merge(all, value), resultOf(plan.aggregation.initial()));
+        // `merge` may modify its arguments, which were just forwarded as old values.
+        const values = found.map(({ value }) => results.copy(value));
+        const merged = values.reduce<A | null>(
+          (all, value) => resultOf(plan.merge(all, value)),
+          resultOf(plan.aggregation.initial()),
+        );
         const newValue = resultOf(plan.aggregation.add(merged, record));
         const window = { start, end };
         results.set({ ...record, headers: [] }, window, { newValue, oldValue: null }, end);

@@ -9,12 +9,16 @@ import type { StoredTable, TableWriter } from './table.ts';
 
 export type WindowedStore<K, A> = TableStore<Windowed<K>, A> & { readonly forgottenUntil: number };
 
+type Copying<A> = { copy(value: A): A };
+
 /** Defines how the results of windows are computed and forwarded. */
 export interface WindowRules<K, V, A> {
   readonly aggregation: Aggregation<A, StreamRecord<K, V>>;
   readonly table: StoredTable<Windowed<K>, A, WindowedStore<K, A>>;
   /** Forwards only the final result of each window, after the window has closed. */
   readonly emitsFinal: boolean;
+  /** True if the operator uses a row again after it has passed the row to `add`. */
+  readonly sharesRows?: boolean;
 }
 
 /** Stores and forwards the results of windows. */
@@ -29,6 +33,8 @@ export class WindowResults<K, V, A> {
    * must stay closed, or they would restart from an empty aggregate and overwrite their results with smaller ones.
    */
   readonly #forgottenUntil: number;
+  readonly #store: Copying<A>;
+  readonly #sharesRows: boolean;
   /** Stores an update, and forwards it unless only final results are emitted. */
   readonly write: TableWriter<Windowed<K>, A>;
 
@@ -38,6 +44,8 @@ export class WindowResults<K, V, A> {
     const store = table.openStore(context)!;
     this.#context = context;
     this.#rules = rules;
+    this.#store = store as typeof store & Copying<A>;
+    this.#sharesRows = rules.sharesRows === true;
     // Each stream of a cogroup has its own stream time, so the shared store is often ahead of one of them.
     this.#forgottenUntil = table.hasSeveralOperators ? -1 : store.forgottenUntil;
     this.#streamTime = new CommittedTime(context, `${table.name}:time${operator || ''}`);
@@ -61,8 +69,10 @@ export class WindowResults<K, V, A> {
     const closeTime = Math.max(this.#streamTime.advance(timestamp) - grace, this.#forgottenUntil);
     if (!this.#rules.emitsFinal) return closeTime;
     if (closeTime > this.#closedUntil.value)
-      for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime))
-        this.#context.forward({ key, value: { newValue: value, oldValue: null }, timestamp: latest, headers });
+      for (const { key, value, timestamp: latest } of closedIn(this.#closedUntil.value, closeTime)) {
+        const lineage = this.#rules.table.trace(undefined, null, value, latest);
+        this.#context.forward({ key, value: { newValue: value, oldValue: null, lineage }, timestamp: latest, headers });
+      }
     return this.#closedUntil.advance(closeTime);
   }
 
@@ -70,8 +80,16 @@ export class WindowResults<K, V, A> {
   add(record: StreamRecord<K, V>, window: Window, row: Row<A> | undefined): void {
     const { initial, add } = this.#rules.aggregation;
     const oldValue = row === undefined ? resultOf(initial()) : row.value;
-    const newValue = resultOf(add(oldValue, record));
+    // The aggregator may modify its argument, and the row of a sliding window also initializes other windows.
+    const isShared = typeof oldValue === 'object' && (this.#rules.table.sendsOldValues || this.#sharesRows);
+    const own = !isShared ? oldValue : row === undefined ? initial() : this.#store.copy(row.value);
+    const newValue = resultOf(add(own, record));
     this.set(record, window, { newValue, oldValue }, Math.max(record.timestamp, row?.timestamp ?? 0));
+  }
+
+  /** Returns a value that a function may modify without changing the old value of an update. */
+  copy(value: A): A {
+    return this.#rules.table.preserved(value, () => this.#store.copy(value));
   }
 
   set({ key, headers }: StreamRecord<K, V>, window: Window, change: Change<A>, timestamp: number): void {

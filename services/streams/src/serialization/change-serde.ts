@@ -1,6 +1,8 @@
 import type { Serde } from '@naru/client';
+import { type Awaitable, withBoth } from '../awaitable.ts';
 import type { Change } from '../record.ts';
-import { fromBytes, toBytes } from './bytes.ts';
+import { deserialized, serialized } from './bytes.ts';
+import type { AsyncDeserializer, AsyncSerializer } from './serde-of.ts';
 
 /** Java's formats of a change, identified by the last byte. */
 const onlyOld = 0;
@@ -8,27 +10,33 @@ const onlyNew = 1;
 const both = 2;
 
 /** Serializes table updates for a repartition topic, in Java's format. */
-export function changeSerde<V>(inner: Serde<V>): Serde<Change<V>> {
+export function changeSerde<V>(inner: Serde<V>): AsyncSerializer<Change<V>> & AsyncDeserializer<Change<V>> {
   return {
-    serialize: ({ newValue, oldValue }, context) => {
-      const [added, removed] = [toBytes(inner, newValue, context), toBytes(inner, oldValue, context)];
-      if (added !== null && removed !== null)
-        return Buffer.concat([zigzag(added.length), added, removed, Buffer.of(both)]);
-      const present = added ?? removed;
-      if (present === null) throw new TypeError('a change has neither a new nor an old value');
-      return Buffer.concat([present, Buffer.of(added === null ? onlyOld : onlyNew)]);
-    },
+    serialize: ({ newValue, oldValue }, context) =>
+      withBoth(serialized(inner, newValue, context), () => serialized(inner, oldValue, context), changeBytes),
     deserialize: (bytes, context) => {
       const format = bytes.at(-1);
       const body = bytes.subarray(0, -1);
-      const read = (part: Buffer): V | null => fromBytes(inner, part, context);
-      if (format === onlyOld) return { newValue: null, oldValue: read(body) };
-      if (format === onlyNew) return { newValue: read(body), oldValue: null };
+      const read = (added: Buffer | null, removed: Buffer | null): Awaitable<Change<V>> =>
+        withBoth(
+          deserialized(inner, added, context),
+          () => deserialized(inner, removed, context),
+          (newValue, oldValue) => ({ newValue, oldValue }),
+        );
+      if (format === onlyOld) return read(null, body);
+      if (format === onlyNew) return read(body, null);
       if (format !== both) throw new RangeError(`a change of a table must end with byte 0, 1 or 2, not ${format}`);
       const { start, end } = lengthPrefixed(body);
-      return { newValue: read(body.subarray(start, end)), oldValue: read(body.subarray(end)) };
+      return read(body.subarray(start, end), body.subarray(end));
     },
   };
+}
+
+function changeBytes(added: Buffer | null, removed: Buffer | null): Buffer {
+  if (added !== null && removed !== null) return Buffer.concat([zigzag(added.length), added, removed, Buffer.of(both)]);
+  const present = added ?? removed;
+  if (present === null) throw new TypeError('a change has neither a new nor an old value');
+  return Buffer.concat([present, Buffer.of(added === null ? onlyOld : onlyNew)]);
 }
 
 /** Encodes a length as Kafka's signed variable-length integer. */

@@ -1,6 +1,6 @@
 // The messages of foreign-key joins, in Java's format.
 import type { Serde } from '@naru/client';
-import { toBytes } from './bytes.ts';
+import { fromBytes, toBytes } from './bytes.ts';
 
 /** Ordered by their numeric codes. */
 export const instructions = ['unsubscribe', 'unsubscribe-and-respond', 'respond', 'respond-if-present'] as const;
@@ -60,7 +60,7 @@ export function responseSerde<R>(inner: Serde<R>): Serde<SubscriptionResponse<R>
       ]),
     deserialize: (bytes, context) => {
       const { hash, rest } = split(bytes, { headBytes: 1, newestVersion: 0 });
-      return { hash, right: rest.length === 0 ? null : inner.deserialize(rest, context) };
+      return { hash, right: rest.length === 0 ? null : fromBytes(inner, rest, context) };
     },
   };
 }

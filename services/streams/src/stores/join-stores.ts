@@ -29,6 +29,7 @@ export function joinWindowStore<K, V>(
         host.numbers.set('sequence', number);
         const bytes = timedKey(codec.keyBytes(key), time, number);
         const written = codec.valueBytes(value);
+        if (written !== null && time < segments.earliest) host.onExpired?.();
         if (written !== null) segments.set(bytes, { value: written, timestamp: time });
         host.logChange({ key: bytes, value: written, timestamp: host.current().timestamp });
       },

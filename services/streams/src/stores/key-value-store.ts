@@ -3,7 +3,7 @@ import { compacted } from './changelog-configs.ts';
 import { LoggedStore } from './logged-store.ts';
 import type { Range, Row, Rows } from './rows.ts';
 import { type Scan, type ScannableStore, type Scanned, scanKeys } from './scan.ts';
-import { StoreCodec, type StoreSerdes } from './store-codec.ts';
+import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition } from './store-definition.ts';
 
 /** A row of a store with its key. */
@@ -40,6 +40,7 @@ export function keyValue<const Name extends string, K, V, Written = never>(
   name: Name,
   serdes: StoreSerdes<K, V> & { readonly value: Serializer<Written> },
 ): StoreDefinition<Name, KeyValueStore<K, V, Written>> {
+  checkStoreSerdes(name, serdes);
   return {
     name,
     topicConfigs: compacted,

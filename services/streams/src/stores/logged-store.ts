@@ -48,6 +48,11 @@ export abstract class LoggedStore<Key, K, V, Kept extends KeyedRows> implements 
     this.logged.put(this.keyBytes(key), this.codec.valueBytes(value), timestamp);
   }
 
+  /** Returns an independent copy of a value. */
+  copy(value: V): V {
+    return this.codec.value(this.codec.valueBytes(value)) as V;
+  }
+
   restore({ key, value, timestamp }: RestoredChange): void {
     write(this.rows, key, value, timestamp);
   }

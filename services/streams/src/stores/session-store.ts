@@ -1,3 +1,4 @@
+import { checked, durationOption } from '../option-checks.ts';
 import type { Window, Windowed } from '../record.ts';
 import { readInt64 } from '../serialization/int64.ts';
 import { compactedFor } from './changelog-configs.ts';
@@ -6,7 +7,7 @@ import { LoggedStore } from './logged-store.ts';
 import type { Row } from './rows.ts';
 import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
 import { Segments } from './segments.ts';
-import { StoreCodec, type StoreSerdes } from './store-codec.ts';
+import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime, type Span, writeTime } from './timed-keys.ts';
 
@@ -24,8 +25,11 @@ export interface SessionStore<K, V> extends TableStore<Windowed<K>, V> {
 export function session<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
-  { retention }: { readonly retention: number },
+  options: { readonly retention: number },
 ): StoreDefinition<Name, SessionStore<K, V>> {
+  const owner = `the store ${name}`;
+  checkStoreSerdes(name, serdes);
+  const retention = durationOption(owner, 'retention', checked(owner, options, [], ['retention']).retention);
   const topicConfigs = compactedFor(retention);
   const open = (host: StoreHost) =>
     new LoggedSessionStore(
@@ -33,7 +37,7 @@ export function session<const Name extends string, K, V>(
       new StoreCodec(serdes, host.changelogTopic),
       new Segments(host, retention, suffixBytes),
     );
-  return { name, topicConfigs, queryable: { kind: 'session', serdes }, open };
+  return { name, topicConfigs, timing: { grace: retention }, queryable: { kind: 'session', serdes }, open };
 }
 
 /** The bytes after the key: end and start. */
@@ -45,6 +49,7 @@ class LoggedSessionStore<K, V>
 {
   /** The timestamp of a session is its end. The change has the timestamp of the record. */
   override put(key: Windowed<K>, value: V | null): void {
+    if (value !== null && key.window.end < this.rows.earliest) this.host.onExpired?.();
     super.put(key, value);
     // Expiry must not depend on when the cache is flushed.
     this.logged.settle();

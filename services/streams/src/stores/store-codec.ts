@@ -1,4 +1,6 @@
-import { fromBytes, toBytes } from '../serialization/bytes.ts';
+import { TopologyError } from '../errors.ts';
+import { checked } from '../option-checks.ts';
+import { fromBytes, synchronousSerdeHint, toBytes, type WriteContext } from '../serialization/bytes.ts';
 import type { SerdeOf } from '../serialization/serde-of.ts';
 import type { Row } from './rows.ts';
 
@@ -6,6 +8,18 @@ import type { Row } from './rows.ts';
 export interface StoreSerdes<K, V> {
   readonly key: SerdeOf<K>;
   readonly value: SerdeOf<V>;
+}
+
+/** Throws if a serde is missing or has an `async` method. Other promises are detected when they are returned. */
+export function checkStoreSerdes(store: string, serdes: StoreSerdes<unknown, unknown>): void {
+  checked(`The store ${store}`, serdes, [], ['key', 'value']);
+  for (const part of ['key', 'value'] as const) {
+    const { serialize, deserialize } = serdes[part];
+    if ([serialize, deserialize].some((method) => method?.constructor.name === 'AsyncFunction'))
+      throw new TopologyError(
+        `The ${part} serde of the store ${store} is asynchronous, but ${synchronousSerdeHint(part)}`,
+      );
+  }
 }
 
 /** Converts keys and values of a store into the bytes that it keeps and logs. */
@@ -36,7 +50,7 @@ export class StoreCodec<K, V> {
   }
 
   key(bytes: Buffer): K {
-    return this.#serdes.key.deserialize(bytes, this.#context('key'));
+    return fromBytes(this.#serdes.key, bytes, this.#context('key')) as K;
   }
 
   value(bytes: Buffer | null): V | null {
@@ -47,7 +61,7 @@ export class StoreCodec<K, V> {
     return { value: this.value(value) as V, timestamp };
   }
 
-  #context<Part extends 'key' | 'value'>(part: Part): { topic: string; part: Part; headers: [] } {
-    return { topic: this.#topic, part, headers: [] };
+  #context(part: 'key' | 'value'): WriteContext & { readonly headers: [] } {
+    return { topic: this.#topic, part, headers: [], isReadBack: true };
   }
 }

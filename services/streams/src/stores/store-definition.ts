@@ -10,6 +10,8 @@ export interface StoreHost extends StoreStorage {
   current(): CurrentRecord;
   /** Writes a change into the changelog topic. Null deletes the key. */
   logChange(change: StoreChange): void;
+  /** Reports that a write was ignored because its time has expired. @internal */
+  readonly onExpired?: (() => void) | undefined;
   /** Set if the store may merge the updates of a key until it is flushed. */
   readonly cache?: CacheHost | undefined;
 }
@@ -58,6 +60,14 @@ export interface RestorableStore {
 /** The kinds of queryable stores. */
 export type StoreKind = 'key-value' | 'versioned' | 'window' | 'session';
 
+/** The tolerance of a store for records that are out of order. Times are in milliseconds. */
+export interface Timing {
+  /** A record that is late by at most this time has the same effect as a punctual record. */
+  readonly grace: number;
+  /** If set, windows end only at multiples of this time, so the order between two multiples does not matter. */
+  readonly step?: number;
+}
+
 /** The definition of a store. Each task opens its own instance. */
 export interface StoreDefinition<Name extends string = string, Store = unknown> {
   readonly name: Name;
@@ -69,6 +79,8 @@ export interface StoreDefinition<Name extends string = string, Store = unknown> 
   readonly isCached?: boolean | undefined;
   /** @internal Set if the store is a `ScannableStore`. */
   readonly queryable?: { readonly kind: StoreKind; readonly serdes: StoreSerdes<unknown, unknown> } | undefined;
+  /** @internal Set if the rows expire by stream time. */
+  readonly timing?: Timing | undefined;
   /** Called for each task. */
   open(host: StoreHost): Store;
 }

@@ -6,6 +6,11 @@ import type { Row, Rows } from './rows.ts';
 import { StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 
+export interface SuppressedUpdate<K, V> extends StreamRecord<K, Change<V>> {
+  /** Returns the value of the row before its suppressed updates. */
+  readonly before: () => V | null;
+}
+
 /** Buffers the suppressed updates of a table, one for each row. */
 export interface SuppressionBuffer<K, V> {
   readonly size: number;
@@ -13,7 +18,7 @@ export interface SuppressionBuffer<K, V> {
   /** Updates are emitted in the order of `time`. A row keeps its position when it is updated again. */
   put(time: number, key: K, change: Change<V>): void;
   /** Removes and returns updates, earliest first, as long as they are due. */
-  takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>>;
+  takeWhile(isDue: (time: number) => boolean): Iterable<SuppressedUpdate<K, V>>;
   /** Returns the value of a row before its suppressed updates, or undefined if it has no such updates. */
   before(key: K): { readonly value: V | null } | undefined;
   /** Writes the changes since the last call to the changelog topic. */
@@ -81,7 +86,7 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
     );
   }
 
-  *takeWhile(isDue: (time: number) => boolean): Iterable<StreamRecord<K, Change<V>>> {
+  *takeWhile(isDue: (time: number) => boolean): Iterable<SuppressedUpdate<K, V>> {
     if (!isDue(this.#earliest)) return;
     for (const [place] of this.#order.range({})) {
       this.#earliest = readInt64(place, 0);
@@ -90,9 +95,10 @@ class LoggedBuffer<K, V> implements SuppressionBuffer<K, V>, RestorableStore {
       const buffered = this.#buffered.get(key)!;
       this.#replace(key, buffered, undefined);
       this.#changed.add(key.toString('latin1'));
-      const { record, newValue, oldValue } = decodeBufferValue(buffered.value);
+      const { record, before, newValue, oldValue } = decodeBufferValue(buffered.value);
       const value = { newValue: this.#codec.value(newValue), oldValue: this.#codec.value(oldValue) };
-      yield { key: this.#codec.key(key), value, timestamp: record.timestamp, headers: record.headers };
+      const { timestamp, headers } = record;
+      yield { key: this.#codec.key(key), value, timestamp, headers, before: () => this.#codec.value(before) };
     }
   }
 

@@ -31,6 +31,8 @@ export interface ActiveHost {
   current(): CurrentRecord;
   /** Not called for stores with `isLogged: false`. */
   logChange(store: string, change: StoreChange): void;
+  /** Reports that a store has ignored a write because its time has expired. */
+  onExpired?(store: string): void;
   /** Makes an earlier record the current one during a call, in which a cache forwards that record's update. */
   as(record: CurrentRecord, call: () => void): void;
 }
@@ -92,12 +94,18 @@ export class TaskState {
     opened.restore(change);
   }
 
-  /** Sends cached updates to the changelogs and to the children of their tables. */
-  flush(): void {
+  /**
+   * Sends cached updates to the changelogs and to the children of their tables. It returns early if `isBlocked` after a
+   * store, because a join must receive the updates of one table before it can see those of the next.
+   */
+  flush(isBlocked?: () => boolean): void {
     // The last round finds all caches empty, so it also logs the updates that a cache has sent to an earlier store.
     for (let isLast = false; !isLast; ) {
       isLast = this.#cache.bytes === 0;
-      for (const store of this.#stores.values()) store.flush?.();
+      for (const store of this.#stores.values()) {
+        store.flush?.();
+        if (isBlocked?.()) return;
+      }
     }
     this.#options.storage.check();
   }
@@ -152,6 +160,7 @@ export class TaskState {
       cache:
         isCached && this.#options.isCaching ? { total: this.#cache, seed: this.#options.storage.seed, as } : undefined,
       current: () => active().current(),
+      onExpired: () => active().onExpired?.(name),
       logChange: isLogged ? (change) => active().logChange(name, change) : () => {},
     }) as OpenStore;
   }

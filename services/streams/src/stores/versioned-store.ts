@@ -1,11 +1,12 @@
-import { type Duration, milliseconds } from '../duration.ts';
+import type { Duration } from '../duration.ts';
+import { checked, durationOption } from '../option-checks.ts';
 import { compactedAfter } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
 import { write } from './logged-rows.ts';
 import type { Row, Rows } from './rows.ts';
 import { type Scan, type ScannableStore, type Scanned, scanKeys } from './scan.ts';
 import { Segments } from './segments.ts';
-import { StoreCodec, type StoreSerdes } from './store-codec.ts';
+import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { RestorableStore, RestoredChange, StoreDefinition, StoreHost } from './store-definition.ts';
 import { keyWithTime } from './timed-keys.ts';
 
@@ -47,12 +48,16 @@ export const latestVersion = -1;
 export function versioned<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
-  { historyRetention }: VersionedStoreOptions,
+  options: VersionedStoreOptions,
 ): StoreDefinition<Name, VersionedStore<K, V>> {
-  const historyMs = milliseconds(historyRetention);
+  const owner = `the store ${name}`;
+  checkStoreSerdes(name, serdes);
+  const { historyRetention } = checked(owner, options, [], ['historyRetention']);
+  const historyMs = durationOption(owner, 'historyRetention', historyRetention);
   return {
     name,
     topicConfigs: compactedAfter(historyMs),
+    timing: { grace: historyMs },
     queryable: { kind: 'versioned', serdes },
     open: (host) => new LoggedVersionedStore(host, new StoreCodec(serdes, host.changelogTopic), historyMs),
   };

@@ -1,10 +1,11 @@
+import { checked, durationOption } from '../option-checks.ts';
 import type { Window, Windowed } from '../record.ts';
 import { compactedFor } from './changelog-configs.ts';
 import type { KeyedRow, TableStore } from './key-value-store.ts';
 import { LoggedStore } from './logged-store.ts';
 import { type Scan, type ScannableStore, type Scanned, scanSegments } from './scan.ts';
 import { Segments } from './segments.ts';
-import { StoreCodec, type StoreSerdes } from './store-codec.ts';
+import { checkStoreSerdes, StoreCodec, type StoreSerdes } from './store-codec.ts';
 import type { StoreDefinition, StoreHost } from './store-definition.ts';
 import { type Span, timeBytes, timedKey } from './timed-keys.ts';
 
@@ -28,11 +29,19 @@ export interface WindowStoreOptions {
 export function window<const Name extends string, K, V>(
   name: Name,
   serdes: StoreSerdes<K, V>,
-  options: WindowStoreOptions,
+  given: WindowStoreOptions,
 ): StoreDefinition<Name, WindowStore<K, V>> {
+  const owner = `the store ${name}`;
+  checkStoreSerdes(name, serdes);
+  checked(owner, given, [], ['size', 'retention']);
+  const options = {
+    size: durationOption(owner, 'size', given.size),
+    retention: durationOption(owner, 'retention', given.retention),
+  };
+  const timing = { grace: Math.max(0, options.retention - options.size) };
   const topicConfigs = compactedFor(options.retention);
   const open = (host: StoreHost) => new LoggedWindowStore(host, new StoreCodec(serdes, host.changelogTopic), options);
-  return { name, topicConfigs, queryable: { kind: 'window', serdes }, open };
+  return { name, topicConfigs, timing, queryable: { kind: 'window', serdes }, open };
 }
 
 class LoggedWindowStore<K, V>
@@ -47,6 +56,7 @@ class LoggedWindowStore<K, V>
   }
 
   override put(key: Windowed<K>, value: V | null, timestamp?: number): void {
+    if (value !== null && key.window.start < this.rows.earliest) this.host.onExpired?.();
     super.put(key, value, timestamp);
     // Expiry must not depend on when the cache is flushed.
     this.logged.settle();

@@ -1,3 +1,4 @@
+import { notPromise } from '../awaitable.ts';
 import { ProcessingError } from '../errors.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { ErrorHandlers, Failure } from './failures.ts';
@@ -27,7 +28,9 @@ export class FailureHandling {
     // A downstream operator has already handled the first kind of error. The second is not caused by the record.
     if (thrown instanceof ProcessingError || thrown instanceof StateDirectoryError) throw thrown;
     const { taskId, handlers } = this.#host;
-    const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown) };
+    // A broker's error has no stack trace or contents that would lead to the record.
+    const source = handler === 'onProductionError' && place.record === undefined ? place.source : undefined;
+    const failure = { ...place, taskId, error: new ProcessingError(place.operator, thrown, source) };
     const action = this.#decide(handler, failure);
     if (action === 'retry') throw new RetriedError(place.operator, thrown);
     if (action !== 'skip') throw failure.error;
@@ -38,7 +41,11 @@ export class FailureHandling {
   #decide(handler: Handler, failure: Failure): string {
     const { [handler]: policy, deadLetter: topic } = this.#host.handlers;
     try {
-      return typeof policy === 'function' ? policy(failure) : (policy ?? (topic === undefined ? 'fail' : 'skip'));
+      if (typeof policy !== 'function') return policy ?? (topic === undefined ? 'fail' : 'skip');
+      const action = notPromise(policy(failure), handler);
+      if (['skip', 'fail', 'retry'].includes(action)) return action;
+      const message = `${handler} returned ${action} instead of an action such as 'skip' or 'fail'`;
+      throw new TypeError(`${message} for this error: ${failure.error.message}`, { cause: failure.error.cause });
     } catch (error) {
       throw error instanceof ProcessingError ? error : new ProcessingError(failure.operator, error);
     }
@@ -48,7 +55,8 @@ export class FailureHandling {
   #count(handler: Handler, { operator, taskId, source, error }: Failure): void {
     const skipped = ++this.skippedRecords;
     if (!Number.isInteger(Math.log2(skipped))) return;
-    const fields = { operator, taskId, topic: source?.topic, offset: source && String(source.offset), skipped };
+    const place = source && { topic: source.topic, partition: source.partition, offset: String(source.offset) };
+    const fields = { operator, taskId, ...place, skipped };
     this.#host.warn({ ...fields, err: error.cause }, `skipped a record that cannot be ${verbs[handler]}`);
   }
 }

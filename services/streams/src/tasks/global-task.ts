@@ -16,8 +16,11 @@ export class GlobalTask extends StreamTask {
   apply(record: SourceRecord): void {
     this.add(record);
     this.processNext();
-    const operator = this.running.stepQueue.awaitedOperator;
+    const operator = this.awaitedOperator;
     if (operator === undefined) return;
-    throw new ProcessingError(operator, new TypeError('the processor of a global store must be synchronous'));
+    throw new ProcessingError(
+      operator,
+      new TypeError('the serdes and the processor of a global store must be synchronous'),
+    );
   }
 }

@@ -1,21 +1,35 @@
 import type { ConsumerRecord } from '@naru/client';
 import { Fifo } from '@naru/runtime';
+import { type Awaitable, isPromise, notPromise, withBoth } from '../awaitable.ts';
 import type { StreamRecord } from '../record.ts';
-import { fromBytes } from '../serialization/bytes.ts';
+import { deserialized } from '../serialization/bytes.ts';
 import type { SourceNode } from '../topology/node.ts';
+import { Pending, serdeCallsMax } from './pending.ts';
 
 /** A record as it was read from its topic. */
 export type SourceRecord = Omit<ConsumerRecord, 'timestampType' | 'leaderEpoch' | 'error'>;
 
+type AnyRecord = StreamRecord<unknown, unknown>;
+
 /** A source record together with its deserialized form. */
 export interface QueuedRecord {
   readonly origin: SourceRecord;
-  readonly record: StreamRecord<unknown, unknown>;
+  readonly record: AnyRecord;
   /** The deserialization error, if any. It is handled in order, after the preceding records. */
   readonly failure: Error | undefined;
 }
 
+/** The services that a queue needs from its task. */
+export interface QueueHost {
+  /** How far a timestamp may be ahead of the wall clock. */
+  readonly aheadMaxMs: number;
+  now(): number;
+  /** Called when an asynchronous deserializer has delivered the first record. */
+  onReady(queue: RecordQueue): void;
+}
+
 const unreadable: StreamRecord<null, null> = { key: null, value: null, timestamp: -1, headers: [] };
+const unlimited: QueueHost = { aheadMaxMs: Number.POSITIVE_INFINITY, now: () => 0, onReady: () => {} };
 
 /** The buffered records of a partition. The first is already deserialized, because its timestamp orders the queues. */
 export class RecordQueue {
@@ -24,57 +38,135 @@ export class RecordQueue {
   partitionTime = -1;
   /** The most recently dequeued record. */
   last: SourceRecord | undefined;
-  readonly #waiting = new Fifo<SourceRecord>();
+  readonly #host: QueueHost;
   #first: QueuedRecord | undefined;
+  /** The records after `#first` for which an asynchronous deserializer was called. */
+  readonly #reading = new Fifo<{ readonly origin: SourceRecord; readonly read: Pending<AnyRecord> }>();
+  readonly #waiting = new Fifo<SourceRecord>();
+  /** The first call runs alone, because it usually fetches a schema that the later calls find in a cache. */
+  #callsMax = 1;
+  /** The latest valid timestamp when the clock was last read. */
+  #timestampMax = -1;
 
-  constructor(source: SourceNode) {
+  constructor(source: SourceNode, host = unlimited) {
     this.source = source;
+    this.#host = host;
   }
 
+  /** Undefined if the queue is empty or `isReading`. */
   get first(): QueuedRecord | undefined {
     return this.#first;
   }
 
+  /** Whether the first record is waiting for an asynchronous deserializer. */
+  get isReading(): boolean {
+    return this.#first === undefined && this.#reading.length > 0;
+  }
+
+  get firstOffset(): bigint | undefined {
+    return (this.#first ?? this.#reading.first)?.origin.offset;
+  }
+
   get length(): number {
-    return this.#first === undefined ? 0 : this.#waiting.length + 1;
+    return Number(this.#first !== undefined) + this.#reading.length + this.#waiting.length;
   }
 
   push(record: SourceRecord): void {
-    if (this.#first === undefined) this.#first = this.#read(record);
-    else this.#waiting.push(record);
+    this.#waiting.push(record);
+    if (this.#first === undefined) this.#fill();
   }
 
   shift(): void {
     if (this.#first === undefined) return;
     this.last = this.#first.origin;
     this.partitionTime = Math.max(this.partitionTime, this.#first.record.timestamp);
-    const next = this.#waiting.shift();
-    this.#first = next === undefined ? undefined : this.#read(next);
+    this.#first = undefined;
+    this.#fill();
   }
 
-  #read(origin: SourceRecord): QueuedRecord {
-    const { topic, timestamp, headers } = origin;
+  /** Provides the next first record if it is available, and keeps an asynchronous deserializer busy. */
+  #fill(): void {
+    if (this.#reading.length === 0) this.#readFirst();
+    if (this.#reading.length === 0) return;
+    while (this.#reading.length < this.#callsMax && this.#waiting.length > 0) {
+      const origin = this.#waiting.shift() as SourceRecord;
+      this.#await(origin, (async () => this.#deserialize(origin))());
+    }
+    const { origin, read } = this.#reading.first ?? {};
+    if (origin === undefined || read?.outcome === undefined) return;
+    this.#reading.shift();
+    this.#callsMax = serdeCallsMax;
+    this.#first =
+      'value' in read.outcome ? this.#timed(origin, read.outcome.value) : failed(origin, read.outcome.error);
+  }
+
+  #readFirst(): void {
+    const origin = this.#waiting.shift();
+    if (origin === undefined) return;
     try {
-      const key = fromBytes(this.source.key, origin.key, { topic, part: 'key', headers });
-      const value = fromBytes(this.source.value, origin.value, { topic, part: 'value', headers });
-      return { origin, record: this.#timed({ key, value, timestamp, headers }), failure: undefined };
+      const record = this.#deserialize(origin);
+      if (isPromise(record)) this.#await(origin, record);
+      else this.#first = this.#timed(origin, record);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      const failure = new Error(`cannot read ${topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
-      // Logs and dead letters identify the kind of failure by this name.
-      if (cause instanceof Error) failure.name = cause.name;
-      return { origin, record: unreadable, failure };
+      this.#first = failed(origin, cause);
     }
   }
 
-  #timed(record: StreamRecord<unknown, unknown>): StreamRecord<unknown, unknown> {
+  #await(origin: SourceRecord, record: Promise<AnyRecord>): void {
+    const read = new Pending(record, () => {
+      if (this.#first !== undefined) return;
+      this.#fill();
+      if (this.#first !== undefined) this.#host.onReady(this);
+    });
+    this.#reading.push({ origin, read });
+  }
+
+  #deserialize(origin: SourceRecord): Awaitable<AnyRecord> {
+    const { topic, timestamp, headers } = origin;
+    return withBoth(
+      deserialized(this.source.key, origin.key, { topic, part: 'key', headers }),
+      () => deserialized(this.source.value, origin.value, { topic, part: 'value', headers }),
+      (key, value) => ({ key, value, timestamp, headers }),
+    );
+  }
+
+  #timed(origin: SourceRecord, read: AnyRecord): QueuedRecord {
+    try {
+      const timestamp = this.#timestampOf(read);
+      if (timestamp > this.#timestampMax) this.#checkAhead(timestamp);
+      return { origin, record: timestamp === read.timestamp ? read : { ...read, timestamp }, failure: undefined };
+    } catch (cause) {
+      return failed(origin, cause);
+    }
+  }
+
+  #timestampOf(record: AnyRecord): number {
     const extract = this.source.timestamp;
     if (extract === undefined) {
       if (record.timestamp < 0) throw new RangeError(`its timestamp ${record.timestamp} is negative`);
-      return record;
+      return record.timestamp;
     }
-    const timestamp = extract(record, this.partitionTime);
-    if (Number.isSafeInteger(timestamp)) return { ...record, timestamp };
+    const timestamp = notPromise(extract(record, this.partitionTime), "the option 'timestamp'");
+    if (Number.isSafeInteger(timestamp)) return timestamp;
     throw new RangeError(`the option 'timestamp' returned ${timestamp}: it must return whole milliseconds`);
   }
+
+  /** Stream time never decreases, so a single record from the future would close the windows of all later records. */
+  #checkAhead(timestamp: number): void {
+    const [{ aheadMaxMs }, now] = [this.#host, this.#host.now()];
+    this.#timestampMax = now + aheadMaxMs;
+    if (timestamp <= this.#timestampMax) return;
+    throw new RangeError(
+      `its timestamp ${timestamp} is ${timestamp - now} ms in the future, and 'maxTimestampAhead' allows ` +
+        `${aheadMaxMs} ms. Skip such records with 'onDeserializationError' or 'deadLetter', or raise the limit`,
+    );
+  }
+}
+
+function failed(origin: SourceRecord, cause: unknown): QueuedRecord {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  const failure = new Error(`cannot read ${origin.topic}-${origin.partition}@${origin.offset}: ${reason}`, { cause });
+  // Logs and dead letters identify the kind of failure by this name.
+  if (cause instanceof Error) failure.name = cause.name;
+  return { origin, record: unreadable, failure };
 }

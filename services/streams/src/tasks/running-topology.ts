@@ -1,15 +1,18 @@
+import { isPromise, notPromise } from '../awaitable.ts';
 import { ProcessingError } from '../errors.ts';
 import type { StreamRecord } from '../record.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
 import type { CurrentRecord, StoreChange, StoreDefinition } from '../stores/store-definition.ts';
 import type { TaskState } from '../stores/task-state.ts';
-import type { ProcessorNode, SinkNode, TopologyNode } from '../topology/node.ts';
+import type { ProcessorNode, SinkNode, TopicOf, TopologyNode } from '../topology/node.ts';
 import type { ProcessorContext } from '../topology/processor.ts';
 import type { Topology } from '../topology/topology.ts';
+import { DropLog } from './drop-log.ts';
 import { FailureHandling } from './failure-handling.ts';
 import { Punctuations } from './punctuations.ts';
 import { type RunAhead, runAheadRules, stepsMaxOf } from './run-ahead.ts';
-import { sinkRecord } from './sink.ts';
+import { SendQueue } from './send-queue.ts';
+import { chosenTopic, sinkRecord } from './sink.ts';
 import { type Cause, type RunningNode, StepQueue } from './step-queue.ts';
 import type { TaskHost } from './task-host.ts';
 
@@ -25,14 +28,14 @@ export interface TaskParts {
 /** The processors of a task, connected with each other and with their stores. */
 export class RunningTopology {
   readonly stepQueue: StepQueue;
+  readonly sends: SendQueue;
   readonly failures: FailureHandling;
+  readonly drops: DropLog;
   readonly nodes = new Map<string, RunningNode>();
   readonly punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() };
   /** Committed with the offsets. */
   readonly metadata: Map<string, number>;
   streamTime: number;
-  /** The number of records that operators have dropped, such as records with a null key. */
-  droppedRecords = 0;
   isCommitRequested = false;
   readonly #parts: TaskParts;
   readonly #children = new Map<string, RunningNode[]>();
@@ -46,6 +49,8 @@ export class RunningTopology {
     this.metadata = metadata;
     this.stepQueue = new StepQueue(stepsMaxOf(nodes), () => host.wake());
     this.failures = new FailureHandling(host);
+    this.sends = new SendQueue(host);
+    this.drops = new DropLog(host);
     this.#attachStores();
     const rules = runAheadRules(nodes);
     for (const node of nodes) {
@@ -82,7 +87,7 @@ export class RunningTopology {
       openCalls: 0,
     };
     if (node.kind === 'processor') running.process = this.#processor(node, running);
-    else running.process = node.kind === 'sink' ? this.#sink(node) : this.#forwardFrom(running);
+    else running.process = node.kind === 'sink' ? this.#sink(node, running) : this.#forwardFrom(running);
     this.nodes.set(name, running);
     for (const parent of node.parents) this.#children.get(parent)?.push(running);
   }
@@ -98,9 +103,7 @@ export class RunningTopology {
       store: (wanted: string | StoreDefinition) =>
         this.#storeFor(node, typeof wanted === 'string' ? wanted : wanted.name) as never,
       schedule: this.#scheduleFor(running),
-      drop: () => {
-        this.droppedRecords++;
-      },
+      drop: (reason) => this.#drop(node.name, typeof reason === 'string' ? reason : 'the processor has dropped it'),
       origin: () => {
         const origin = this.stepQueue.cause?.origin;
         return origin && { topic: origin.topic, partition: origin.partition, offset: origin.offset };
@@ -111,8 +114,15 @@ export class RunningTopology {
         this.isCommitRequested = true;
       },
     });
-    if (processor.close !== undefined) this.#closers.push(() => processor.close?.());
+    if (typeof notPromise(processor, 'the function that creates the processor')?.process !== 'function')
+      throw new TypeError("the function that creates the processor must return an object with a method 'process'");
+    const warn = (err: unknown): void => host.warn({ operator: node.name, err }, 'failed to close the processor');
+    if (processor.close !== undefined) this.#closers.push(() => void Promise.resolve(processor.close?.()).catch(warn));
     return processor.process.bind(processor);
+  }
+
+  #drop(operator: string, reason: string): void {
+    this.drops.add(operator, reason, this.stepQueue.record?.timestamp, this.stepQueue.cause);
   }
 
   #storeFor(node: ProcessorNode, name: string): unknown {
@@ -125,6 +135,8 @@ export class RunningTopology {
   /** A scheduled function is a step at its operator, like a record, so it may also be asynchronous. */
   #scheduleFor(running: RunningNode): ProcessorContext['schedule'] {
     return (interval, clock, call) => {
+      if (!Object.hasOwn(this.punctuations, clock))
+        throw new TypeError(`the clock of schedule must be 'stream-time' or 'wall-clock', not '${clock}'`);
       const first = clock === 'wall-clock' ? (ms: number) => this.#parts.host.now() + ms : () => 0;
       const node: RunningNode = { ...running, runAhead: undefined, process: ({ timestamp }) => call(timestamp) };
       return this.punctuations[clock].add(interval, first, (timestamp) => {
@@ -134,20 +146,28 @@ export class RunningTopology {
     };
   }
 
-  #sink(node: SinkNode): RunningNode['process'] {
-    const { host } = this.#parts;
-    const topic = typeof node.topic === 'string' ? this.fullName(node.topic) : node.topic;
-    return (record) =>
-      host.send(
-        sinkRecord(node, typeof topic === 'string' ? topic : topic(record), record, this.stepQueue.cause?.origin),
-      );
+  #sink(node: SinkNode, running: RunningNode): RunningNode['process'] {
+    const { host, topology } = this.#parts;
+    const { topic } = node;
+    const fixed = typeof topic === 'string' && {
+      topic: this.fullName(topic),
+      isReadBack: topology.internalTopics.has(topic),
+    };
+    return (record) => {
+      const cause = this.stepQueue.cause as Cause;
+      const target = fixed || { topic: chosenTopic(topic as TopicOf<unknown, unknown>, record), isReadBack: false };
+      const written = sinkRecord(node, target, record, cause.origin);
+      if (this.sends.isIdle && !isPromise(written)) host.send(written);
+      else this.sends.add(written, record.timestamp, (error) => running.onError(error, record, cause));
+    };
   }
 
   #forwardFrom({ name }: RunningNode): ProcessorContext['forward'] {
     const { stepQueue } = this;
     const children: RunningNode[] = [];
     this.#children.set(name, children);
-    return (record, child) => {
+    return (given, child) => {
+      const record = isComplete(given) ? given : this.#completed(given);
       if (child === undefined) for (const node of children) stepQueue.forward(name, node, record);
       else {
         const node = children.find((one) => one.name === child);
@@ -155,6 +175,17 @@ export class RunningTopology {
         stepQueue.forward(name, node, record);
       }
     };
+  }
+
+  /** A record that is forwarded without a timestamp or headers inherits them from the current record. */
+  #completed(given: Partial<StreamRecord<unknown, unknown>>): StreamRecord<unknown, unknown> {
+    const current = this.stepQueue.record ?? noRecord;
+    const { key, value, timestamp = current.timestamp, headers = current.headers } = given ?? {};
+    if (typeof given !== 'object' || given === null || !('key' in given && 'value' in given))
+      throw new TypeError('forward needs a record with a key and a value, such as { ...record, value }');
+    if (typeof timestamp !== 'number')
+      throw new TypeError('the timestamp of a record must be a number of milliseconds');
+    return { key, value, timestamp, headers };
   }
 
   #attachStores(): void {
@@ -166,6 +197,8 @@ export class RunningTopology {
     }
     state.attach({
       current: () => this.#current(),
+      onExpired: (store) =>
+        this.#drop(this.stepQueue.operator ?? store, `it is late, and has expired from the store ${store}`),
       as: (current, call) => this.#as(current, call),
       logChange: (writer: string, { key, value, timestamp = host.now(), headers = [] }: StoreChange) => {
         const topic = changelogs.get(writer);
@@ -196,6 +229,10 @@ export class RunningTopology {
     const cause: Cause = { origin: topic === noOrigin.topic ? undefined : record, streamTime: this.streamTime };
     this.stepQueue.within(record, cause, call);
   }
+}
+
+function isComplete(record: StreamRecord<unknown, unknown>): boolean {
+  return typeof record?.timestamp === 'number' && record.headers !== undefined;
 }
 
 const noRecord: StreamRecord<null, null> = { key: null, value: null, timestamp: 0, headers: [] };

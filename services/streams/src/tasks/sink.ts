@@ -1,33 +1,42 @@
 import { partitionForKey } from '@naru/client';
+import { type Awaitable, notPromise, withBoth } from '../awaitable.ts';
 import type { StreamRecord } from '../record.ts';
-import { toBytes } from '../serialization/bytes.ts';
-import type { SinkNode } from '../topology/node.ts';
+import { serialized } from '../serialization/bytes.ts';
+import type { SinkNode, TopicOf } from '../topology/node.ts';
 import type { SourceRecord } from './record-queue.ts';
 import type { TaskRecord } from './task-host.ts';
 
-/** Serializes a record as a sink writes it to this topic. */
+/** Serializes a record as a sink writes it to this topic. `isReadBack` marks an internal topic. */
 export function sinkRecord(
   sink: SinkNode,
-  topic: string,
+  { topic, isReadBack }: { readonly topic: string; readonly isReadBack: boolean },
   record: StreamRecord<unknown, unknown>,
   origin: SourceRecord | undefined,
-): TaskRecord {
+): Awaitable<TaskRecord> {
   const headers: TaskRecord['headers'] = record.headers.map(([header, content]) => [header, content]);
-  const key = toBytes(sink.key, record.key, { topic, part: 'key', headers });
-  const value = toBytes(sink.value, record.value, { topic, part: 'value', headers });
   const isByKey = sink.partitioner === undefined && sink.partitionKey === undefined;
-  const partitionOf = isByKey ? undefined : partitionerOf(sink, topic, record, key);
-  return {
-    topic,
-    key,
-    value,
-    timestamp: record.timestamp,
-    headers,
-    kind: 'result',
-    writer: sink.name,
-    origin,
-    partitionOf,
-  };
+  return withBoth(
+    serialized(sink.key, record.key, { topic, part: 'key', headers, isReadBack }),
+    () => serialized(sink.value, record.value, { topic, part: 'value', headers, isReadBack }),
+    (key, value): TaskRecord => ({
+      topic,
+      key,
+      value,
+      timestamp: record.timestamp,
+      headers,
+      kind: 'result',
+      writer: sink.name,
+      origin,
+      partitionOf: isByKey ? undefined : partitionerOf(sink, topic, record, key),
+    }),
+  );
+}
+
+/** Calls the function that chooses the topic of a record. */
+export function chosenTopic(choose: TopicOf<unknown, unknown>, record: StreamRecord<unknown, unknown>): string {
+  const topic = notPromise(choose(record), 'the function that chooses the topic');
+  if (typeof topic === 'string') return topic;
+  throw new TypeError(`the function that chooses the topic returned ${topic}: it must return the name of a topic`);
 }
 
 function partitionerOf(
@@ -37,7 +46,7 @@ function partitionerOf(
   key: Buffer | null,
 ): TaskRecord['partitionOf'] {
   return (partitions) => {
-    const chosen = partitioner?.(record, { topic, partitions });
+    const chosen = notPromise(partitioner?.(record, { topic, partitions }), 'the partitioner');
     if (chosen === undefined) return key === null ? undefined : partitionForKey(partitionKey?.(key) ?? key, partitions);
     if (Number.isInteger(chosen) && chosen >= 0 && chosen < partitions) return chosen;
     throw new RangeError(`the partitioner returned ${chosen}, but ${topic} has partitions 0 to ${partitions - 1}`);

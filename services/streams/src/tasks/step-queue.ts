@@ -65,6 +65,8 @@ export class StepQueue {
   #cause: Cause | undefined;
   /** The input of the innermost synchronous call. Meaningful only while `#cause` is set. */
   #record: AnyRecord | undefined;
+  /** The node of that call. */
+  #node: RunningNode | undefined;
   /** True if the last `advance` left a step waiting that is eligible to run ahead. New records would only wait too. */
   #hasBacklog = false;
   /** True if the most recent record was started by `beginAlone`. No record is accepted until the queue is idle. */
@@ -88,6 +90,16 @@ export class StepQueue {
   /** The record that is being processed, as the previous operator forwarded it. */
   get record(): AnyRecord | undefined {
     return this.#cause === undefined ? this.#openCall()?.record : this.#record;
+  }
+
+  /** The operator that is processing `record`. */
+  get operator(): string | undefined {
+    return (this.#cause === undefined ? this.#openCall()?.node : this.#node)?.name;
+  }
+
+  /** The timestamp of the first unfinished record. */
+  get firstTimestamp(): number | undefined {
+    return this.#steps[0]?.record.timestamp;
   }
 
   get cause(): Cause | undefined {
@@ -180,7 +192,9 @@ export class StepQueue {
 
   #call(node: RunningNode, record: AnyRecord, cause: Cause): void {
     const outer = this.#record;
+    const outerNode = this.#node;
     this.#record = record;
+    this.#node = node;
     node.processedRecords++;
     try {
       const result = node.process(record);
@@ -192,6 +206,7 @@ export class StepQueue {
       node.onError(error, record, cause);
     } finally {
       this.#record = outer;
+      this.#node = outerNode;
     }
   }
 
@@ -199,6 +214,7 @@ export class StepQueue {
   #runEarly(step: Step): void {
     this.#cause = step.cause;
     this.#record = step.record;
+    this.#node = step.node;
     this.#listed = step.next;
     step.node.processedRecords++;
     try {

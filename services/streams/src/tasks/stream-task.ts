@@ -1,4 +1,5 @@
 import type { SourceNode } from '../topology/node.ts';
+import { aheadMaxOf } from '../topology/timing.ts';
 import { readsTopic } from '../topology/topology.ts';
 import type { CommitMetadata } from './commit-metadata.ts';
 import { PartitionOrder } from './partition-order.ts';
@@ -19,6 +20,8 @@ export class StreamTask {
   /** The buffered records of each topic. */
   readonly #queues = new Map<string, RecordQueue>();
   readonly #order = new PartitionOrder();
+  /** The queues that have records but are not in `#order`, because their first timestamp is not known yet. */
+  readonly #reading = new Set<RecordQueue>();
   #hasProcessed = false;
 
   /** `committed` holds the metadata that was committed with the offset of each topic. */
@@ -34,12 +37,38 @@ export class StreamTask {
 
   /** The number of records that operators dropped or that were skipped after an error. */
   get droppedRecords(): number {
-    return this.running.droppedRecords + this.running.failures.skippedRecords;
+    return this.running.drops.total + this.running.failures.skippedRecords;
   }
 
   /** Whether a record is waiting for a promise. */
   get isBusy(): boolean {
-    return !this.running.stepQueue.isIdle;
+    return !this.running.stepQueue.isIdle || !this.running.sends.isIdle;
+  }
+
+  /** Whether a function or a serializer has ever returned a promise. */
+  get isAsynchronous(): boolean {
+    return this.running.stepQueue.isAsynchronous || this.running.sends.isAsynchronous;
+  }
+
+  /** Whether the next record is unknown, because a partition is waiting for an asynchronous deserializer. */
+  get isReading(): boolean {
+    return this.#reading.size > 0;
+  }
+
+  /** The operator whose promise blocks the task. Undefined if the promise is a serializer's. */
+  get awaitedOperator(): string | undefined {
+    return this.running.stepQueue.awaitedOperator ?? [...this.#reading][0]?.source.name;
+  }
+
+  /** The timestamp of the next record, or undefined if none is buffered. */
+  get nextTimestamp(): number | undefined {
+    return this.isReading ? Number.NEGATIVE_INFINITY : this.#order.first?.first?.record.timestamp;
+  }
+
+  /** The lowest timestamp of the records that are waiting for a promise. */
+  get unfinishedTimestamp(): number {
+    const { stepQueue, sends } = this.running;
+    return sends.firstTimestamp ?? stepQueue.firstTimestamp ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether a source of the task reads this topic. */
@@ -52,7 +81,16 @@ export class StreamTask {
     if (known !== undefined) return known;
     const source = this.#sourceOf(topic);
     if (source === undefined) throw new RangeError(`the task does not read the topic ${topic}`);
-    const queue = new RecordQueue(source);
+    const { topology, host } = this.#parts;
+    const queue = new RecordQueue(source, {
+      aheadMaxMs: aheadMaxOf(topology, source, host.maxTimestampAhead),
+      now: () => host.now(),
+      onReady: (ready) => {
+        this.#reading.delete(ready);
+        this.#order.add(ready);
+        host.wake();
+      },
+    });
     this.#queues.set(topic, queue);
     return queue;
   }
@@ -61,23 +99,23 @@ export class StreamTask {
     const queue = this.queueOf(record.topic);
     const wasEmpty = queue.first === undefined;
     queue.push(record);
-    if (wasEmpty) this.#order.add(queue);
+    if (wasEmpty) this.#enlist(queue);
   }
 
   /** Starts processing the next record. Returns false if none is buffered, or if earlier records block it. */
   processNext(): boolean {
-    const { stepQueue, nodes, punctuations, streamTime } = this.running;
+    const { stepQueue, sends, nodes, punctuations, streamTime } = this.running;
     const queue = this.#order.first;
     const next = queue?.first;
-    if (queue === undefined || next === undefined) return false;
+    if (queue === undefined || next === undefined || this.isReading) return false;
     const source = nodes.get(queue.source.name) as RunningNode;
     if (this.isBusy) {
       const needsItsTurn = next.failure !== undefined || punctuations['stream-time'].isDue(streamTime);
-      if (needsItsTurn || !stepQueue.accepts(source)) return false;
+      if (needsItsTurn || sends.isFull || !stepQueue.accepts(source)) return false;
     }
     this.#order.remove();
     queue.shift();
-    if (queue.first !== undefined) this.#order.add(queue);
+    this.#enlist(queue);
     this.#begin(source, next);
     return true;
   }
@@ -86,6 +124,7 @@ export class StreamTask {
   advance(): void {
     if (!this.isBusy) return;
     this.running.stepQueue.advance();
+    this.running.sends.advance();
     if (this.#hasProcessed) this.#punctuate('stream-time', this.running.streamTime);
   }
 
@@ -99,7 +138,7 @@ export class StreamTask {
 
   /** Flushes the caches. Returns true if all started records have finished, so that they can be committed. */
   flush(): boolean {
-    if (!this.isBusy) this.#parts.state.flush();
+    if (!this.isBusy) this.#parts.state.flush(() => this.isBusy);
     if (!this.isBusy) return true;
     this.advance();
     return !this.isBusy && this.flush();
@@ -109,14 +148,21 @@ export class StreamTask {
     this.running.close();
   }
 
+  #enlist(queue: RecordQueue): void {
+    if (queue.first !== undefined) this.#order.add(queue);
+    else if (queue.isReading) this.#reading.add(queue);
+  }
+
   #begin(source: RunningNode, { origin, record, failure }: QueuedRecord): void {
     const { running } = this;
     const { timestamp } = record;
     if (failure !== undefined) {
       const place = { operator: source.name, source: origin, record: undefined };
       running.failures.handle('onDeserializationError', failure, place);
-    } else if (timestamp < 0) running.droppedRecords++;
-    else {
+    } else if (timestamp < 0) {
+      const cause = { origin, streamTime: running.streamTime };
+      running.drops.add(source.name, "the option 'timestamp' returned a negative time", timestamp, cause);
+    } else {
       const streamTime = Math.max(running.streamTime, timestamp);
       running.streamTime = streamTime;
       this.latenessMax = Math.max(this.latenessMax, streamTime - timestamp);

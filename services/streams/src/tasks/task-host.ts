@@ -28,6 +28,8 @@ export interface TaskHost {
   readonly applicationId: string;
   readonly taskId: string;
   readonly handlers: ErrorHandlers;
+  /** In milliseconds, or -1 for no limit. By default, the limit depends on the operators. */
+  readonly maxTimestampAhead?: number | undefined;
   /** Accepts a record for a topic without blocking. */
   send(record: TaskRecord): void;
   /** Undefined if there is no global store with this name. */

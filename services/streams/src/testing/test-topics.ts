@@ -1,6 +1,8 @@
-import type { ConsumedHeader, Deserializer, Serializer } from '@naru/client';
+import type { ConsumedHeader } from '@naru/client';
+import { type Awaitable, isPromise, withBoth } from '../awaitable.ts';
 import type { StreamRecord } from '../record.ts';
-import { fromBytes, toBytes } from '../serialization/bytes.ts';
+import { deserialized, serialized } from '../serialization/bytes.ts';
+import type { AsyncDeserializer, AsyncSerializer } from '../serialization/serde-of.ts';
 import type { ProducedRecord } from '../tasks/task-host.ts';
 
 /** A record for `pipeInput`. */
@@ -16,23 +18,26 @@ export interface TestRecord<K, V> {
 
 interface TopicWriter {
   readonly now: () => number;
-  readonly write: (record: ProducedRecord) => void;
+  readonly write: (record: Awaitable<ProducedRecord>) => void;
 }
 
-const textOrBytes: Serializer<never> = { serialize: (value: Uint8Array | string) => Buffer.from(value as string) };
-const bytes: Deserializer<never> = { deserialize: (read) => read as never };
+const textOrBytes: AsyncSerializer<never> = { serialize: (value: Uint8Array | string) => Buffer.from(value as string) };
+const bytes: AsyncDeserializer<never> = { deserialize: (read) => read as never };
 
 /** An input topic of the topology under test. */
 export class TestInputTopic<K, V> {
   readonly #topic: string;
-  readonly #key: Serializer<K>;
-  readonly #value: Serializer<V>;
+  readonly #key: AsyncSerializer<K>;
+  readonly #value: AsyncSerializer<V>;
   readonly #writer: TopicWriter;
 
   /** @internal */
   constructor(
     topic: string,
-    { key = textOrBytes, value = textOrBytes }: { readonly key?: Serializer<K>; readonly value?: Serializer<V> },
+    {
+      key = textOrBytes,
+      value = textOrBytes,
+    }: { readonly key?: AsyncSerializer<K>; readonly value?: AsyncSerializer<V> },
     writer: TopicWriter,
   ) {
     this.#topic = topic;
@@ -41,18 +46,22 @@ export class TestInputTopic<K, V> {
     this.#writer = writer;
   }
 
-  /** Writes and processes records one at a time. Rethrows any error of an operator. */
+  /**
+   * Writes and processes records one at a time. Rethrows any error of an operator.
+   * With asynchronous serdes or functions, call `await driver.settled()` afterwards.
+   */
   pipeInput(...records: readonly TestRecord<K, V>[]): void {
     const topic = this.#topic;
-    for (const { key = null, value = null, timestamp = this.#writer.now(), headers: given = [] } of records) {
+    for (const record of records) {
+      const { key = null, value = null, timestamp = this.#writer.now(), headers: given = [] } = record;
       const headers = given.map(([name, content]): [string, typeof content] => [name, content]);
-      this.#writer.write({
-        topic,
-        key: toBytes(this.#key, key, { topic, part: 'key', headers }),
-        value: toBytes(this.#value, value, { topic, part: 'value', headers }),
-        timestamp,
-        headers,
-      });
+      this.#writer.write(
+        withBoth(
+          serialized(this.#key, key, { topic, part: 'key', headers }),
+          () => serialized(this.#value, value, { topic, part: 'value', headers }),
+          (keyBytes, valueBytes) => ({ topic, key: keyBytes, value: valueBytes, timestamp, headers }),
+        ),
+      );
     }
   }
 }
@@ -60,14 +69,14 @@ export class TestInputTopic<K, V> {
 /** An output topic of the topology under test. */
 export class TestOutputTopic<K, V> {
   readonly #topic: string;
-  readonly #key: Deserializer<K>;
-  readonly #value: Deserializer<V>;
+  readonly #key: AsyncDeserializer<K>;
+  readonly #value: AsyncDeserializer<V>;
   readonly #written: () => ProducedRecord[];
 
   /** @internal */
   constructor(
     topic: string,
-    { key = bytes, value = bytes }: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> },
+    { key = bytes, value = bytes }: { readonly key?: AsyncDeserializer<K>; readonly value?: AsyncDeserializer<V> },
     written: () => ProducedRecord[],
   ) {
     this.#topic = topic;
@@ -83,22 +92,39 @@ export class TestOutputTopic<K, V> {
 
   /** Returns the next record. Throws if there is none. */
   readRecord(): StreamRecord<K | null, V | null> {
-    const record = this.#written().shift();
-    if (record === undefined) throw new RangeError(`the topic ${this.#topic} has no more records`);
-    const { topic, timestamp } = record;
-    const headers = record.headers.map(
-      ([name, value]): ConsumedHeader => [name, value === null ? null : Buffer.from(value)],
-    );
-    return {
-      key: fromBytes(this.#key, record.key, { topic, part: 'key', headers }),
-      value: fromBytes(this.#value, record.value, { topic, part: 'value', headers }),
-      timestamp,
-      headers,
-    };
+    const record = this.#next();
+    if (!isPromise(record)) return record;
+    record.catch(() => {});
+    throw new TypeError(`a deserializer of ${this.#topic} returned a promise: use await readRecordsAsync()`);
   }
 
   /** Returns all unread records. */
   readRecords(): StreamRecord<K | null, V | null>[] {
     return Array.from({ length: this.size }, () => this.readRecord());
+  }
+
+  /** Like `readRecords`, for asynchronous deserializers. */
+  async readRecordsAsync(): Promise<StreamRecord<K | null, V | null>[]> {
+    const records: StreamRecord<K | null, V | null>[] = [];
+    while (this.size > 0) records.push(await this.#next());
+    return records;
+  }
+
+  #next(): Awaitable<StreamRecord<K | null, V | null>> {
+    const record = this.#written().shift();
+    if (record === undefined)
+      throw new RangeError(
+        `the topic ${this.#topic} has no more records. ` +
+          'With asynchronous serdes or functions, await driver.settled() first',
+      );
+    const { topic, timestamp } = record;
+    const headers = record.headers.map(
+      ([name, value]): ConsumedHeader => [name, value === null ? null : Buffer.from(value)],
+    );
+    return withBoth(
+      deserialized(this.#key, record.key, { topic, part: 'key', headers }),
+      () => deserialized(this.#value, record.value, { topic, part: 'value', headers }),
+      (key, value) => ({ key, value, timestamp, headers }),
+    );
   }
 }

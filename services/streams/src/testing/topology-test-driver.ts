@@ -1,11 +1,16 @@
-import type { Deserializer, Serializer } from '@naru/client';
+import type { ClientLogger } from '@naru/client';
 import { Fifo } from '@naru/runtime';
+import { isSetting } from '../application/settings.ts';
+import { isPromise } from '../awaitable.ts';
 import { type Duration, milliseconds } from '../duration.ts';
+import { checked } from '../option-checks.ts';
+import type { AsyncDeserializer, AsyncSerializer } from '../serialization/serde-of.ts';
 import { memoryStorage } from '../stores/engine/memory-storage.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import type { TaskState } from '../stores/task-state.ts';
 import type { ErrorHandlers } from '../tasks/failures.ts';
 import { GlobalTask } from '../tasks/global-task.ts';
+import { Pending } from '../tasks/pending.ts';
 import { stateOf } from '../tasks/state-of.ts';
 import { StreamTask } from '../tasks/stream-task.ts';
 import type { ProducedRecord, TaskHost } from '../tasks/task-host.ts';
@@ -20,6 +25,30 @@ export interface TestDriverOptions extends ErrorHandlers {
   readonly wallClockTime?: number | undefined;
   /** If positive, tables merge the updates that a single input record causes. Default: 0. */
   readonly cacheMaxBytes?: number | undefined;
+  /** How far a timestamp may be ahead of the driver's wall clock. Default: -1, which is no limit. */
+  readonly maxTimestampAhead?: Duration | undefined;
+  /** Receives the warnings about dropped and skipped records. Default: none. */
+  readonly logger?: Pick<ClientLogger, 'warn'> | false | undefined;
+}
+
+const optionNames = [
+  ...['applicationId', 'wallClockTime', 'cacheMaxBytes', 'maxTimestampAhead', 'logger'],
+  ...['onDeserializationError', 'onProcessingError', 'onProductionError', 'deadLetter'],
+];
+
+/** A test may pass the options of its application, so the driver accepts those that it does not need. */
+function checkDriverOptions({ wallClockTime: _, logger: __, ...options }: TestDriverOptions): void {
+  const own = Object.entries(options).filter(([name]) => !isSetting(name));
+  checked('TopologyTestDriver', Object.fromEntries(own), optionNames);
+}
+
+/** A test may pass the options with which the topology uses the topic, so only names such as `keySerde` are errors. */
+function checkSerdeNames<T extends object>(owner: string, serdes: T): T {
+  checked(owner, Object.fromEntries(Object.entries(serdes).filter(([name]) => /^(key|val)/.test(name))), [
+    'key',
+    'value',
+  ]);
+  return serdes;
 }
 
 /**
@@ -40,20 +69,31 @@ export class TopologyTestDriver {
   #wallClockTime: number;
   /** The test's actions that are deferred while the task waits for a promise. */
   readonly #inputs = new Fifo<() => void>();
+  /** The input record that the remaining actions are waiting for. */
+  #serializing: Pending<ProducedRecord> | undefined;
   #wake = (): void => {};
 
   constructor(topology: Topology, options: TestDriverOptions = {}) {
-    const { applicationId = 'test', wallClockTime = 0, cacheMaxBytes = 0, ...handlers } = options;
+    checkDriverOptions(options);
+    const {
+      applicationId = 'test',
+      wallClockTime = 0,
+      cacheMaxBytes = 0,
+      maxTimestampAhead = -1,
+      logger,
+      ...handlers
+    } = options;
     this.#wallClockTime = wallClockTime;
     const host: TaskHost = {
       applicationId,
       taskId: '0_0',
       handlers,
+      maxTimestampAhead: maxTimestampAhead === -1 ? -1 : milliseconds(maxTimestampAhead),
       send: (record) => this.#outbox.push(record),
       globalStore: (name) => this.#globalState.store(name),
       now: () => this.#wallClockTime,
       wake: () => this.#wake(),
-      warn: () => {},
+      warn: (fields, message) => (logger || undefined)?.warn(fields, message),
     };
     const { nodes, globals } = topology;
     const place = (isCaching: boolean) => ({ applicationId, storage: memoryStorage(), isCaching });
@@ -67,13 +107,14 @@ export class TopologyTestDriver {
   /** Returns a handle for writing to an input topic. Without serializers, keys and values are strings or bytes. */
   createInputTopic<K = Uint8Array | string, V = Uint8Array | string>(
     topic: string,
-    serializers: { readonly key?: Serializer<K>; readonly value?: Serializer<V> } = {},
+    serializers: { readonly key?: AsyncSerializer<K>; readonly value?: AsyncSerializer<V> } = {},
   ): TestInputTopic<K, V> {
     if (!this.#reads(topic)) throw new RangeError(`the topology does not read the topic ${topic}`);
-    return new TestInputTopic(topic, serializers, {
+    return new TestInputTopic(topic, checkSerdeNames('createInputTopic', serializers), {
       now: () => this.#wallClockTime,
       write: (record) => {
-        this.#inputs.push(() => this.#enqueue(record));
+        const pending = isPromise(record) && new Pending(record, () => this.#wake());
+        this.#inputs.push(() => (pending ? this.#enqueueLater(pending) : this.#enqueue(record as ProducedRecord)));
         this.#processAll();
       },
     });
@@ -82,9 +123,13 @@ export class TopologyTestDriver {
   /** Returns a handle for reading an output or internal topic. Without deserializers, keys and values are bytes. */
   createOutputTopic<K = Buffer, V = Buffer>(
     topic: string,
-    deserializers: { readonly key?: Deserializer<K>; readonly value?: Deserializer<V> } = {},
+    deserializers: { readonly key?: AsyncDeserializer<K>; readonly value?: AsyncDeserializer<V> } = {},
   ): TestOutputTopic<K, V> {
-    return new TestOutputTopic(topic, deserializers, () => this.#written.get(topic) ?? []);
+    return new TestOutputTopic(
+      topic,
+      checkSerdeNames('createOutputTopic', deserializers),
+      () => this.#written.get(topic) ?? [],
+    );
   }
 
   /** The topics that were written so far, internal ones included. */
@@ -111,7 +156,7 @@ export class TopologyTestDriver {
 
   /** Resolves when the asynchronous functions have processed all records. Rejects if one of the functions throws. */
   async settled(): Promise<void> {
-    for (this.#processAll(); this.#task.isBusy; this.#processAll()) {
+    for (this.#processAll(); this.#task.isBusy || this.#isReading; this.#processAll()) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -137,6 +182,18 @@ export class TopologyTestDriver {
     this.close();
   }
 
+  get #isReading(): boolean {
+    return this.#task.isReading || (this.#serializing !== undefined && this.#serializing.outcome === undefined);
+  }
+
+  #enqueueLater(pending: Pending<ProducedRecord>): void {
+    const { outcome } = pending;
+    this.#serializing = pending;
+    if (outcome === undefined) this.#inputs.insert(0, () => this.#enqueueLater(pending));
+    else if ('value' in outcome) this.#enqueue(outcome.value);
+    else throw outcome.error;
+  }
+
   #reads(topic: string): boolean {
     return this.#global.reads(topic) || this.#task.reads(topic);
   }
@@ -155,7 +212,7 @@ export class TopologyTestDriver {
     while (this.#task.flush()) {
       this.#collect();
       if (this.#task.processNext()) continue;
-      const input = this.#inputs.shift();
+      const input = this.#isReading ? undefined : this.#inputs.shift();
       if (input === undefined) return;
       input();
     }

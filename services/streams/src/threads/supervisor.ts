@@ -2,14 +2,14 @@ import { sleep } from '@naru/runtime';
 import type { ErrorAction } from '../application/options.ts';
 import { ApplicationStoppedError } from '../assignment/errors.ts';
 import { StateDirectoryError } from '../stores/engine/errors.ts';
-import type { ThreadContext, ThreadStatus } from '../worker/thread-context.ts';
+import type { ThreadContext, ThreadProgress, ThreadStatus } from '../worker/thread-context.ts';
 import type { StreamThread } from './stream-thread.ts';
 
 /** The minimum interval between replacements of a thread that fails immediately. */
 const replaceMs = 1_000;
 export const closeTimeoutMs = 30_000;
 
-export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus'> {
+export interface SupervisorParts extends Omit<ThreadContext, 'thread' | 'onStatus' | 'onProgress'> {
   readonly createThread: (context: ThreadContext) => StreamThread;
   /** The status of a thread has changed. */
   readonly onChange: () => void;
@@ -74,8 +74,12 @@ export class Supervisor {
       live.status = status;
       onChange();
     };
+    const onProgress = (progress: ThreadProgress): void => {
+      // A thread that cannot be reached has failed, and its `run` reports the cause.
+      for (const other of this.live) if (other !== live) other.thread.observe(number, progress).catch(() => {});
+    };
     const live: LiveThread = {
-      thread: createThread({ ...shared, thread: number, onStatus }),
+      thread: createThread({ ...shared, thread: number, onStatus, onProgress }),
       status: { state: 'rebalancing', active: [], standby: [], hosts: new Map() },
     };
     this.live.add(live);
@@ -84,10 +88,18 @@ export class Supervisor {
 
   #decide(error: unknown): ErrorAction {
     this.failedThreads++;
-    const action = fixedAction(error) ?? this.#parts.settings.onError?.(error) ?? 'stop-client';
+    const action = fixedAction(error) ?? this.#ask(error);
     if (action === 'replace-thread') this.#parts.logger.warn({ err: error }, 'replacing a failed thread');
     else this.#fail(error);
     return action;
+  }
+
+  #ask(error: unknown): ErrorAction {
+    const action = this.#parts.settings.onError?.(error) ?? 'stop-client';
+    if (['replace-thread', 'stop-client', 'stop-application'].includes(action)) return action;
+    Promise.resolve(action).catch(() => {});
+    this.#parts.logger.warn({ returned: String(action) }, 'onError must return an action synchronously: stopping');
+    return 'stop-client';
   }
 
   #fail(error: unknown): void {

@@ -1,4 +1,4 @@
-import type { Deserializer, Serializer } from '@naru/client';
+import type { AsyncDeserializer, AsyncSerializer } from '../serialization/serde-of.ts';
 import type { OpenedStores, StoreDefinition } from '../stores/store-definition.ts';
 import type { StreamPartitioner, TimestampExtractor, TopicOf } from './node.ts';
 
@@ -14,8 +14,8 @@ export interface ReadOptions<K, V> {
 export interface SourceOptions<K, V> extends ReadOptions<K, V> {
   /** The topic names, or a pattern that must match the whole name. */
   readonly topics: readonly string[] | RegExp;
-  readonly key: Deserializer<K>;
-  readonly value: Deserializer<V>;
+  readonly key: AsyncDeserializer<K>;
+  readonly value: AsyncDeserializer<V>;
 }
 
 /** A list of store definitions, or of the names of stores added with `addStateStore`. */
@@ -55,8 +55,8 @@ export interface SinkOptions<K, V> {
   /** The topic, or a function that chooses one for each record. */
   readonly topic: string | TopicOf<K, V>;
   readonly parents: readonly string[];
-  readonly key: Serializer<K>;
-  readonly value: Serializer<V>;
+  readonly key: AsyncSerializer<K>;
+  readonly value: AsyncSerializer<V>;
   /** Default: the hash of the key, without its window. */
   readonly partitioner?: StreamPartitioner<K, V> | undefined;
   /** False if Java has no such node, so that `describe()` omits it. @internal */
@@ -66,8 +66,8 @@ export interface SinkOptions<K, V> {
 /** Options of `addGlobalStore`. */
 export interface GlobalStoreOptions<K, V> {
   readonly topic: string;
-  readonly key: Deserializer<K>;
-  readonly value: Deserializer<V>;
+  readonly key: AsyncDeserializer<K>;
+  readonly value: AsyncDeserializer<V>;
   /** Name of the processor. */
   readonly name?: string | undefined;
   /** Name of the source. */

@@ -2,8 +2,7 @@ import type { Duration } from '../duration.ts';
 import type { StreamRecord } from '../record.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 
-/** A result, or a promise of it. */
-export type Awaitable<T> = T | Promise<T>;
+export { type Awaitable, isPromise } from '../awaitable.ts';
 
 /** The topic, partition and offset from which a record was read. */
 export interface RecordOrigin {
@@ -41,8 +40,8 @@ export interface ProcessorContext<K = unknown, V = unknown, Stores = Record<neve
    * occurs after one interval.
    */
   schedule(interval: Duration, clock: 'stream-time' | 'wall-clock', call: (time: number) => void): Schedule;
-  /** Counts a record as dropped. */
-  drop(): void;
+  /** Counts the current record as dropped, and logs it with the reason. */
+  drop(reason?: string): void;
   /** Returns the origin of the current record, or undefined in a scheduled function. */
   origin(): RecordOrigin | undefined;
   /** Returns the highest timestamp of the task's records so far, or -1 before the first record. */
@@ -63,8 +62,3 @@ export interface Schedule {
 export type ProcessorSupplier<KIn, VIn, KOut, VOut, Stores = Record<never, never>> = (
   context: ProcessorContext<KOut, VOut, Stores>,
 ) => Processor<KIn, VIn>;
-
-/** Also true for the promises of libraries and of other realms, such as those of Jest. */
-export function isPromise<T>(result: Awaitable<T>): result is Promise<T> {
-  return typeof result === 'object' && result !== null && typeof (result as Promise<T>).then === 'function';
-}

@@ -1,4 +1,5 @@
 import { TopologyError } from '../errors.ts';
+import { checked } from '../option-checks.ts';
 import { withoutWindow } from '../serialization/windowed-serdes.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import { checkCount, checkSource, checkTopicName } from './checks.ts';
@@ -36,6 +37,7 @@ export class Topology {
     name: Name,
     options: SourceOptions<K, V>,
   ): this & TypedSource<Name, K, V> {
+    checked(`The source ${name}`, options, ['topics', 'timestamp', 'offsetReset'], ['key', 'value']);
     const { topics, key, value, timestamp, offsetReset } = options as SourceOptions<unknown, unknown>;
     const node: SourceNode = { kind: 'source', name, parents: [], topics, key, value, timestamp, offsetReset };
     checkSource(node);
@@ -46,7 +48,7 @@ export class Topology {
   /** Adds a node that processes the records of its parents. */
   addProcessor<KIn, VIn, KOut, VOut, const Stores extends StoreList = readonly [], Parent extends string = string>(
     name: string,
-    { parents, stores, concurrency }: ProcessorOptions<Stores, Parent>,
+    options: ProcessorOptions<Stores, Parent>,
     supplier: ProcessorSupplier<
       InputType<KIn, this, Parent, 'key'>,
       InputType<VIn, this, Parent, 'value'>,
@@ -55,6 +57,12 @@ export class Topology {
       ConnectedStores<Stores>
     >,
   ): this {
+    const { parents, stores, concurrency } = checked(
+      `The processor ${name}`,
+      options,
+      ['stores', 'concurrency'],
+      ['parents'],
+    );
     checkCount(`The concurrency of ${name}`, concurrency);
     // The context of the task has the stores that are named here.
     const untyped = supplier as ProcessorSupplier<unknown, unknown, unknown, unknown>;
@@ -64,6 +72,12 @@ export class Topology {
 
   /** Adds a node that writes the records of its parents to a topic. */
   addSink<K, V>(name: string, options: SinkOptions<K, V>): this {
+    checked(
+      `The sink ${name}`,
+      { ...options, isDescribed: undefined },
+      ['topic', 'partitioner'],
+      ['parents', 'key', 'value'],
+    );
     const { topic, parents, key, value, partitioner, isDescribed } = options as SinkOptions<unknown, unknown>;
     if (typeof topic !== 'function') checkTopicName(`The topic of ${name}`, topic);
     // Java hashes the whole key when it writes to a repartition topic.
@@ -75,6 +89,9 @@ export class Topology {
   /** Adds a store and connects it to these processors. Processors that are added later can refer to it by name. */
   addStateStore(store: StoreDefinition, ...processors: readonly string[]): this {
     checkTopicName('The name of a store', store.name);
+    // A definition may have members of its own, but these two would look as if they had an effect.
+    for (const [given, meant] of Object.entries({ caching: 'isCached', logging: 'isLogged' }))
+      if (given in store) throw new TopologyError(`The store ${store.name} has no option '${given}': use '${meant}'`);
     const known = this.#stores.get(store.name);
     if (known !== undefined && known !== store)
       throw new TopologyError(`A different StateStore has already been added with the name ${store.name}`);
@@ -104,6 +121,7 @@ export class Topology {
     options: GlobalStoreOptions<K, V>,
     supplier: ProcessorSupplier<K, V, never, never, ConnectedStores<readonly [Store]>>,
   ): this {
+    checked('addGlobalStore', { ...options, isTable: undefined }, ['name', 'source'], ['topic', 'key', 'value']);
     const { topic, name = `${store.name}-updater`, source = `${name}-source`, isTable = false, ...read } = options;
     if (this.#stores.has(store.name))
       throw new TopologyError(

@@ -10,7 +10,7 @@ import { TaskInput } from './task-input.ts';
 import type { ThreadContext } from './thread-context.ts';
 
 /** Reading the clock costs as much as a simple record. */
-const recordsBetweenClockReads = 16;
+export const recordsBetweenClockReads = 16;
 
 export interface ActiveTaskParts {
   readonly nodes: readonly TopologyNode[];
@@ -33,6 +33,9 @@ export class ActiveTask {
   readonly sensors: Readonly<Record<'process' | 'lateness' | 'endToEnd', Sensor>>;
   /** The records that the task has written and that have not been passed to the producer yet. */
   outbox: TaskRecord[] = [];
+  /** The same for `orderedTopics`, whose records are merged with those of other tasks. */
+  orderedOutbox: TaskRecord[] = [];
+  orderedTopics: ReadonlySet<string> | undefined;
   /** True if records of this task were passed to the producer since the task's last commit. */
   hasSent = false;
   /** True while a commit waits for the task's promises. The task starts no new records in that time. */
@@ -40,6 +43,7 @@ export class ActiveTask {
   readonly #context: ThreadContext;
   #progressAtMs: number;
   #isWarned = false;
+  #cachedSince = Number.NEGATIVE_INFINITY;
 
   constructor(context: ThreadContext, { nodes, partition, restoration, consumer, host }: ActiveTaskParts) {
     const { topology, settings, runtime } = context;
@@ -56,31 +60,57 @@ export class ActiveTask {
       this.#progressAtMs = runtime.clock.monotonicMs();
       host.wake();
     };
-    const own: TaskHost = { ...host, taskId: this.id, wake, send: (record) => this.outbox.push(record) };
+    const send = (record: TaskRecord): void =>
+      void (this.orderedTopics?.has(record.topic) ? this.orderedOutbox : this.outbox).push(record);
+    const own: TaskHost = { ...host, taskId: this.id, wake, send };
     const metadata = new Map(committed.map((one) => [one.topic, decodeCommitMetadata(one.metadata)]));
     this.task = new StreamTask({ topology, nodes, state: this.state, host: own }, metadata);
     this.inputs = committed.map((one) => new TaskInput(one, this.task.queueOf(one.topic), consumer, settings));
   }
 
+  /** For how long the task has been waiting for a promise without any of them settling. */
+  get awaitingMs(): number {
+    return this.task.isBusy || this.task.isReading ? this.#context.runtime.clock.monotonicMs() - this.#progressAtMs : 0;
+  }
+
   /** No promise of the task has settled for `max.poll.interval.ms`. */
   get isStuck(): boolean {
-    const { settings, runtime } = this.#context;
-    const limitMs = Number(settings.consumer.maxPollIntervalMs ?? 300_000);
-    return this.task.isBusy && runtime.clock.monotonicMs() - this.#progressAtMs >= limitMs;
+    return this.awaitingMs >= Number(this.#context.settings.consumer.maxPollIntervalMs ?? 300_000);
+  }
+
+  /** The timestamp of the first record that `processNext` has started since the record caches were empty. */
+  get cachedSince(): number {
+    return this.state.cacheBytes > 0 ? this.#cachedSince : Number.POSITIVE_INFINITY;
   }
 
   /** Processes records for approximately this long at most. Returns the number of records that it started. */
   takeTurn(turnMs: number): number {
-    const { task } = this;
     const { clock } = this.#context.runtime;
     const startMs = clock.monotonicMs();
-    if (!task.isBusy) this.#progressAtMs = startMs;
-    task.advance();
-    const count = !this.isDraining && task.punctuate(clock.wallMs()) ? this.#process(startMs, turnMs) : 0;
-    for (const input of this.inputs) input.regulate();
-    if (count > 0) this.#measure(count, clock.monotonicMs() - startMs);
-    this.#warnIfStuck();
+    const count = this.beginTurn(startMs) ? this.#process(startMs, turnMs) : 0;
+    this.endTurn(count, (clock.monotonicMs() - startMs) / count);
     return count;
+  }
+
+  /** Continues the work of earlier turns. Returns whether the task may start records. */
+  beginTurn(nowMs: number): boolean {
+    const { task } = this;
+    if (!task.isBusy && !task.isReading) this.#progressAtMs = nowMs;
+    task.advance();
+    return !this.isDraining && task.punctuate(this.#context.runtime.clock.wallMs());
+  }
+
+  /** Starts one record, for a caller that interleaves several tasks between `beginTurn` and `endTurn`. */
+  processNext(): boolean {
+    if (this.state.cacheBytes === 0) this.#cachedSince = this.task.nextTimestamp ?? this.#cachedSince;
+    return this.task.processNext();
+  }
+
+  /** `count` is the number of records that were started, and `recordMs` their average time. */
+  endTurn(count: number, recordMs: number): void {
+    for (const input of this.inputs) input.regulate();
+    if (count > 0) this.#measure(count, recordMs);
+    this.#warnIfStuck();
   }
 
   /**
@@ -128,9 +158,9 @@ export class ActiveTask {
     return count;
   }
 
-  #measure(count: number, tookMs: number): void {
+  #measure(count: number, recordMs: number): void {
     const { task, sensors } = this;
-    sensors.process.record(tookMs / count, count);
+    sensors.process.record(recordMs, count);
     sensors.lateness.record(task.latenessMax);
     sensors.endToEnd.record(Math.max(0, this.#context.runtime.clock.wallMs() - task.timestampMin));
     task.latenessMax = 0;
@@ -140,13 +170,13 @@ export class ActiveTask {
   #warnIfStuck(): void {
     const { isStuck } = this;
     if (isStuck && !this.#isWarned) {
-      const fields = { taskId: this.id, operator: this.task.running.stepQueue.awaitedOperator };
+      const fields = { taskId: this.id, operator: this.task.awaitedOperator };
       this.#context.logger.warn(fields, 'the task is stuck: a promise has not settled for max.poll.interval.ms');
     }
     this.#isWarned = isStuck;
   }
 }
 
-function isEmpty({ queue }: TaskInput): boolean {
-  return queue.first === undefined;
+function isEmpty(input: TaskInput): boolean {
+  return input.isEmpty;
 }

@@ -2,6 +2,7 @@ import type { Client, Consumer } from '@naru/client';
 import { sleep } from '@naru/runtime';
 import { nameOf } from '../application/plan.ts';
 import { Sensor } from '../metrics/sensor.ts';
+import type { Stage } from '../order/time-order.ts';
 import type { ActiveTask } from './active-task.ts';
 import { Output } from './output.ts';
 import { Purge } from './purge.ts';
@@ -24,6 +25,7 @@ export class Commits {
   readonly #client: Client;
   readonly #consumer: Consumer;
   readonly #purge: Purge;
+  readonly #stages: readonly Stage[];
   /** Tasks that have used a promise. They send only when they commit, so that the transaction never waits for them. */
   readonly #asynchronous = new Set<string>();
   #output: Output;
@@ -31,7 +33,7 @@ export class Commits {
   #committedAtMs: number;
   #flushedAtMs = 0;
 
-  constructor(context: ThreadContext, client: Client, consumer: Consumer) {
+  constructor(context: ThreadContext, client: Client, consumer: Consumer, stages: readonly Stage[]) {
     const { topology, settings } = context;
     const repartitionTopics = Array.from(topology.internalTopics, (one) =>
       nameOf(topology, one, settings.applicationId),
@@ -39,6 +41,7 @@ export class Commits {
     this.#context = context;
     this.#client = client;
     this.#consumer = consumer;
+    this.#stages = stages;
     this.#purge = new Purge(client.admin(), new Set(repartitionTopics), () => this.#nowMs());
     this.#output = new Output(context, client);
     this.#committedAtMs = this.#nowMs();
@@ -72,9 +75,12 @@ export class Commits {
     await this.#output.check();
     for (const active of tasks) {
       if (isFlushDue && active.state.cacheBytes > 0 && !active.task.flush() && isFull) active.isDraining = true;
-      if (isExactlyOnce && active.task.running.stepQueue.isAsynchronous) this.#asynchronous.add(active.id);
-      if (active.outbox.length > 0 && !this.#asynchronous.has(active.id)) await this.#output.write(active);
+      if (isExactlyOnce && active.task.isAsynchronous)
+        for (const { id } of this.#mergedWith(active)) this.#asynchronous.add(id);
     }
+    const sending = tasks.filter(({ id }) => !this.#asynchronous.has(id));
+    await this.#writeOrdered(sending);
+    for (const active of sending) if (active.outbox.length > 0) await this.#output.write(active);
   }
 
   async commitIfDue(tasks: readonly ActiveTask[]): Promise<void> {
@@ -82,10 +88,15 @@ export class Commits {
     const isLarge =
       sum(tasks, ({ state, isDraining }) => (isDraining ? 0 : state.uncommittedBytes)) > uncommittedBytesMax;
     const isDue = isLarge || this.#nowMs() - this.#committedAtMs >= commitInterval;
-    for (const active of tasks)
-      active.isDraining ||= isDue || active.task.running.isCommitRequested || active.outbox.length > outboxRecordsMax;
+    for (const active of tasks) {
+      const isOverfull = active.outbox.length + active.orderedOutbox.length > outboxRecordsMax;
+      active.isDraining ||= isDue || active.task.running.isCommitRequested || isOverfull;
+    }
+    for (const { lane } of this.#stages)
+      if (lane.isOrdered && lane.tasks.some(({ isDraining }) => isDraining))
+        for (const active of lane.tasks) active.isDraining = true;
     try {
-      if (tasks.some(({ isDraining, task }) => isDraining && !task.isBusy)) await this.#commit(tasks);
+      if (tasks.some((active) => active.isDraining && !this.#isHeld(active))) await this.#commit(tasks, false);
     } finally {
       // Measure the interval from the end of the commit, so that slow commits still leave time for records.
       if (isDue) this.#committedAtMs = this.#nowMs();
@@ -97,23 +108,27 @@ export class Commits {
    * transaction has records of a task that is still busy.
    */
   async commitNow(tasks: readonly ActiveTask[], leaving: readonly ActiveTask[], waitMs: number): Promise<boolean> {
-    const awaited = tasks.filter((active) => leaving.includes(active) || this.#isInTransaction(active));
+    const awaited = tasks.filter(
+      (active) => this.#mergedWith(active).some((one) => leaving.includes(one)) || this.#isInTransaction(active),
+    );
     const deadlineMs = this.#nowMs() + waitMs;
     while (awaited.filter(({ task }) => !task.flush()).length > 0 && this.#nowMs() < deadlineMs)
       await sleep(this.#context.runtime.timers, drainPollMs);
-    return this.#commit(tasks);
+    return this.#commit(tasks, true);
   }
 
   close(): Promise<void> {
     return this.#output.close();
   }
 
-  async #commit(tasks: readonly ActiveTask[]): Promise<boolean> {
+  /** With `isUrgent`, a task does not wait for the tasks whose records are merged with its own. */
+  async #commit(tasks: readonly ActiveTask[], isUrgent: boolean): Promise<boolean> {
     const startMs = this.#nowMs();
-    const ready = tasks.filter(({ task }) => task.flush());
-    const holding = tasks.filter((active) => active.task.isBusy && this.#isInTransaction(active));
+    const ready = tasks.filter(({ task }) => task.flush()).filter((active) => isUrgent || !this.#isHeld(active));
+    const holding = tasks.filter((active) => !ready.includes(active) && this.#isInTransaction(active));
     for (const active of holding) active.isDraining = true;
     if (holding.length > 0) return false;
+    await this.#writeOrdered(ready);
     for (const active of ready) {
       active.isDraining = false;
       active.task.running.isCommitRequested = false;
@@ -127,6 +142,25 @@ export class Commits {
     for (const [index, active] of ready.entries()) active.committed(offsets[index] ?? []);
     this.#purge.committed(offsets.flat());
     return true;
+  }
+
+  /** Sends the records for ordered topics, except those that a pending promise of these tasks may precede. */
+  async #writeOrdered(tasks: readonly ActiveTask[]): Promise<void> {
+    for (const { lane, writes } of this.#stages) {
+      const own = lane.tasks.filter((active) => tasks.includes(active));
+      const unfinished = lane.isOrdered ? own.map(({ task }) => task.unfinishedTimestamp) : [];
+      const delivery = writes.take(own, Math.min(...unfinished));
+      if (delivery !== undefined) await this.#output.deliver(delivery);
+    }
+  }
+
+  /** Returns the task and the tasks whose records are merged with its own. They are committed together. */
+  #mergedWith(active: ActiveTask): readonly ActiveTask[] {
+    return this.#stages.find(({ lane }) => lane.isOrdered && lane.tasks.includes(active))?.lane.tasks ?? [active];
+  }
+
+  #isHeld(active: ActiveTask): boolean {
+    return this.#mergedWith(active).some(({ task }) => task.isBusy);
   }
 
   #isInTransaction({ hasSent }: ActiveTask): boolean {

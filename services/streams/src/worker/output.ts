@@ -4,6 +4,7 @@ import {
   type KafkaError,
   type OffsetToCommit,
   type Producer,
+  type RecordMetadata,
   RecordTooLargeError,
   UnknownTopicOrPartitionError,
 } from '@naru/client';
@@ -19,6 +20,14 @@ const transactionTimeoutMs = 10_000;
 const overheadBytes = 128;
 const abortMs = 1_000;
 
+/** Records of one or more tasks, in the order in which they are sent. */
+export interface Delivery {
+  readonly records: readonly TaskRecord[];
+  readonly writerOf: (index: number) => ActiveTask;
+  /** Called once for each record, with its place unless it was rejected. */
+  readonly onSettled?: (written: RecordMetadata | undefined) => void;
+}
+
 interface Rejection {
   readonly task: ActiveTask;
   readonly record: TaskRecord;
@@ -32,13 +41,14 @@ interface Rejection {
 export class Output {
   readonly #producer: Producer;
   readonly #isExactlyOnce: boolean;
+  readonly #now: () => number;
   readonly #recordBytesMax: number;
   /** The partition count of each topic. Cleared at each commit, because partitions can be added. */
   readonly #partitions = new Map<string, number>();
   readonly #rejections: Rejection[] = [];
   #isInTransaction = false;
 
-  constructor({ settings, directory, thread }: ThreadContext, client: Client) {
+  constructor({ settings, directory, thread, runtime }: ThreadContext, client: Client) {
     const { applicationId, instanceId = directory.processId, isExactlyOnce, commitInterval, producer } = settings;
     const transactional = {
       transactionalId: `${applicationId}-${instanceId}-${thread}`,
@@ -48,6 +58,7 @@ export class Output {
     const defaults = { lingerMs: 10, batchSize: 131_072, enableIdempotence: true };
     this.#producer = client.producer({ ...defaults, ...(isExactlyOnce ? transactional : {}), ...producer });
     this.#isExactlyOnce = isExactlyOnce;
+    this.#now = () => Math.floor(runtime.clock.wallMs());
     this.#recordBytesMax = Number(producer.maxRequestSize ?? 1_048_576) - overheadBytes;
   }
 
@@ -62,20 +73,26 @@ export class Output {
     if (records.length === 0) return;
     task.outbox = [];
     task.hasSent = true;
+    await this.deliver({ records, writerOf: () => task });
+    // Write the dead letters of the rejected records.
+    await this.write(task);
+  }
+
+  /** Passes records to the producer. Waits while the producer's buffer is full. */
+  async deliver(delivery: Delivery): Promise<void> {
+    const { records, writerOf, onSettled } = delivery;
     await this.#begin();
-    for (let index = this.#send(task, records, 0); index < records.length; index = this.#send(task, records, index)) {
+    for (let index = this.#send(delivery, 0); index < records.length; index = this.#send(delivery, index)) {
       const record = records[index] as TaskRecord;
       try {
         this.#partitions.set(record.topic, (await this.#producer.partitionsFor(record.topic)).length);
       } catch (error) {
         if (isRecoverable(error) && !(error instanceof UnknownTopicOrPartitionError)) throw error;
-        handleRejection(task, record, error);
-        index++;
+        onSettled?.(undefined);
+        handleRejection(writerOf(index++), record, error);
       }
     }
     await this.#producer.ready();
-    // Write the dead letters of the rejected records.
-    await this.write(task);
   }
 
   /** Handles the records that the brokers have rejected. */
@@ -83,7 +100,7 @@ export class Output {
     for (const { task, record, error } of this.#rejections.splice(0)) {
       if (isRecoverable(error)) throw error;
       // The record has failed the transaction, so it cannot be skipped.
-      if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error);
+      if (this.#isExactlyOnce) throw new ProcessingError(record.writer, error, record.origin);
       handleRejection(task, record, error);
       await this.write(task);
     }
@@ -124,22 +141,25 @@ export class Output {
   }
 
   /** Sends records up to the first one whose topic is not known yet, and returns its index. */
-  #send(task: ActiveTask, records: readonly TaskRecord[], from: number): number {
+  #send({ records, writerOf, onSettled }: Delivery, from: number): number {
     for (let index = from; index < records.length; index++) {
       const record = records[index] as TaskRecord;
       const partitions = this.#partitions.get(record.topic);
       if (partitions === undefined) return index;
       try {
-        this.#sendOne(task, record, partitions);
+        this.#sendOne(writerOf(index), record, partitions, onSettled);
       } catch (error) {
-        handleRejection(task, record, error);
+        onSettled?.(undefined);
+        handleRejection(writerOf(index), record, error);
       }
     }
     return records.length;
   }
 
-  #sendOne(task: ActiveTask, record: TaskRecord, partitions: number): void {
-    const { topic, key, value, timestamp, headers } = record;
+  #sendOne(task: ActiveTask, record: TaskRecord, partitions: number, onSettled: Delivery['onSettled']): void {
+    const { topic, key, value, headers } = record;
+    // A record may have failed because of its timestamp, which the dead letter topic would reject as well.
+    const timestamp = record.kind === 'dead-letter' ? Math.min(record.timestamp, this.#now()) : record.timestamp;
     // The producer would also detect this, but only by failing the transaction.
     if (sizeOf(record) > this.#recordBytesMax) {
       const message = `a record of ${sizeOf(record)} bytes is too large for ${topic}: raise the producer's maxRequestSize`;
@@ -149,6 +169,7 @@ export class Output {
     const partition = changelog === undefined ? record.partitionOf?.(partitions) : task.partition;
     const sent = { topic, partition, key, value, timestamp, headers: headers.length === 0 ? undefined : headers };
     this.#producer.send(sent, (error, metadata) => {
+      onSettled?.(error === null ? (metadata ?? undefined) : undefined);
       if (error !== null) this.#rejections.push({ task, record, error });
       else if (changelog !== undefined) changelog.position = Math.max(changelog.position, Number(metadata?.offset) + 1);
     });
@@ -157,7 +178,7 @@ export class Output {
 
 /** Only a result can be skipped. Skipping a changelog record would make the store and its changelog diverge. */
 function handleRejection({ task }: ActiveTask, { kind, writer, origin }: TaskRecord, error: unknown): void {
-  if (kind !== 'result') throw new ProcessingError(writer, error);
+  if (kind !== 'result') throw new ProcessingError(writer, error, origin);
   task.running.failures.handle('onProductionError', error, { operator: writer, source: origin, record: undefined });
 }
 

@@ -2,6 +2,9 @@ import type { CommittedOffset, TopicPartition } from '@naru/client';
 import type { ChangelogPosition, TaskState } from '../stores/task-state.ts';
 import type { SourceRecord } from '../tasks/record-queue.ts';
 
+/** The metadata of the offsets that `kafka-streams-application-reset` commits. */
+const resetMetadata = 'application reset';
+
 /** A partition from which a store is restored. */
 export interface ChangelogPartition extends TopicPartition {
   readonly store: string;
@@ -28,6 +31,8 @@ export interface RestorationParts {
   readonly partitions: readonly ChangelogPartition[];
   /** Fetches the committed offsets of the task's input. */
   readonly committed: () => Promise<readonly CommittedOffset[]>;
+  /** Set for an active task that has a store without a changelog. */
+  readonly hasUnloggedStores?: boolean;
   /** Applies a record. By default, the record is treated as a change of the store. */
   readonly apply?: (record: SourceRecord) => void;
 }
@@ -59,7 +64,7 @@ export class Restoration {
       const kept = state.position(store, partition);
       return kept !== undefined && (kept.topicId !== topicId || kept.offset < beginning || kept.offset > end);
     });
-    if (misfit !== undefined) state.wipe();
+    if (misfit !== undefined || this.#isReset()) state.wipe();
     this.changelogs = bounds.map((changelog) => {
       const start = state.position(changelog.store, changelog.partition)?.offset ?? changelog.beginning;
       return { ...changelog, start, position: start };
@@ -82,6 +87,15 @@ export class Restoration {
     if (reached <= changelog.position) return;
     changelog.position = reached;
     this.#isSaved = false;
+  }
+
+  /** A store without a changelog has no position that would reveal that its input is being processed again. */
+  #isReset(): boolean {
+    const { committed, parts } = this;
+    if (parts.hasUnloggedStores !== true) return false;
+    return (
+      committed.every(({ offset }) => offset === undefined) || committed.some((one) => one.metadata === resetMetadata)
+    );
   }
 
   /** Persists the state that has been restored so far. */

@@ -37,6 +37,15 @@ export class TaskInput {
     return unfetched === undefined ? undefined : Number(unfetched) + this.queue.length;
   }
 
+  get isEmpty(): boolean {
+    return this.queue.length === 0;
+  }
+
+  /** Returns the offset after the records that the task has received, or -1 before the first fetch. */
+  async fetchedUntil(): Promise<number> {
+    return this.lag === undefined ? -1 : Number(await this.#consumer.position(this.place));
+  }
+
   /** Whether other partitions must wait while this queue is empty, because an earlier record may still arrive. */
   expectsRecords(nowMs: number): boolean {
     const { maxTaskIdle } = this.#settings;
@@ -63,8 +72,8 @@ export class TaskInput {
    * Returns the offset of the next record to process. It skips transaction markers, so that the group's lag reaches 0.
    */
   async next(): Promise<bigint | undefined> {
-    const { first, last } = this.queue;
-    if (first !== undefined) return first.origin.offset;
+    const { firstOffset, last } = this.queue;
+    if (firstOffset !== undefined) return firstOffset;
     if (this.lag !== undefined) return this.#consumer.position(this.place);
     return last === undefined ? this.committed : last.offset + 1n;
   }

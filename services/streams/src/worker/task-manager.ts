@@ -140,6 +140,7 @@ export class TaskManager {
       kind: assigned === undefined ? 'standby' : 'active',
       state,
       partitions,
+      hasUnloggedStores: assigned !== undefined && group.stores.length > group.changelogs.length,
       committed: async () => (inputs.length === 0 ? [] : this.#consumer.committed(inputs)),
     });
     this.#reader.add(task.restoration);

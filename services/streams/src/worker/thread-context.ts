@@ -27,6 +27,16 @@ export interface ThreadStatus {
   readonly hosts: ReadonlyMap<string, HostTasks>;
 }
 
+/** What the threads of an instance tell each other in order to write repartition topics in timestamp order. */
+export interface ThreadProgress {
+  readonly taskIds: readonly string[];
+  /** Sub-topology → the lowest timestamp that the thread may still append. */
+  readonly times: ReadonlyMap<number, number>;
+  /** `topic-partition` → the offset after the last record that the thread has appended. */
+  readonly ends: ReadonlyMap<string, number>;
+  readonly isCatchingUp: boolean;
+}
+
 /** The dependencies that all components of a stream thread share. */
 export interface ThreadContext {
   readonly topology: Topology;
@@ -37,5 +47,6 @@ export interface ThreadContext {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
   readonly logger: ClientLogger;
   readonly onStatus: (status: ThreadStatus) => void;
+  readonly onProgress: (progress: ThreadProgress) => void;
   readonly onRestore: (progress: RestoreProgress) => void;
 }

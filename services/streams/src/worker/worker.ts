@@ -3,6 +3,7 @@ import { sleep, type Timer } from '@naru/runtime';
 import type { Membership, MembershipListener, TaskAssignment } from '../assignment/member.ts';
 import { type Metric, metricsOf, timings } from '../metrics/metric.ts';
 import { Sensor } from '../metrics/sensor.ts';
+import { TimeOrder } from '../order/time-order.ts';
 import { type Query, type QueryResult, runQuery } from '../queries/query.ts';
 import { ChangelogReader } from './changelog-reader.ts';
 import { watchClock } from './clock-watch.ts';
@@ -12,7 +13,7 @@ import { join } from './join-group.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
-import type { ThreadContext, ThreadStatus } from './thread-context.ts';
+import type { ThreadContext, ThreadProgress, ThreadStatus } from './thread-context.ts';
 
 /** The maximum wait of a poll, because timed work is due even when no records arrive. */
 const pollMs = 50;
@@ -31,6 +32,7 @@ export class Worker implements MembershipListener {
   readonly #membership: Membership;
   readonly #globals: GlobalStores;
   readonly #tasks: TaskManager;
+  readonly #order: TimeOrder;
   readonly #commits: Commits;
   readonly #processed: Sensor;
   readonly #checkClock: () => void;
@@ -52,6 +54,7 @@ export class Worker implements MembershipListener {
     const host = {
       applicationId: settings.applicationId,
       handlers: settings,
+      maxTimestampAhead: settings.maxTimestampAhead,
       globalStore: (name: string) => this.#globals.state?.store(name),
       now: () => runtime.clock.wallMs(),
       wake,
@@ -63,7 +66,8 @@ export class Worker implements MembershipListener {
     const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
     this.#globals = new GlobalStores(context, reader, host);
     this.#tasks = new TaskManager(context, reader, this.#membership.consumer, host);
-    this.#commits = new Commits(context, this.#client, this.#membership.consumer);
+    this.#order = new TimeOrder(context, this.#tasks, wake);
+    this.#commits = new Commits(context, this.#client, this.#membership.consumer, this.#order.stages);
     this.#checkClock = watchClock(runtime.clock, logger);
     this.#processed = new Sensor(() => runtime.clock.monotonicMs());
   }
@@ -130,6 +134,11 @@ export class Worker implements MembershipListener {
     ];
   }
 
+  /** Receives the progress of another thread of the instance. */
+  async observe(thread: number, progress: ThreadProgress): Promise<void> {
+    this.#order.observe(thread, progress);
+  }
+
   async onRevoked(taskIds: readonly string[]): Promise<void> {
     await this.#commitNow(taskIds, drainMs.revoked).catch((error) => this.#recover(error));
     this.#tasks.revoke(taskIds);
@@ -170,9 +179,12 @@ export class Worker implements MembershipListener {
     this.#globals.punctuate();
     // A rebalance can take longer than the transaction timeout.
     if (settings.isExactlyOnce && this.#membership.isRebalancing) return this.#holdTasks();
+    await this.#order.prepare();
     const count = this.#takeTurns();
     await this.#commits.send(this.#tasks.running, count === 0);
-    if (!this.#membership.isRebalancing) await this.#commits.commitIfDue(this.#tasks.running);
+    if (this.#membership.isRebalancing) return;
+    this.#order.report();
+    await this.#commits.commitIfDue(this.#tasks.running);
   }
 
   async #startCommits(): Promise<void> {
@@ -203,10 +215,8 @@ export class Worker implements MembershipListener {
 
   #takeTurns(): number {
     const { clock } = this.#context.runtime;
-    const { running } = this.#tasks;
     const startMs = clock.monotonicMs();
-    let count = 0;
-    for (const task of running) count += task.takeTurn(turnMs / running.length);
+    const count = this.#order.takeTurns(turnMs);
     if (count === 0) return 0;
     this.#hasWork = true;
     this.#processed.record((clock.monotonicMs() - startMs) / count, count);

@@ -100,6 +100,13 @@ export class StateDirectory {
     files.remove();
   }
 
+  /** Deletes the state of all tasks and global stores. Other files are left alone. */
+  removeAll(): void {
+    const { path } = this.shared;
+    for (const name of path === undefined ? [] : readdirSync(path))
+      if (taskIds.test(name) && existsSync(new TaskFiles(join(path as string, name)).database)) this.removeTask(name);
+  }
+
   /** Releases the lock. Close the tasks first. */
   close(): void {
     this.#lock?.release();
