@@ -23,7 +23,9 @@ function workplace(): string {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   mkdirSync(join(folder, 'mocks'));
   // The arguments are not quoted, so that each call becomes one line.
-  writeFileSync(join(folder, 'mocks/kubectl'), `#!/bin/sh\nset -f\necho $* >> ${folder}/calls\n`, { mode: 0o755 });
+  writeFileSync(join(folder, 'mocks/kubectl'), `#!/bin/sh\nset -f\necho kubectl $* >> ${folder}/calls\n`, {
+    mode: 0o755,
+  });
   writeFileSync(join(folder, 'calls'), '');
   return folder;
 }
@@ -33,7 +35,7 @@ async function callsAfter(preparation: string): Promise<string[]> {
   const folder = workplace();
   const subshells = commands.flatMap((code) => code.split(/^(?=kubectl)/m)).map((code) => `(:\n${code}\n)`);
   await run('bash', ['-c', [`PATH=${folder}/mocks`, preparation, ...subshells].join('\n')], { cwd: folder });
-  const calls = readFileSync(join(folder, 'calls'), 'utf8').trim().split('\n');
+  const calls = readFileSync(join(folder, 'calls'), 'utf8').match(/(?<=^kubectl ).*/gm) ?? [];
   expect(calls).toEqual(expect.arrayContaining(elsewhere));
   return calls.filter((call) => !elsewhere.includes(call));
 }
