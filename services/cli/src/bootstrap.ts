@@ -20,6 +20,16 @@ export const bootstrapFlags = {
   },
 } as const;
 
+/** The flag with which some of Kafka's tools connect to a KRaft controller. */
+export const controllerFlag = {
+  'bootstrap-controller': {
+    kind: 'value',
+    value: 'host:port',
+    doc: 'Not supported; use --bootstrap-server',
+    compatibility: 'rejected',
+  },
+} as const;
+
 /** The values of `bootstrapFlags`, and of `--broker-list`, which is Kafka's old name of `--bootstrap-server`. */
 export type Bootstrap = { readonly [Name in keyof typeof bootstrapFlags | 'broker-list']?: string | undefined };
 

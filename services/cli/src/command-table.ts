@@ -57,6 +57,20 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Print the cluster id or the brokers, unregister a broker',
     load: () => import('./commands/kafka-cluster.ts'),
   },
+  'broker-api-versions': {
+    summary: 'Print the API versions that the brokers support',
+    load: () => import('./commands/broker-api-versions.ts'),
+  },
+  'metadata-quorum': {
+    summary: 'Describe the quorum of coordinators',
+    load: () => import('./commands/metadata-quorum.ts'),
+  },
+  features: { summary: "Print the levels of Kafka's features", load: () => import('./commands/features.ts') },
+  storage: { summary: "Print or prepare a broker's data directory", load: () => import('./commands/storage.ts') },
+  'zookeeper-shell': {
+    summary: "Read the coordinators' tree of metadata",
+    load: () => import('./commands/zookeeper-shell.ts'),
+  },
   transactions: {
     summary: 'List and describe transactions, find and abort hanging ones',
     load: () => import('./commands/transactions.ts'),
@@ -114,6 +128,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
  */
 export const tools: Readonly<Record<string, string>> = {
   'kafka-acls': 'acls',
+  'kafka-broker-api-versions': 'broker-api-versions',
   'kafka-cluster': 'kafka-cluster',
   'kafka-configs': 'configs',
   'kafka-console-consumer': 'console-consumer',
@@ -122,9 +137,11 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-consumer-perf-test': 'consumer-perf-test',
   'kafka-delete-records': 'delete-records',
   'kafka-dump-log': 'dump-log',
+  'kafka-features': 'features',
   'kafka-get-offsets': 'get-offsets',
   'kafka-leader-election': 'leader-election',
   'kafka-log-dirs': 'log-dirs',
+  'kafka-metadata-quorum': 'metadata-quorum',
   'kafka-preferred-replica-election': 'preferred-replica-election',
   'kafka-producer-perf-test': 'producer-perf-test',
   'kafka-reassign-partitions': 'reassign-partitions',
@@ -132,6 +149,7 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-run-class': 'run-class',
   'kafka-server-start': 'broker start',
   'kafka-server-stop': 'broker stop',
+  'kafka-storage': 'storage',
   'kafka-streams-groups': 'streams-groups',
   'kafka-topics': 'topics',
   'kafka-transactions': 'transactions',
@@ -139,4 +157,5 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-verifiable-producer': 'verifiable-producer',
   'zookeeper-server-start': 'coordinator start',
   'zookeeper-server-stop': 'coordinator stop',
+  'zookeeper-shell': 'zookeeper-shell',
 };

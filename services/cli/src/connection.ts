@@ -4,7 +4,7 @@ import { type Bootstrap, bootstrapServersOf, unlessCoordinator } from './bootstr
 import { hostSources, withProviders } from './config-providers.ts';
 import { readBytes } from './text-file.ts';
 
-export { bootstrapFlags } from './bootstrap.ts';
+export { bootstrapFlags, controllerFlag } from './bootstrap.ts';
 
 /** Shorter than Kafka's 60 s, so that an unreachable cluster is reported soon at a terminal. */
 const apiTimeoutMs = 15_000;

@@ -1,6 +1,6 @@
 import type { Admin, TopicDescription } from '@naru/client';
 import type { Command } from '../command.ts';
-import { bootstrapFlags, withClient } from '../connection.ts';
+import { bootstrapFlags, controllerFlag, withClient } from '../connection.ts';
 import { printTable } from '../consumer-groups/table.ts';
 import { parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
 
@@ -8,12 +8,7 @@ const flags = {
   ...bootstrapFlags,
   config: { kind: 'value', value: 'file', doc: 'Former name of --command-config' },
   id: { kind: 'value', value: 'broker', doc: 'With unregister: id of the stopped broker that will not return' },
-  'bootstrap-controller': {
-    kind: 'value',
-    value: 'host:port',
-    doc: 'Not supported; use --bootstrap-server',
-    compatibility: 'rejected',
-  },
+  ...controllerFlag,
 } as const;
 
 const actions = ['cluster-id', 'unregister', 'list-endpoints'] as const;

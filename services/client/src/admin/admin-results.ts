@@ -207,4 +207,8 @@ export interface QuorumReplicaState {
   readonly replicaId: number;
   /** Undefined if it is unknown, for example because the node does not respond. */
   readonly logEndOffset: bigint | undefined;
+  /** When the node last followed the leader, in milliseconds since the epoch. Undefined if it is unknown. */
+  readonly lastFetchTimestamp?: number | undefined;
+  /** When the node last had the whole log, in milliseconds since the epoch. Undefined if it is unknown. */
+  readonly lastCaughtUpTimestamp?: number | undefined;
 }

@@ -32,6 +32,7 @@ import type {
 import { CallRunner } from './call-runner.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { ConfigAdmin } from './config-admin.ts';
+import { type ApiVersionRange, FeatureAdmin, type FeatureMetadata, type FeatureUpdate } from './feature-admin.ts';
 import { GroupAdmin } from './group-admin.ts';
 import type {
   GroupDescription,
@@ -81,6 +82,7 @@ export class Admin {
   readonly #calls: CallRunner;
   readonly #topics: TopicAdmin;
   readonly #brokers: ClusterAdmin;
+  readonly #features: FeatureAdmin;
   readonly #configs: ConfigAdmin;
   readonly #groups: GroupAdmin;
   readonly #placement: PlacementAdmin;
@@ -97,6 +99,7 @@ export class Admin {
     this.#calls = new CallRunner(cluster);
     this.#topics = new TopicAdmin(cluster);
     this.#brokers = new ClusterAdmin(cluster);
+    this.#features = new FeatureAdmin(cluster);
     this.#configs = new ConfigAdmin(cluster);
     this.#groups = new GroupAdmin(cluster);
     this.#placement = new PlacementAdmin(cluster);
@@ -177,6 +180,30 @@ export class Admin {
    */
   describeMetadataQuorum(options: AdminCallOptions = {}): Promise<QuorumInfo> {
     return this.#calls.run('describeMetadataQuorum', options, (limit) => this.#brokers.describeQuorum(limit));
+  }
+
+  /** Returns the versions of Kafka's APIs that a broker supports, sorted by API key. */
+  describeApiVersions(brokerId: number, options: AdminCallOptions = {}): Promise<ApiVersionRange[]> {
+    return this.#calls.run('describeApiVersions', options, (limit) =>
+      this.#features.describeApiVersions(brokerId, limit),
+    );
+  }
+
+  /** Returns the supported and finalized levels of Kafka's features, as one broker reports them. */
+  describeFeatures(
+    options: AdminCallOptions & { readonly brokerId?: number | undefined } = {},
+  ): Promise<FeatureMetadata> {
+    return this.#calls.run('describeFeatures', options, (limit) => this.#features.describe(options.brokerId, limit));
+  }
+
+  /**
+   * Changes the finalized levels of features, and throws the first error. Naru accepts only the levels that it already
+   * has. Requires the Alter permission on the cluster.
+   */
+  updateFeatures(updates: readonly FeatureUpdate[], options: AdminCallOptions = {}): Promise<void> {
+    return this.#calls.run('updateFeatures', options, (limit) =>
+      this.#features.update(updates, options.validateOnly ?? false, limit),
+    );
   }
 
   /**

@@ -1,4 +1,4 @@
-import { apis, errorCodes } from '@naru/kafka-protocol';
+import { apis, type Decoded, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
 import { toAnyBroker, toController } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -77,12 +77,15 @@ export async function liveBrokerIds(cluster: Cluster, limit: TimeLimit): Promise
   return brokers.map(({ id }) => id).sort((a, b) => a - b);
 }
 
-function toReplicaState({
-  replicaId,
-  logEndOffset,
-}: {
-  readonly replicaId: number;
-  readonly logEndOffset: number;
-}): QuorumReplicaState {
-  return { replicaId, logEndOffset: logEndOffset < 0 ? undefined : BigInt(logEndOffset) };
+type WireQuorum = Decoded<typeof apis.describeQuorum.response.fields>;
+type WireReplica = WireQuorum['topics'][number]['partitions'][number]['observers'][number];
+
+function toReplicaState(replica: WireReplica): QuorumReplicaState {
+  const known = (timeMs: number): number | undefined => (timeMs < 0 ? undefined : timeMs);
+  return {
+    replicaId: replica.replicaId,
+    logEndOffset: replica.logEndOffset < 0 ? undefined : BigInt(replica.logEndOffset),
+    lastFetchTimestamp: known(replica.lastFetchTimestamp),
+    lastCaughtUpTimestamp: known(replica.lastCaughtUpTimestamp),
+  };
 }

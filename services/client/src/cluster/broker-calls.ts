@@ -3,6 +3,7 @@ import type { RpcChannel, UnaryMethod } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
 import { DisconnectError, type KafkaError, TimeoutError } from '../errors.ts';
 import { errorFromCall } from '../errors-from-wire.ts';
+import type { WantedVersions } from '../kafka/connection.ts';
 import type { CallLimits } from '../kafka/connection-pool.ts';
 import type { BrokerConnections } from './broker-connections.ts';
 import type { BrokerLink } from './broker-link.ts';
@@ -65,12 +66,12 @@ export class BrokerCalls {
     target: Target,
     api: Api<Request, Response>,
     request: Encodable<Request>,
-    options: CallOptions<Decoded<Response>>,
+    options: CallOptions<Decoded<Response>> & { readonly versions?: WantedVersions },
   ): Promise<Decoded<Response>> {
     return this.#retry(api.name, target, options, (info, signal) =>
       this.#attempt(
         this.#connections.kafkaLinkTo(info),
-        (channel, limits) => channel.send(api, request, limits),
+        (channel, limits) => channel.send(api, request, limits, options.versions),
         options.deadlineMs,
         signal,
       ),

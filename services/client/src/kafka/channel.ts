@@ -4,6 +4,7 @@ import type { Address, Timer } from '@naru/runtime';
 import { UnsupportedVersionError } from '../errors.ts';
 import { translationOf } from './calls/index.ts';
 import type { ClientState } from './client-state.ts';
+import type { WantedVersions } from './connection.ts';
 import type { CallLimits, ConnectionPool } from './connection-pool.ts';
 import { FetchStream } from './fetch-stream.ts';
 import { ProduceStream } from './produce-stream.ts';
@@ -44,8 +45,9 @@ export class KafkaChannel implements RpcChannel {
     api: Api<Request, Response>,
     request: Encodable<Request>,
     limits: CallLimits,
+    versions?: WantedVersions,
   ): Promise<Decoded<Response>> {
-    return this.#pool.use(limits, (connection) => connection.call(api, request));
+    return this.#pool.use(limits, (connection) => connection.call(api, request, versions));
   }
 
   open<Request, Response>({ path }: StreamMethod<Request, Response>): RpcStream<Request, Response> {

@@ -19,7 +19,7 @@ import type { Throttle, Throttles } from './throttles.ts';
 
 /** The first version of ApiVersions that reports features. Brokers support it since Kafka 2.4. */
 const apiVersionsVersion = 3;
-const apiVersionsRequest = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' };
+export const apiVersionsRequest = { clientSoftwareName: 'naru', clientSoftwareVersion: 'unknown' } as const;
 
 /** The versions in which a request has the intended meaning; default: all versions. */
 export interface WantedVersions extends Partial<VersionRange> {

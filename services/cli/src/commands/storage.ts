@@ -1,0 +1,93 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { randomUuid } from '@naru/runtime';
+import { createNodeRuntime } from '@naru/runtime/node';
+import { type Command, CommandError, Redirection } from '../command.ts';
+import { readPropertiesFile } from '../connection.ts';
+import { parseFlags, UsageError } from '../flags.ts';
+
+const ofQuorum = { doc: 'The coordinators form the quorum', compatibility: 'ignored' } as const;
+const ofFeatures = { doc: 'Each feature has only one level', compatibility: 'ignored' } as const;
+
+const flags = {
+  config: { kind: 'value', value: 'file', doc: 'Properties file of the broker' },
+  'ignore-formatted': { kind: 'switch', doc: 'With format: succeed if the directory is already in use' },
+  'add-scram': {
+    kind: 'list',
+    value: 'SCRAM-SHA-256=[name=alice,password=…]',
+    doc: 'With format: a user to add, as with naru add-user; the coordinators must be running',
+  },
+  'cluster-id': {
+    kind: 'value',
+    value: 'id',
+    doc: 'The first broker that starts chooses the id, which kafka-cluster.sh cluster-id prints',
+    compatibility: 'ignored',
+  },
+  standalone: { kind: 'switch', ...ofQuorum },
+  'no-initial-controllers': { kind: 'switch', ...ofQuorum },
+  'initial-controllers': { kind: 'value', value: 'list', ...ofQuorum },
+  'release-version': { kind: 'value', value: 'release', ...ofFeatures },
+  feature: { kind: 'list', value: 'name=level', ...ofFeatures },
+} as const;
+
+const shortFlags: ReadonlyMap<string, keyof typeof flags> = new Map([
+  ['-c', 'config'],
+  ['-t', 'cluster-id'],
+  ['-g', 'ignore-formatted'],
+  ['-S', 'add-scram'],
+  ['-s', 'standalone'],
+  ['-N', 'no-initial-controllers'],
+  ['-I', 'initial-controllers'],
+  ['-r', 'release-version'],
+  ['-f', 'feature'],
+]);
+
+const actions = ['info', 'format', 'random-uuid'] as const;
+
+export const command: Command<typeof flags> = {
+  name: 'storage',
+  summary: "Prints or prepares a broker's data directory. A broker also formats a new directory by itself.",
+  usage: `kafka-storage.sh ${actions.join('|')} [-c <file>] [flags]`,
+  flags,
+  actions,
+  run: async (argv) => {
+    const words = argv.map((word) => (shortFlags.has(word) ? `--${shortFlags.get(word)}` : word));
+    const { values, positional } = parseFlags(flags, words, 1);
+    const action = actions.find((name) => name === positional[0]);
+    if (action === undefined) throw new UsageError(`specify one of ${actions.join(', ')}`);
+    if (action === 'random-uuid') return print(uuid());
+    if (values.config === undefined) throw new UsageError(`${action} needs --config`);
+    const { parseBrokerConfig } = await import('@naru/broker');
+    const directory = parseBrokerConfig(readPropertiesFile(values.config))['log.dirs'];
+    const identity = join(directory, 'meta.properties');
+    if (action === 'info') return info(directory, identity);
+    if (existsSync(identity) && !values['ignore-formatted']) {
+      throw new CommandError(`Log directory ${directory} is already formatted. Use --ignore-formatted to continue.`);
+    }
+    mkdirSync(directory, { recursive: true });
+    print(`Log directory ${directory} is ready. A broker formats a new directory when it starts.`);
+    if (values['add-scram'].length === 0) return 0;
+    const users = values['add-scram'].flatMap((user) => ['--add-scram', user]);
+    throw new Redirection(['add-user', '--config', values.config, ...users]);
+  },
+};
+
+/** An id that begins with a dash would be taken for a flag. */
+function uuid(): string {
+  const id = randomUuid(createNodeRuntime().random);
+  return id.startsWith('-') ? uuid() : id;
+}
+
+function info(directory: string, identity: string): number {
+  if (!existsSync(identity)) {
+    const problem = existsSync(directory) ? 'is not formatted' : 'does not exist';
+    throw new CommandError(`${directory} ${problem}; the broker formats it when it starts`);
+  }
+  const metadata = Object.entries(readPropertiesFile(identity)).map(([key, value]) => `${key}=${value}`);
+  return print(`Found log directory:\n  ${directory}\n\nFound metadata: {${metadata.sort().join(', ')}}`);
+}
+
+function print(text: string): number {
+  process.stdout.write(`${text}\n`);
+  return 0;
+}
