@@ -6,7 +6,11 @@ import { launcher, type Output } from '../harness/processes.ts';
 import { createTopic } from '../harness/topics.ts';
 import { TestCluster } from './test-cluster.ts';
 
-const cluster = new TestCluster({ brokers: 1, coordinators: 1 });
+const cluster = new TestCluster({
+  brokers: 1,
+  coordinators: 1,
+  brokerSettings: { 'auto.create.topics.enable': 'false' },
+});
 
 const topic = (name: string, partitions = 1): Promise<void> =>
   createTopic(cluster.client, { name, partitions, replicationFactor: 1 });
@@ -152,8 +156,13 @@ test('after Ctrl-C the producer sends what it has read, and exits', async () => 
   expect(stdout).toBe('first\n');
 });
 
-test('an unknown topic or pattern is named in the error', async () => {
-  const missing = { status: 1, stdout: '', stderr: 'topic missing does not exist\n' };
+test('a topic that the broker does not create, or an invalid pattern, is named in the error', async () => {
+  const missing = {
+    status: 1,
+    stdout: '',
+    stderr:
+      'topic missing does not exist, and the broker did not create it (auto.create.topics.enable); create it with kafka-topics.sh --create --topic missing\n',
+  };
   expect(await produce('missing', 'x\n')).toEqual(missing);
   expect(await consume('--topic', 'missing')).toEqual(missing);
   const { stderr } = await consume('--include', 'a(');
