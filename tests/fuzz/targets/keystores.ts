@@ -6,18 +6,21 @@ import { decoded, type FuzzTarget } from '../target.ts';
 
 const authority = new CertificateAuthority();
 const { certificate, key } = authority.issue({ subject: [['CN', 'broker']], names: ['localhost'] });
-const values = { 'ssl.keystore.location': 'store', 'ssl.truststore.location': 'store', 'ssl.key.password': 'secret' };
+const uses = [
+  { 'ssl.keystore.location': 'store', 'ssl.key.password': 'secret' },
+  { 'ssl.truststore.location': 'store' },
+];
 /**
  * Without a password of the store, no checksum hides the changed bytes from the decoders. These stores have no
  * iteration counts, whose valid values can take seconds.
  */
 const stores = ['rsa.jks', 'trust-open.p12', 'chain.p7b'];
 
-/** The file of `ssl.keystore.location`: PEM, JKS, PKCS #12 or something else. */
+/** A file that is read as a keystore and as a truststore: PEM, JKS, PKCS #12 or something else. */
 export const target: FuzzTarget = {
   seeds: [
     Buffer.from(key + certificate + authority.certificate),
     ...stores.map((name) => readFileSync(storeFile(name))),
   ],
-  check: (input) => decoded(() => readTls(values, () => input), SslError) !== undefined,
+  check: (input) => uses.map((values) => decoded(() => readTls(values, () => input), SslError)).some(Boolean),
 };
