@@ -2,7 +2,6 @@
 // big-endian.
 import { rejectValue } from './only-null.ts';
 import type { Serde } from './serde.ts';
-import { type StandardSchema, validated } from './standard-schema.ts';
 
 /** Text; default: UTF-8. Invalid bytes are read as U+FFFD, as in Java. */
 export function string(encoding: BufferEncoding = 'utf8'): Serde<string> {
@@ -127,23 +126,7 @@ export function uuid(): Serde<string> {
   };
 }
 
-/**
- * JSON as UTF-8. With a schema (of any library that implements Standard Schema: zod, valibot, arktype, …), values are
- * validated before they are written and after they were read. The output of the schema is written or returned.
- */
-export function json<T = unknown>(schema?: StandardSchema<T>): Serde<T> {
-  return {
-    serialize: (value) => {
-      const text = JSON.stringify(schema === undefined ? value : validated(schema, value));
-      if (text === undefined) throw new TypeError(`a ${typeof value} cannot be written as JSON`);
-      return Buffer.from(text);
-    },
-    deserialize: (read) => {
-      const value: unknown = JSON.parse(read.toString());
-      return schema === undefined ? (value as T) : validated(schema, value);
-    },
-  };
-}
+export { type JsonOptions, json } from '../json-serde.ts';
 
 /** Accepts only null, for topics whose keys or values are always null. */
 export function nothing(): Serde<null> {
