@@ -40,6 +40,10 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     load: () => import('./commands/consumer-groups.ts'),
   },
   'streams-groups': { summary: 'List and describe streams groups', load: () => import('./commands/streams-groups.ts') },
+  'streams-application-reset': {
+    summary: 'Reset a Streams application, so that it processes its input again',
+    load: () => import('./commands/streams-application-reset.ts'),
+  },
   'get-offsets': { summary: 'Print the offsets of partitions', load: () => import('./commands/get-offsets.ts') },
   'reassign-partitions': {
     summary: 'Move partitions to other brokers',
@@ -150,6 +154,7 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-server-start': 'broker start',
   'kafka-server-stop': 'broker stop',
   'kafka-storage': 'storage',
+  'kafka-streams-application-reset': 'streams-application-reset',
   'kafka-streams-groups': 'streams-groups',
   'kafka-topics': 'topics',
   'kafka-transactions': 'transactions',
