@@ -13,6 +13,8 @@ export interface Layer {
   readonly node?: readonly string[] | 'anything';
 }
 
+const streamsBasics = ['record.ts', 'errors.ts', 'duration.ts', 'awaitable.ts', 'option-checks.ts'];
+
 /** Modules of Node that neither wait nor have side effects: every layer may import them. */
 export const pureNodeModules = [
   'node:buffer',
@@ -181,7 +183,7 @@ export const layers: Readonly<Record<string, Layer>> = {
     node: ['node:fs', 'node:process'],
   },
   // Kafka Streams. Only tasks know of topics and queues; the operators are pure.
-  'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts'] },
+  'services/streams/src/serialization': { packages: ['client'], within: ['record.ts', 'duration.ts', 'awaitable.ts'] },
   'services/streams/src/stores/engine': {
     packages: [],
     within: ['stores/rows.ts'],
@@ -189,7 +191,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/streams/src/stores': {
     packages: ['client'],
-    within: ['record.ts', 'duration.ts', 'serialization', 'stores/engine'],
+    within: [...streamsBasics, 'serialization', 'stores/engine'],
   },
   'services/streams/src/queries': {
     packages: ['client'],
@@ -198,16 +200,19 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   'services/streams/src/topology': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores'],
+    within: [...streamsBasics, 'serialization', 'stores'],
   },
-  'services/streams/src/operators': { packages: [], within: ['record.ts', 'serialization', 'stores', 'topology'] },
+  'services/streams/src/operators': {
+    packages: [],
+    within: ['record.ts', 'awaitable.ts', 'serialization', 'stores', 'topology'],
+  },
   'services/streams/src/dsl': {
     packages: ['client'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores', 'operators', 'topology'],
+    within: [...streamsBasics, 'serialization', 'stores', 'operators', 'topology'],
   },
   'services/streams/src/tasks': {
     packages: ['client', 'runtime'],
-    within: ['record.ts', 'errors.ts', 'duration.ts', 'serialization', 'stores', 'topology'],
+    within: [...streamsBasics, 'serialization', 'stores', 'topology'],
     node: ['node:async_hooks'],
   },
   'services/streams/src/threads': {
