@@ -78,6 +78,8 @@ export interface PasswordCredentials {
   readonly mechanism: PasswordMechanism;
   readonly username: string;
   readonly password: string;
+  /** True if the name and the password are the id and the HMAC of one of Kafka's delegation tokens. */
+  readonly isToken?: boolean;
 }
 
 interface SaslValues extends OauthBearerSettings {
@@ -106,7 +108,9 @@ function ofJaas(mechanism: PasswordMechanism, text: string | undefined): Omit<Pa
   const module = `org.apache.kafka.common.security.${mechanism === 'PLAIN' ? 'plain.Plain' : 'scram.Scram'}LoginModule`;
   const entry = parseJaas(text ?? '');
   const [username, password] = [entry?.options.get('username'), entry?.options.get('password')];
-  if (entry !== undefined && module.endsWith(`.${entry.module}`) && username && password) return { username, password };
+  const isToken = entry?.options.get('tokenauth')?.toLowerCase() === 'true';
+  if (entry !== undefined && module.endsWith(`.${entry.module}`) && username && password)
+    return { username, password, ...(isToken && { isToken }) };
   const form = `${module} required username="…" password="…";`;
   throw new ConfigError('sasl.jaas.config', `'sasl.jaas.config' must be: ${form}`);
 }

@@ -121,3 +121,14 @@ test('a token that the brokers keep rejecting becomes an AuthenticationError', (
     expect(nowMs() - startMs, 'a token that was never accepted is not retried').toBeLessThan(100);
   });
 });
+
+test('SCRAM sends the extension of a delegation token', () => {
+  const messages: string[] = [];
+  return withService({ authenticate: (message) => void messages.push(message) }, async ({ connect }) => {
+    const options = 'username="id" password="hmac" tokenauth="true"';
+    const saslJaasConfig = `org.apache.kafka.common.security.scram.ScramLoginModule required ${options};`;
+    const client = connect({ securityProtocol: 'SASL_PLAINTEXT', saslMechanism: 'SCRAM-SHA-256', saslJaasConfig });
+    await expect(client.admin().describeCluster()).rejects.toThrow(AuthenticationError);
+    expect(messages).toEqual([expect.stringMatching(/^n,,n=id,r=[^,]+,tokenauth=true$/)]);
+  });
+});

@@ -30,9 +30,10 @@ export interface ClientFinal {
   readonly withoutProof: string;
 }
 
-export function formatClientFirst(user: string, nonce: string): ClientFirst {
-  const bare = `n=${escapeName(user)},r=${nonce}`;
-  return { user, nonce, header: gs2Header, bare, isToken: false };
+/** With `isToken`, the user is the id of a delegation token (KIP-48). */
+export function formatClientFirst(user: string, nonce: string, isToken = false): ClientFirst {
+  const bare = `n=${escapeName(user)},r=${nonce}${isToken ? ',tokenauth=true' : ''}`;
+  return { user, nonce, header: gs2Header, bare, isToken };
 }
 
 const name = '(?:[^,=\\0]|=2C|=3D)+';

@@ -130,7 +130,7 @@ class ScramClient {
 
   async authenticate(send: Send): Promise<broker.AuthenticateResponse> {
     const nonce = Buffer.from(this.#random.nextBytes(nonceBytes)).toString('base64');
-    const first = formatClientFirst(this.#credentials.username, nonce);
+    const first = formatClientFirst(this.#credentials.username, nonce, this.#credentials.isToken);
     const challenge = await send(Buffer.from(first.header + first.bare), this.#mechanism);
     const text = Buffer.from(challenge.token).toString();
     const server = parseServerFirst(text);
