@@ -5,7 +5,9 @@ import {
   ConfigError,
   type ConfigInput,
   type Properties,
+  type ProviderSources,
   readProperties,
+  remarksOnJava,
   remarksOnReferences,
   resolveProviders,
   type Settings,
@@ -28,6 +30,11 @@ export interface Service<Config> {
   /** Listed by `--help`. */
   readonly settings: Settings;
   parse(input: ConfigInput): Config;
+  /** Replaces `parse` if the node also takes settings from the environment. It must resolve references itself. */
+  parseWithEnvironment?(
+    given: { readonly file: Properties['values']; readonly overrides: ServiceArguments['overrides'] },
+    sources: ProviderSources,
+  ): Config;
   nodeOf(config: Config): NodeIdentity;
   /** Warnings about valid settings, one line each; written to standard error and to the node's log. */
   remarksOn?(config: Config): readonly string[];
@@ -62,6 +69,8 @@ export interface NodeIdentity {
 
 export interface RunningNode {
   readonly clientAddress: Address;
+  /** The kind of node, if it differs from the name of the service. */
+  readonly name?: string;
   /**
    * Registers a callback for a fatal error. After such an error the node must not be shut down cleanly, because only
    * the data already on disk is valid.
@@ -91,6 +100,7 @@ export async function runService<Config>(service: Service<Config>, argv: readonl
       ...properties.remarks,
       ...remarksOnReferences({ ...properties.values, ...options.overrides }),
       ...(service.remarksOn?.(config) ?? []),
+      ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
@@ -180,7 +190,7 @@ async function runNode<Config>(
   if (typeof node === 'string') return 0;
   const failed = new Promise<Error>((resolve) => node.onFailure(resolve));
   await pidFile.write();
-  streams.out(`ready ${service.name} ${id} on ${formatAddress(node.clientAddress)}`);
+  streams.out(`ready ${node.name ?? service.name} ${id} on ${formatAddress(node.clientAddress)}`);
   const reason = await Promise.race([shutdown, failed]);
   if (reason instanceof Error) {
     logger.error({ err: reason }, 'fatal error');
@@ -256,11 +266,12 @@ async function readFileSettings(runtime: Runtime, { config }: ServiceArguments):
 function parseSettings<Config>(
   service: Service<Config>,
   { values, lines }: Properties,
-  { overrides }: ServiceArguments,
+  { overrides, readsEnvironment }: ServiceArguments,
 ): Config {
   try {
     const sources = { readFile: readFileSync, environment: process.env };
-    return service.parse(resolveProviders({ ...values, ...overrides }, sources));
+    const config = readsEnvironment ? service.parseWithEnvironment?.({ file: values, overrides }, sources) : undefined;
+    return config ?? service.parse(resolveProviders({ ...values, ...overrides }, sources));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw withLines(error, new Map([...lines].filter(([key]) => !Object.hasOwn(overrides, key))));
@@ -277,7 +288,7 @@ function oneLine(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ');
 }
 
-function helpText(service: Pick<Service<unknown>, 'name' | 'settings'>): string {
+function helpText(service: Pick<Service<unknown>, 'name' | 'settings' | 'parseWithEnvironment'>): string {
   const entries = Object.entries(service.settings);
   const width = Math.max(...entries.map(([key]) => key.length)) + 2;
   const lines = entries.map(([key, setting]) => {
@@ -286,5 +297,9 @@ function helpText(service: Pick<Service<unknown>, 'name' | 'settings'>): string 
     return `  ${key.padEnd(width)}${setting.doc}${byDefault}`;
   });
   const usage = `Usage: naru ${service.name} --config FILE [--override key=value …]`;
-  return `Runs one ${service.name} in the foreground.\n\n${usage}\n\nSettings, in the file or with --override:\n${lines.join('\n')}\n`;
+  const variables =
+    service.parseWithEnvironment === undefined
+      ? ''
+      : '\n\nKAFKA_* variables, such as KAFKA_LOG_DIRS for log.dirs, override the file. --ignore-kafka-variables disables them.';
+  return `Runs one ${service.name} in the foreground.\n\n${usage}${variables}\n\nSettings, in the file or with --override:\n${lines.join('\n')}\n`;
 }

@@ -1,4 +1,5 @@
 export { type Broker, createBroker } from './broker.ts';
 export { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
+export { readBrokerConfig } from './config/process-config.ts';
 export { assignReplicas } from './controller/core/assignment.ts';
 export { addUser, type NewUser } from './start/add-user.ts';

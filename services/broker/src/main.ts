@@ -1,8 +1,11 @@
 import process from 'node:process';
+import { ConfigError, type ConfigInput } from '@naru/config';
+import type { Runtime } from '@naru/runtime';
 import { countBuffersInHeapLimit } from '@naru/runtime/node';
-import { runService, type Service } from '@naru/service-process';
+import { type NodeEdges, type RunningNode, runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
+import { readBrokerConfig } from './config/process-config.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
 import { addConsole } from './observability/console-view.ts';
 
@@ -10,6 +13,7 @@ const service: Service<BrokerConfig> = {
   name: 'broker',
   settings: brokerConfigDefinition.settings,
   parse: parseBrokerConfig,
+  parseWithEnvironment: readBrokerConfig,
   nodeOf: (config) => ({
     id: config['broker.id'],
     directory: config['node.dir'] ?? config['log.dirs'],
@@ -33,10 +37,38 @@ const service: Service<BrokerConfig> = {
   closeTimeoutMs: 25_000,
 };
 
+/** Starts a coordinator in this process. The `naru` command provides it, because a broker does not contain one. */
+export type CoordinatorStart = (runtime: Runtime, settings: ConfigInput, edges: NodeEdges) => Promise<RunningNode>;
+
+/** Starts the nodes that Kafka's `process.roles` asks for. The coordinator starts first and stops last. */
+async function startRoles(
+  runtime: Runtime,
+  config: BrokerConfig,
+  edges: NodeEdges,
+  startCoordinator: CoordinatorStart | undefined,
+): Promise<RunningNode> {
+  if (config.ownCoordinator === undefined) return service.start(runtime, config, edges);
+  if (startCoordinator === undefined) throw new ConfigError('process.roles', "start this node with 'naru broker'");
+  const coordinator = await startCoordinator(runtime, config.ownCoordinator.settings, edges);
+  const broker = config.ownCoordinator.isAlone ? undefined : await service.start(runtime, config, edges);
+  return {
+    name: broker === undefined ? 'coordinator' : 'broker',
+    clientAddress: (broker ?? coordinator).clientAddress,
+    onFailure: (callback) => {
+      coordinator.onFailure(callback);
+      broker?.onFailure(callback);
+    },
+    close: async () => {
+      await broker?.close();
+      await coordinator.close();
+    },
+  };
+}
+
 /** Runs one broker and resolves with its exit status. */
-export function main(argv: readonly string[]): Promise<number> {
+export function main(argv: readonly string[], startCoordinator?: CoordinatorStart): Promise<number> {
   countBuffersInHeapLimit();
-  return runService(service, argv);
+  return runService({ ...service, start: (...start) => startRoles(...start, startCoordinator) }, argv);
 }
 
 if (import.meta.main) process.exit(await main(process.argv.slice(2)));

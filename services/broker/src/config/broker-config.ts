@@ -1,8 +1,8 @@
 import {
-  ConfigError,
   type ConfigInput,
   type ConfigValues,
   defineConfig,
+  type JaasFile,
   type NodePrincipals,
   ProblemCollector,
   processSettings,
@@ -13,9 +13,11 @@ import { brokerIdOf } from './broker-id.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
 import { boundedGroupSettings, checkGroupBounds } from './group-bounds.ts';
 import { brokerPrincipalsOf, interBrokerSecuritySettings } from './inter-broker-security.ts';
+import { withKafkaForms } from './kafka-forms.ts';
 import { type Listeners, listenerKeys, parseListeners } from './listener-config.ts';
 import { type ListenerLimits, listenerLimitsOf, separateListenerLimits } from './listener-limits.ts';
 import { listenerSettings } from './listener-settings.ts';
+import { type OwnCoordinator, withCoordinators } from './metadata-service.ts';
 import { type ListenerSasl, saslOfListeners, saslRemarks, saslSettings, separateListenerSasl } from './sasl-config.ts';
 import { coordinatorSettings } from './settings/coordinator-settings.ts';
 import { groupSettings, offsetSettings } from './settings/group-settings.ts';
@@ -98,21 +100,24 @@ export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly isOffsetsFactorGiven: boolean;
   /** Whether the replication factor of `__transaction_state` was specified, with the same effect. */
   readonly isTransactionsFactorGiven: boolean;
+  /** The coordinator that the process runs as well, if Kafka's `process.roles` asks for a controller. */
+  readonly ownCoordinator?: OwnCoordinator | undefined;
   /** One line for each reason why some of the given settings have no effect. */
   readonly remarks: readonly string[];
 };
 
-/** Throws one `ConfigError` that names all problems. */
-export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
+/** `jaas` is the file that `KAFKA_OPTS` names. Throws one `ConfigError` that names all problems. */
+export function parseBrokerConfig(input: ConfigInput, jaas?: JaasFile): BrokerConfig {
   const problems = new ProblemCollector();
-  const { rest: ofAll, limits: ownLimits } = separateListenerLimits(input);
+  const forms = withKafkaForms(input);
+  const service = problems.attempt(() => withCoordinators(forms.settings));
+  const { rest: ofAll, limits: ownLimits } = separateListenerLimits(service?.settings ?? forms.settings);
   const { rest, ofListeners: ownSasl } = separateListenerSasl(ofAll);
   const { settings: general, ofListeners } = separateListenerTls(rest);
   const { settings, remarks, refused } = supportedSettings(general, ownKeys);
   const { values: parsed, problems: wrong, remarks: listRemarks } = brokerConfigDefinition.check(settings);
   problems.add([...refused, ...wrong]);
   const id = problems.concerns(['broker.id', 'node.id']) ? undefined : problems.attempt(() => brokerIdOf(parsed));
-  problems.attempt(() => checkDirectory(parsed['log.dirs']));
   for (const name of boundedGroupSettings) problems.attempt(() => checkGroupBounds(name, parsed));
   // If a listener setting is invalid, further errors about listeners would be misleading.
   const listening = problems.concerns(listenerKeys) ? undefined : problems.attempt(() => parseListeners(parsed));
@@ -121,7 +126,8 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
     listening &&
     listenerTls &&
     problems.attempt(() => brokerPrincipalsOf(parsed['broker.principals'], listening, listenerTls));
-  const logins = saslOfListeners(listening?.bound ?? [], parsed, listening === undefined ? [] : ownSasl, problems);
+  const sasl = saslOfListeners(listening?.bound ?? [], parsed, listening === undefined ? [] : ownSasl, problems, jaas);
+  const { logins } = sasl;
   const { limits: listenerLimits, remarks: limitRemarks } = listenerLimitsOf(
     ownLimits,
     listening?.bound ?? [],
@@ -144,7 +150,12 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
     topicDefaults: topicDefaultsOf(parsed),
     isOffsetsFactorGiven: brokerConfigDefinition.isGiven('offsets.topic.replication.factor', settings),
     isTransactionsFactorGiven: brokerConfigDefinition.isGiven('transaction.state.log.replication.factor', settings),
+    ownCoordinator: service?.ownCoordinator,
     remarks: [
+      ...forms.remarks,
+      ...(service?.remarks ?? []),
+      ...(listening?.remarks ?? []),
+      ...sasl.remarks,
       ...remarks,
       ...listRemarks,
       ...listenerListRemarks(ofListeners),
@@ -154,8 +165,4 @@ export function parseBrokerConfig(input: ConfigInput): BrokerConfig {
       ...saslRemarks(listening?.bound ?? [], logins, settings),
     ],
   };
-}
-
-function checkDirectory(directory: string): void {
-  if (directory.includes(',')) throw new ConfigError('log.dirs', "'log.dirs' must name one directory");
 }

@@ -9,6 +9,7 @@ export interface ListenerSettings {
   readonly 'inter.broker.listener.name': string | undefined;
   readonly 'security.inter.broker.protocol': SecurityProtocol | undefined;
   readonly 'inter.broker.former.listener.name'?: string | undefined;
+  readonly 'authorizer.class.name'?: string | undefined;
 }
 
 export const listenerKeys: readonly (keyof ListenerSettings)[] = [
@@ -32,11 +33,9 @@ export interface Listeners {
   readonly interBroker: string;
   /** A second listener that accepts brokers while the cluster migrates to `interBroker`. */
   readonly formerInterBroker?: string | undefined;
+  /** Says so if `interBroker` is not the listener that the settings name. */
+  readonly remarks?: readonly string[];
 }
-
-/** The suggested fix for settings that request SASL between brokers. */
-export const brokersNeedTls =
-  'add BROKERS://:9093 to listeners and BROKERS:SSL to listener.security.protocol.map, and set inter.broker.listener.name=BROKERS, broker.principals and listener.name.brokers.ssl.client.auth=required';
 
 /** Applies Kafka's rules (`SocketServerConfigs`, `KafkaConfig.validateValues`). Throws `ConfigError`. */
 export function parseListeners(settings: ListenerSettings): Listeners {
@@ -46,9 +45,30 @@ export function parseListeners(settings: ListenerSettings): Listeners {
   const given = settings['advertised.listeners'];
   const advertised = given === undefined ? bound : endpointsOf('advertised.listeners', given, protocols);
   requireAdvertisable(bound, advertised);
-  const interBroker = interBrokerOf(settings, advertised);
-  rejectSasl(interBroker, bound);
-  return { bound, advertised, interBroker, formerInterBroker: formerInterBrokerOf(settings, interBroker, bound) };
+  const named = interBrokerOf(settings, advertised);
+  const interBroker = substituteFor(named, settings, advertised) ?? named;
+  rejectSasl(interBroker, settings, bound);
+  const listeners = {
+    bound,
+    advertised,
+    interBroker,
+    formerInterBroker: formerInterBrokerOf(settings, interBroker, bound),
+  };
+  if (interBroker === named) return listeners;
+  return {
+    ...listeners,
+    remarks: [`brokers do not use SASL with each other, so they use listener ${interBroker} instead of ${named}`],
+  };
+}
+
+/**
+ * Returns a PLAINTEXT listener that can replace a SASL_PLAINTEXT listener between brokers. Without an authorizer, Kafka
+ * already lets every client of that listener send the requests of a broker, so no protection is lost.
+ */
+function substituteFor(name: string, settings: ListenerSettings, advertised: readonly Endpoint[]): string | undefined {
+  const usesSasl = advertised.some(({ listener, protocol }) => listener === name && protocol === 'SASL_PLAINTEXT');
+  if (!usesSasl || settings['authorizer.class.name']) return undefined;
+  return advertised.find(({ protocol }) => protocol === 'PLAINTEXT')?.listener;
 }
 
 function fail(key: string, message: string): never {
@@ -140,12 +160,23 @@ function requireAdvertisable(bound: readonly Endpoint[], advertised: readonly En
 }
 
 /** Brokers authenticate with certificates, not with SASL. */
-function rejectSasl(interBroker: string, bound: readonly Endpoint[]): void {
+function rejectSasl(interBroker: string, settings: ListenerSettings, bound: readonly Endpoint[]): void {
   const protocol = bound.find(({ listener }) => listener === interBroker)?.protocol;
   if (protocol === 'PLAINTEXT' || protocol === 'SSL') return;
+  const port = Math.max(9_100, ...bound.map(({ address }) => address.port)) + 100;
+  const uri = `BROKERS://127.0.0.1:${port > 65_535 ? 9_200 : port}`;
+  const changes = [
+    `add ${uri} to listeners${settings['advertised.listeners'] === undefined ? '' : ' and advertised.listeners'}`,
+    `set listener.security.protocol.map=${[...settings['listener.security.protocol.map'], 'BROKERS:PLAINTEXT'].join(',')}`,
+    ...(settings['security.inter.broker.protocol'] === undefined ? [] : ['remove security.inter.broker.protocol']),
+    'set inter.broker.listener.name=BROKERS',
+    ...(settings['authorizer.class.name'] ? ['add User:ANONYMOUS to super.users'] : []),
+  ];
   fail(
     'inter.broker.listener.name',
-    `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}: ${brokersNeedTls}`,
+    `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}. Give them their own listener: ${changes.join(', ')}. ` +
+      'That listener does not authenticate; for several hosts, replace 127.0.0.1 by an address on a private network. ' +
+      'For TLS instead, map it as BROKERS:SSL and set inter.broker.listener.name=BROKERS, broker.principals and listener.name.brokers.ssl.client.auth=required',
   );
 }
 
@@ -164,7 +195,7 @@ function formerInterBrokerOf(
       `${key} must be a listener name defined in listeners: it is ${name}, but the defined names are ${namesOf(bound)}`,
     );
   }
-  rejectSasl(name, bound);
+  rejectSasl(name, settings, bound);
   return name;
 }
 

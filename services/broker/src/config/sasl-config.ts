@@ -1,6 +1,16 @@
-import { ConfigError, type ConfigInput, defineConfig, type ProblemCollector } from '@naru/config';
+import {
+  ConfigError,
+  type ConfigInput,
+  defineConfig,
+  type JaasFile,
+  loginModuleOf,
+  misspelled,
+  type ProblemCollector,
+} from '@naru/config';
 import { jaasForm, parseJaas } from '@naru/kafka-protocol';
 import type { Endpoint } from '../metadata/endpoint.ts';
+import { jaasLoginsOf } from './jaas-logins.ts';
+import { itemsOf } from './kafka-forms.ts';
 import { isOauthKey, type OauthConfig, type OauthValues, oauthOf, oauthSettings } from './oauth-config.ts';
 
 export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
@@ -56,14 +66,6 @@ interface SaslValues extends OauthValues {
 const ofListener =
   /^listener\.name\.(?<listener>[^.]+)\.(?:(?<mechanism>plain|scram-sha-256|scram-sha-512|oauthbearer)\.)?(?<name>sasl\.enabled\.mechanisms|sasl\.jaas\.config|connections\.max\.reauth\.ms|sasl\.oauthbearer\..+|sasl\.(?:server|login)\.callback\.handler\.class)$/;
 
-/** The JAAS login module of each mechanism in `sasl.jaas.config`. */
-const loginModules: Readonly<Record<SaslMechanism, string>> = {
-  PLAIN: 'PlainLoginModule',
-  'SCRAM-SHA-256': 'ScramLoginModule',
-  'SCRAM-SHA-512': 'ScramLoginModule',
-  OAUTHBEARER: 'OAuthBearerLoginModule',
-};
-
 /**
  * Kafka's callback handlers that validate tokens and that obtain tokens for brokers. Kafka requires them to be named.
  */
@@ -86,9 +88,10 @@ export function separateListenerSasl(input: ConfigInput): {
 } {
   const rest: Record<string, unknown> = {};
   const ofListeners: ListenerSaslSetting[] = [];
+  const controllers = itemsOf(input, 'controller.listener.names').map((name) => name.toLowerCase());
   for (const [key, value] of Object.entries(input)) {
     const { listener, mechanism, name } = ofListener.exec(key)?.groups ?? {};
-    if (listener === undefined || name === undefined) rest[key] = value;
+    if (listener === undefined || name === undefined || controllers.includes(listener.toLowerCase())) rest[key] = value;
     else {
       const text = String(value ?? '').trim();
       ofListeners.push({
@@ -103,32 +106,42 @@ export function separateListenerSasl(input: ConfigInput): {
   return { rest, ofListeners };
 }
 
-/** The SASL configuration of each SASL listener, by listener name. */
+/** Returns the SASL configuration of each SASL listener by listener name, and remarks on what the listeners leave out. */
 export function saslOfListeners(
   endpoints: readonly Endpoint[],
   values: SaslValues,
   settings: readonly ListenerSaslSetting[],
   problems: ProblemCollector,
-): ReadonlyMap<string, ListenerSasl> {
+  jaas?: JaasFile,
+): { readonly logins: ReadonlyMap<string, ListenerSasl>; readonly remarks: readonly string[] } {
   for (const { key, listener } of settings) {
     if (endpoints.some((endpoint) => endpoint.listener === listener)) continue;
     problems.attempt(() => fail(key, `'${key}' refers to listener ${listener}, which is not defined in 'listeners'`));
   }
-  const logins = new Map<string, ListenerSasl>();
+  const remarks = new Set<string>();
+  const enabled = new Map<string, readonly SaslMechanism[]>();
   for (const { listener, protocol } of endpoints) {
     if (!protocol.startsWith('SASL_')) continue;
-    const own = settings.filter((setting) => setting.listener === listener);
-    const login = problems.attempt(() => saslOf(listener, values, own));
-    if (login !== undefined) logins.set(listener, login);
+    problems.attempt(() => enabled.set(listener, mechanismsOf(listener, values, settings, remarks)));
   }
-  return logins;
+  const pairs = [...enabled].flatMap(([listener, mechanisms]) =>
+    mechanisms.map((mechanism) => ({ listener, mechanism })),
+  );
+  const ofFile = problems.attempt(() => jaasLoginsOf(jaas, pairs, settings));
+  const logins = new Map<string, ListenerSasl>();
+  for (const [listener, mechanisms] of enabled) {
+    const own = [...settings, ...(ofFile?.settings ?? [])].filter((setting) => setting.listener === listener);
+    problems.attempt(() => logins.set(listener, saslOf(listener, mechanisms, values, own)));
+  }
+  return { logins, remarks: [...remarks, ...(ofFile?.remarks ?? [])] };
 }
 
-function saslOf(listener: string, values: SaslValues, settings: readonly ListenerSaslSetting[]): ListenerSasl {
-  const key = 'sasl.enabled.mechanisms';
-  const given = settings.find(({ name, mechanism }) => name === key && mechanism === undefined)?.value.split(',');
-  const names = (given ?? values[key]).map((name) => name.trim()).filter((name) => name !== '');
-  const mechanisms = mechanismsOf(listener, names);
+function saslOf(
+  listener: string,
+  mechanisms: readonly SaslMechanism[],
+  values: SaslValues,
+  settings: readonly ListenerSaslSetting[],
+): ListenerSasl {
   checkEntries(settings);
   return {
     mechanisms,
@@ -168,15 +181,31 @@ function openPasswords(endpoints: readonly Endpoint[], logins: ReadonlyMap<strin
   });
 }
 
-function mechanismsOf(listener: string, names: readonly string[]): readonly SaslMechanism[] {
+/** A listener needs at least one mechanism. The general setting may name any, because it has no effect without SASL. */
+const mechanismList = defineConfig({
+  'sasl.enabled.mechanisms': {
+    type: 'list',
+    oneOf: saslMechanisms,
+    isUnsupported: (name) => misspelled(name, saslMechanisms) === undefined,
+    doc: '',
+  },
+});
+
+/** Adds a remark if mechanisms such as GSSAPI are left out. */
+function mechanismsOf(
+  listener: string,
+  values: SaslValues,
+  settings: readonly ListenerSaslSetting[],
+  remarks: Set<string>,
+): readonly SaslMechanism[] {
   const key = 'sasl.enabled.mechanisms';
-  const known = saslMechanisms.join(', ');
-  if (names.length === 0)
-    fail(key, `listener ${listener} requires '${key}' with one or more of these mechanisms: ${known}`);
-  return names.map((name) => {
-    const mechanism = saslMechanisms.find((one) => one === name);
-    return mechanism ?? fail(key, `'${key}' has ${name}, which is not supported; supported mechanisms are ${known}`);
-  });
+  const own = settings.find((one) => one.listener === listener && one.name === key && one.mechanism === undefined);
+  const given = own?.value ?? values[key].join(',');
+  const checked = mechanismList.check({ [key]: given.toUpperCase() });
+  for (const remark of checked.remarks) remarks.add(remark);
+  const found = given === '' ? '' : `, but it has ${given}`;
+  const wanted = `listener ${listener} requires '${key}' with one or more of these mechanisms: ${saslMechanisms.join(', ')}`;
+  return checked.values[key] ?? fail(own?.key ?? key, wanted + found);
 }
 
 function validMsOf(settings: readonly ListenerSaslSetting[]): number | undefined {
@@ -199,7 +228,7 @@ function checkEntries(settings: readonly ListenerSaslSetting[]): void {
       );
     }
     if (name !== 'sasl.jaas.config') continue;
-    const module = loginModules[mechanism as SaslMechanism];
+    const module = loginModuleOf(mechanism ?? '');
     if (module === undefined) {
       fail(key, `'${key}' needs the mechanism: ${key.replace('sasl.jaas', 'plain.sasl.jaas')}`);
     }

@@ -1,5 +1,3 @@
-import { brokersNeedTls } from './listener-config.ts';
-
 /**
  * Settings of Kafka's brokers that Naru does not have. They are listed so that Kafka's `server.properties` can be used
  * unchanged. A setting for a component that Naru lacks, or that needs no tuning, is ignored, and the reason is logged.
@@ -130,6 +128,14 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   },
   { keys: 'max.decompressed.message.bytes', reason: 'message.max.bytes limits the compressed size' },
   {
+    keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol',
+    reason: 'brokers and coordinators do not use SASL with each other',
+  },
+  {
+    keys: 'sasl.jaas.config',
+    reason: 'as in Kafka, it needs a listener and a mechanism: listener.name.<name>.plain.sasl.jaas.config',
+  },
+  {
     keys: `
       sasl.* delegation.token.* password.encoder.*`,
     reason: 'these authentication methods are not supported',
@@ -137,7 +143,7 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   {
     keys: `
       ssl.protocol ssl.provider ssl.keymanager.algorithm ssl.trustmanager.algorithm
-      ssl.secure.random.implementation`,
+      ssl.secure.random.implementation security.providers`,
     reason: 'it selects a Java implementation',
   },
   {
@@ -147,6 +153,18 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
   {
     keys: 'follower.replication.throttled.rate',
     reason: 'it can only be set at run time',
+  },
+  {
+    keys: 'listener.name.*.sasl.*',
+    reason: 'a SASL setting of a KRaft controller, of an unsupported mechanism or of a login between brokers',
+  },
+  {
+    keys: 'host.name port advertised.host.name advertised.port',
+    reason: "'listeners' and 'advertised.listeners' are used instead",
+  },
+  {
+    keys: 'quota.producer.default quota.consumer.default',
+    reason: 'Kafka 3 removed it; set default quotas with kafka-configs.sh',
   },
   {
     keys: 'listener.name.*',
@@ -176,10 +194,6 @@ export const refusedKeys: readonly (UnsupportedKeys & {
     harmless: /^false$/i,
   },
   {
-    keys: 'sasl.jaas.config',
-    reason: 'set it for a listener and a mechanism, as listener.name.<name>.plain.sasl.jaas.config',
-  },
-  {
     keys: 'sasl.*.callback.handler.class',
     reason: 'Java classes cannot be loaded; the supported mechanisms need none',
     harmless:
@@ -191,15 +205,8 @@ export const refusedKeys: readonly (UnsupportedKeys & {
     harmless: /^org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator$/,
   },
   {
-    keys: `
-      sasl.login.class delegation.token.master.key delegation.token.secret.key password.encoder.secret
-      listener.name.*.sasl.* security.providers`,
+    keys: 'sasl.login.class listener.name.*.sasl.*.class',
     reason: 'these authentication methods are not supported; see sasl.enabled.mechanisms for the supported mechanisms',
-  },
-  {
-    keys: 'sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol',
-    reason: `brokers authenticate to each other with certificates, not with SASL: ${brokersNeedTls}`,
-    harmless: /^GSSAPI$/,
   },
   {
     keys: 'principal.builder.class',
@@ -213,10 +220,6 @@ export const refusedKeys: readonly (UnsupportedKeys & {
     reason: 'Java classes cannot be loaded',
   },
   { keys: 'remote.log.storage.system.enable', reason: 'tiered storage is not supported', harmless: /^false$/i },
-  {
-    keys: 'host.name port advertised.host.name advertised.port',
-    reason: "use 'listeners' and 'advertised.listeners', such as PLAINTEXT://host:9092",
-  },
 ];
 
 export function matchesKey({ keys }: UnsupportedKeys, key: string): boolean {

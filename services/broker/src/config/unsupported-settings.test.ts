@@ -71,13 +71,11 @@ group.initial.rebalance.delay.ms=0
 });
 
 test.each([
-  ['controller.quorum.voters', '1@localhost:9093', "name the coordinators with 'coordinator.connect'"],
+  ['controller.quorum.voters', 'localhost', 'neither id@host:port nor host:port'],
   ['process.roles', 'controller', "see 'naru coordinator --help'"],
-  ['sasl.mechanism.inter.broker.protocol', 'PLAIN', 'set inter.broker.listener.name=BROKERS'],
   ['listener.name.internal.ssl.engine.factory.class', 'x', 'Java classes cannot be loaded'],
   ['authorizer.class.name', 'com.example.RangerAuthorizer', 'Java classes cannot be loaded'],
   ['remote.log.storage.system.enable', 'true', 'tiered storage is not supported'],
-  ['advertised.host.name', 'b1', "use 'listeners' and 'advertised.listeners'"],
 ])('%s=%s requests an unsupported feature, and is rejected with the reason', (key, value, reason) => {
   const parse = () => parseBrokerConfig({ 'broker.id': 1, [key]: value });
   expect(parse).toThrow(ConfigError);
@@ -90,6 +88,8 @@ test.each([
   ['zookeeper.connect', ''],
   ['remote.log.storage.system.enable', 'false'],
   ['compression.type', 'producer'],
+  ['sasl.mechanism.inter.broker.protocol', 'PLAIN'],
+  ['delegation.token.secret.key', 'x'],
 ])('%s=%s requests no feature, and is ignored', (key, value) => {
   expect(parseBrokerConfig({ 'broker.id': 1, [key]: value }).remarks).toHaveLength(1);
 });
@@ -109,11 +109,11 @@ test('the timestamp limit of Kafka 3 sets both newer ones', () => {
 
 test('one error names all problems', () => {
   const input = {
-    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'create.topic.policy.class.name': 'x.Y',
     'log.retention.hour': 1,
     'num.partitions': 'many',
     listeners: 'EXTERNAL://:9092',
-    'log.dirs': 'a,b',
+    'log.segment.bytes': 'big',
     'max.connections.per.ip.overrides': 'x',
   };
   const { problems } = (() => {

@@ -1,16 +1,6 @@
-import {
-  type ConfigError,
-  type ConfigInput,
-  cannotBeUsed,
-  closest,
-  ProblemCollector,
-  parseZooKeeperConnect,
-} from '@naru/config';
+import { type ConfigError, type ConfigInput, cannotBeUsed, closest, misspelled, ProblemCollector } from '@naru/config';
 import { logConfigDefinition } from '../log/log-config.ts';
 import { matchesKey, refusedKeys, type UnsupportedKeys, unusedKeys } from './unsupported-keys.ts';
-
-/** Settings with the addresses of Kafka's metadata service. In Naru, the coordinators have that role. */
-const metadataAddresses = ['controller.quorum.bootstrap.servers', 'controller.quorum.voters'];
 
 /** Older names of settings in Kafka. The value of an older name applies if the newer name is not specified. */
 export const olderNames: ReadonlyMap<string, readonly string[]> = new Map([
@@ -37,24 +27,13 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
   const settings: Record<string, unknown> = {};
   const unused = new Map<string, string[]>();
   const refused = new ProblemCollector();
-  const remarks: string[] = [];
   for (const [key, value] of Object.entries(input)) {
     const newer = olderNames.get(key);
     for (const name of newer ?? []) settings[name] = input[name] ?? value;
     if (newer !== undefined) continue;
     refused.attempt(() => {
-      if (
-        key === 'zookeeper.connect' &&
-        String(value ?? '').trim() !== '' &&
-        input['coordinator.connect'] === undefined
-      ) {
-        const connect = parseZooKeeperConnect(String(value));
-        settings['coordinator.connect'] = connect.servers;
-        remarks.push(...connect.remarks);
-        return;
-      }
-      const reason = ownKeys.includes(key) ? undefined : reasonUnused(key, String(value ?? '').trim(), input);
-      if (reason === undefined && !isPluginKey(key, ownKeys)) settings[key] = value;
+      const reason = ownKeys.includes(key) ? undefined : reasonUnused(key, String(value ?? '').trim());
+      if (reason === undefined && isKnownKey(key, ownKeys)) settings[key] = value;
       else {
         const why = reason ?? pluginReason;
         unused.set(why, [...(unused.get(why) ?? []), key]);
@@ -65,7 +44,7 @@ export function supportedSettings(input: ConfigInput, ownKeys: readonly string[]
   const controllers = itemsOf(input['controller.listener.names']);
   return {
     settings: controllers.length === 0 ? settings : withoutListeners(settings, controllers),
-    remarks: [...remarks, ...Array.from(unused, ([reason, keys]) => `without effect: ${keys.join(', ')} (${reason})`)],
+    remarks: Array.from(unused, ([reason, keys]) => `without effect: ${keys.join(', ')} (${reason})`),
     refused: refused.problems,
   };
 }
@@ -102,7 +81,7 @@ function topicKey(key: string): UnsupportedKeys | undefined {
   };
 }
 
-export const pluginReason = 'not a setting of Naru or Kafka; assumed to belong to a plug-in';
+export const pluginReason = 'not a setting of a broker; assumed to belong to a plug-in or a client';
 
 /**
  * Kafka's plug-ins read settings of their own, and Kafka ignores unknown keys. A dotted key is treated as a plug-in
@@ -114,6 +93,16 @@ export function isPluginKey(key: string, ownKeys: readonly string[]): boolean {
   const parts = firstParts(ownKeys);
   if (rest.length === 0 || parts.has(first)) return false;
   return closest(first, parts) === undefined || closest(key, ownKeys) === undefined;
+}
+
+/**
+ * Whether the key is a setting of Naru or Kafka, or is meant to be one. Kafka ignores every other key, for example the
+ * client settings that many files contain.
+ */
+export function isKnownKey(key: string, ownKeys: readonly string[]): boolean {
+  if (ownKeys.includes(key) || olderNames.has(key) || key.startsWith('config.providers.')) return true;
+  if (unsupportedKeyOf(key) !== undefined) return true;
+  return key.includes('.') ? misspelled(key, ownKeys) !== undefined : !/^(acks|retries)$/.test(key);
 }
 
 function firstParts(ownKeys: readonly string[]): ReadonlySet<string> {
@@ -129,15 +118,9 @@ function checkReferences(settings: ConfigInput, input: ConfigInput): void {
   throw cannotBeUsed(referring[0], 'references are only replaced in properties files; write the value itself');
 }
 
-function reasonUnused(key: string, value: string, input: ConfigInput): string | undefined {
+function reasonUnused(key: string, value: string): string | undefined {
   if (key === 'process.roles' && !itemsOf(value).includes('BROKER')) {
     throw cannotBeUsed(key, "this process is a broker; coordinators store the metadata, see 'naru coordinator --help'");
-  }
-  if (metadataAddresses.includes(key) && value !== '' && input['coordinator.connect'] === undefined) {
-    throw cannotBeUsed(
-      key,
-      "name the coordinators with 'coordinator.connect', such as 127.0.0.1:2181; then this key is ignored",
-    );
   }
   const unsupported = unsupportedKeyOf(key);
   if (unsupported?.refuses(value)) throw cannotBeUsed(key, unsupported.reason);

@@ -54,10 +54,10 @@ export async function ensureTree(session: CoordinatorSession): Promise<void> {
 }
 
 /** Returns the cluster id. The first broker creates it. */
-export async function ensureClusterId(session: CoordinatorSession, random: Random): Promise<string> {
+export async function ensureClusterId(session: CoordinatorSession, random: Random, wanted?: string): Promise<string> {
   const existing = await session.getData(paths.clusterId);
   if (existing !== undefined) return decodeClusterId(existing.path, existing.data);
-  await createIfMissing(session, paths.clusterId, encodeClusterId(randomUuid(random)));
+  await createIfMissing(session, paths.clusterId, encodeClusterId(wanted || randomUuid(random)));
   // Reads the id even after a successful write, because only one id is stored when several brokers start a cluster
   // concurrently.
   const created = await session.getData(paths.clusterId);

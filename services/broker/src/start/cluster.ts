@@ -18,7 +18,19 @@ export function coordinatorSessions({ config, health }: BrokerContext): SessionO
 }
 
 /** The id that is stored in the data directory. If the directory is new or damaged, it comes from the coordinators. */
-export async function clusterIdOf(
+export async function clusterIdOf(context: BrokerContext, sessions: SessionOptions): Promise<string> {
+  const clusterId = await findClusterId(context, sessions);
+  const wanted = context.config['cluster.id'];
+  if (wanted && wanted !== clusterId) {
+    context.logger.warn(
+      { clusterId, wanted },
+      "'cluster.id' has no effect, because the cluster already has another id",
+    );
+  }
+  return clusterId;
+}
+
+async function findClusterId(
   { runtime, coordinatorRuntime, config, logger }: BrokerContext,
   sessions: SessionOptions,
 ): Promise<string> {
@@ -27,7 +39,7 @@ export async function clusterIdOf(
   const session = await openSession(coordinatorRuntime, sessions, logger);
   try {
     await ensureTree(session);
-    return await ensureClusterId(session, runtime.random);
+    return await ensureClusterId(session, runtime.random, config['cluster.id']);
   } finally {
     await session.close();
   }

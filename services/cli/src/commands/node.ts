@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { CoordinatorStart } from '@naru/broker/main';
 import { readProperties } from '@naru/config';
 import type { Command } from '../command.ts';
 import { withProviders } from '../config-providers.ts';
@@ -18,6 +19,18 @@ export function nodeCommand(
     // After a fatal error the ports are still open, so the event loop would not become empty.
     run: async (argv) => process.exit(await (await load()).main(argv)),
   };
+}
+
+const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, onNotice }) => {
+  const { createCoordinator, parseCoordinatorConfig } = await import('@naru/coordinator');
+  const edges = { logger: logger.child({ role: 'coordinator' }), onNotice };
+  return createCoordinator(runtime, parseCoordinatorConfig(settings), edges);
+};
+
+/** Loads the main function of a broker, which also runs a coordinator if Kafka's `process.roles` asks for one. */
+export async function loadBroker(): Promise<{ main: (argv: readonly string[]) => Promise<number> }> {
+  const { main } = await import('@naru/broker/main');
+  return { main: (argv) => main(argv, startCoordinator) };
 }
 
 const runCoordinator = nodeCommand('coordinator', () => import('@naru/coordinator/main') as never);

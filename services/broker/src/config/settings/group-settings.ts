@@ -69,6 +69,7 @@ export const groupSettings = {
     type: 'list',
     default: ['uniform', 'range'],
     oneOf: ['uniform', 'range'],
+    isUnsupported: (name: string) => name.includes('.'),
     doc: 'Server-side assignors that members may request. The first is the default.',
   },
   'group.consumer.migration.policy': {

@@ -5,6 +5,10 @@ import { securityProtocols } from '../../metadata/endpoint.ts';
 export const identitySettings = {
   'broker.id': { type: 'int', min: 0, doc: 'The id of this broker, unique in its cluster.' },
   'node.id': { type: 'int', min: 0, doc: 'An alias of broker.id. Kafka 4 uses this name.' },
+  'cluster.id': {
+    type: 'string',
+    doc: 'The id that a new cluster receives if this broker is the first to start. By default, the id is random. An existing cluster keeps its id.',
+  },
   'broker.rack': {
     type: 'string',
     doc: 'Rack (or availability zone) of this broker. The replicas of a partition are spread across racks. With the form `zone/host`, they are spread across zones and hosts.',
