@@ -38,7 +38,7 @@ const ofLibrdkafka = `
   plugin.library.paths produce.offset.report queue.buffering.backpressure.threshold queue.buffering.max.kbytes
   queue.buffering.max.messages queued.max.messages.kbytes queued.min.messages queuing.strategy receive.message.max.bytes
   reconnect.backoff.jitter.ms sasl.oauthbearer.config sasl.oauthbearer.grant.type
-  sasl.oauthbearer.metadata.authentication.type socket.blocking.max.ms socket.keepalive.enable
+  sasl.oauthbearer.metadata.authentication.type sasl.oauthbearer.method socket.blocking.max.ms socket.keepalive.enable
   socket.max.fails socket.nagle.disable socket.receive.buffer.bytes socket.send.buffer.bytes socket.timeout.ms
   ssl.ca.certificate.stores ssl.curves.list ssl.engine.id ssl.engine.location ssl.providers ssl.sigalgs.list
   statistics.interval.ms sticky.partitioning.linger.ms topic.blacklist topic.metadata.*`;

@@ -15,6 +15,8 @@ export const librdkafkaNames: ReadonlyMap<string, string> = new Map([
   ['queue.buffering.max.ms', 'linger.ms'],
   ['request.required.acks', 'acks'],
   ['sasl.mechanisms', 'sasl.mechanism'],
+  ['sasl.oauthbearer.client.id', 'sasl.oauthbearer.client.credentials.client.id'],
+  ['sasl.oauthbearer.client.secret', 'sasl.oauthbearer.client.credentials.client.secret'],
   ['ssl.ca.location', 'ssl.truststore.location'],
   ['ssl.ca.pem', 'ssl.truststore.certificates'],
   ['ssl.certificate.location', 'ssl.keystore.location'],
