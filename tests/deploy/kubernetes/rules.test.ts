@@ -32,7 +32,7 @@ describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('a m
   );
 
   test.each([
-    ['log.dirs=', 'log.dir.name=', 'nodes accept their settings', "unknown configuration key 'log.dir.name'"],
+    ['log.dirs=', 'log.dirz=', 'nodes accept their settings', "unknown configuration key 'log.dirz'"],
     ['3@naru-coordinator-3', '3@naru-coordinator-4', 'every coordinator is a member, and brokers know all of them', ''],
     [/replicas: 3/g, 'replicas: 4', 'the number of coordinators is odd', 'it is 4'],
     ['metrics.port=9404', 'metrics.port=9400', 'ports of settings, containers and Services are the same', '9400'],

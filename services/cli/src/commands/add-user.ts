@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readProperties } from '@naru/config';
 import { type Command, CommandError } from '../command.ts';
+import { hostSources } from '../config-providers.ts';
 import { keyValues, parseFlags, UsageError } from '../flags.ts';
 import { addedUser } from '../scram-text.ts';
 
@@ -28,12 +29,12 @@ export const command: Command<typeof flags> = {
     const { values } = parseFlags(flags, argv);
     const users = values['add-scram'].map(addedUser);
     if (users.length === 0) throw new UsageError(`missing required flag --add-scram`);
-    const [{ addUser, parseBrokerConfig }, { createNodeRuntime }] = await Promise.all([
+    const [{ addUser, readBrokerConfig }, { createNodeRuntime }] = await Promise.all([
       import('@naru/broker'),
       import('@naru/runtime/node'),
     ]);
     const file = readProperties(readFileSync(values.config)).values;
-    const config = parseBrokerConfig({ ...file, ...keyValues('override', values.override) });
+    const config = readBrokerConfig({ file, overrides: keyValues('override', values.override) }, hostSources);
     for (const user of users) {
       await addUser(createNodeRuntime(), config, user).catch((error: Error) => {
         throw new CommandError(`could not add user ${user.name}: ${error.message}`, { cause: error });

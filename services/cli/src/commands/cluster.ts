@@ -1,3 +1,4 @@
+import { remarksOnEnvironment } from '../cluster-environment.ts';
 import type { Command } from '../command.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { askControl, dataDirFlag, successOf } from '../local-cluster/control.ts';
@@ -92,6 +93,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
     // A cluster that was created with `--secure` remains secure without the flag.
     ...(values.secure || isSecured(dataDirectory) ? { isSecure: true } : {}),
   };
+  for (const line of remarksOnEnvironment(process.env)) process.stderr.write(`${line}\n`);
   const began = performance.now();
   const signal = nextSignal();
   let stopRequested: (() => void) | undefined;

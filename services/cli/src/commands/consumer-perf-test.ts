@@ -1,5 +1,5 @@
 import { type Command, CommandError } from '../command.ts';
-import { bootstrapFlags, connectionSettings, readPropertiesFile, withClient } from '../connection.ts';
+import { bootstrapFlags, connectionSettings, readClientSettings, withClient } from '../connection.ts';
 import { keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { topicsToRead } from '../missing-topic.ts';
 
@@ -71,8 +71,8 @@ export const command: Command<typeof flags> = {
     const settings = {
       'auto.offset.reset': values['from-latest'] ? 'latest' : 'earliest',
       'max.partition.fetch.bytes': values['fetch-size'],
-      ...readPropertiesFile(values['consumer.config']),
-      ...readPropertiesFile(values['command-config']),
+      ...readClientSettings(values['consumer.config']),
+      ...readClientSettings(values['command-config']),
       ...keyValues('command-property', values['command-property']),
       ...(values.group === undefined ? {} : { 'group.id': values.group }),
     };

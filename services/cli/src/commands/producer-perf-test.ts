@@ -1,7 +1,7 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import type { Producer } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
-import { bootstrapFlags, connectionSettings, readPropertiesFile, withClient } from '../connection.ts';
+import { bootstrapFlags, connectionSettings, readClientSettings, withClient } from '../connection.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { describeOrCreate } from '../missing-topic.ts';
 import { printMetrics } from '../perf/metrics.ts';
@@ -70,8 +70,8 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     const { values } = parseFlags(flags, argv);
     const { 'bootstrap.servers': servers, ...given } = {
-      ...readPropertiesFile(values['producer.config']),
-      ...readPropertiesFile(values['command-config']),
+      ...readClientSettings(values['producer.config']),
+      ...readClientSettings(values['command-config']),
       ...keyValues('producer-props', values['producer-props']),
       ...keyValues('command-property', values['command-property']),
     };

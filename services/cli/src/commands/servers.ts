@@ -49,7 +49,7 @@ function overrideArguments(settings: Readonly<Record<string, string>>): string[]
 
 const background = () => import('../local-cluster/background.ts');
 
-const runBroker = node.nodeCommand('broker', () => import('@naru/broker/main') as never);
+const runBroker = node.nodeCommand('broker', node.loadBroker);
 
 /** `start` and `stop` are `kafka-server-start.sh` and `kafka-server-stop.sh`. */
 export const brokerCommand: Command = {

@@ -24,7 +24,8 @@ export interface NodeFile {
 /** Throws a `ConfigError` if a node could not start with the file. */
 export function readNodeFile(path: string): NodeFile {
   const values = withProviders(readProperties(readBytes(path)).values);
-  if ('node.id' in values && !('broker.id' in values)) {
+  // Kafka 4 calls the id of a broker `node.id`, too.
+  if ('node.id' in values && !['broker.id', 'listeners', 'log.dirs', 'process.roles'].some((key) => key in values)) {
     const config = parseCoordinatorConfig(values);
     const directory = config['data.dir'];
     const name = `coordinator ${config['node.id']}`;

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readProperties } from '@naru/config';
 import { CommandError } from '../command.ts';
-import { withProviders } from '../config-providers.ts';
+import { hostSources, withProviders } from '../config-providers.ts';
 import { keyValues, parseFlags, UsageError } from '../flags.ts';
 import { readBytes } from '../text-file.ts';
 
@@ -32,9 +32,9 @@ const stopTools = { broker: 'kafka-server-stop.sh', coordinator: 'zookeeper-serv
 /** Runs `kafka-server-start.sh -daemon FILE` and returns the exit status. */
 export async function startInBackground(argv: readonly string[]): Promise<number> {
   const { values } = parseFlags(flags, argv);
-  const { parseBrokerConfig } = await import('@naru/broker');
+  const { readBrokerConfig } = await import('@naru/broker');
   const properties = readProperties(readBytes(values.config)).values;
-  const config = parseBrokerConfig(withProviders({ ...properties, ...keyValues('override', values.override) }));
+  const config = readBrokerConfig({ file: properties, overrides: keyValues('override', values.override) }, hostSources);
   return detach('broker', config['broker.id'], config['node.dir'] ?? config['log.dirs'], argv);
 }
 
