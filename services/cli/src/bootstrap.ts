@@ -52,6 +52,12 @@ export async function bootstrapServersOf(flags: Bootstrap, settings: Settings): 
   return brokersKnownTo(flags.zookeeper, flags['zk-tls-config-file'], protocol);
 }
 
+/** Returns the settings for a producer or consumer. As in Kafka, a file cannot override `--bootstrap-server`. */
+export function withoutServers(settings: Readonly<Record<string, string>>): Record<string, string> {
+  const { 'bootstrap.servers': _, ...others } = settings;
+  return others;
+}
+
 function protocolOf(settings: Settings): string {
   return String(settings['security.protocol'] ?? 'PLAINTEXT')
     .trim()

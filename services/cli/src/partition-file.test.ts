@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { readList } from './partition-file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-json-'));
@@ -25,11 +25,16 @@ test.each([
 });
 
 test.each([
-  [json.replace('1', '2'), /"version" in .* must be 1, not 2/],
   [json.replace('}]', '},]'), 'remove the comma'],
   [`// plan\n${json}`, 'remove the comments'],
   [json.replaceAll('"', ''), 'put names in double quotes'],
   [`Current\n${json}\n\nProposed partition reassignment configuration\n${json}`, 'the whole output of --generate'],
 ])('%j is rejected', (content, message) => {
   expect(() => read(content)).toThrow(message);
+});
+
+test('an unknown version is reported', () => {
+  using written = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  expect(read(json.replace('1', '2'))).toHaveLength(1);
+  expect(written).toHaveBeenCalledWith(expect.stringContaining('has the version 2, and is read as version 1'));
 });

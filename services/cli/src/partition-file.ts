@@ -1,5 +1,5 @@
 import type { TopicPartition } from '@naru/client';
-import { UsageError } from './flags.ts';
+import { remark, UsageError } from './flags.ts';
 import { readTextFile } from './text-file.ts';
 
 /** Reads the objects of a list from the JSON file of a flag. The caller validates their fields. */
@@ -8,7 +8,7 @@ export function readList(flag: string, file: string, list: string): readonly Rec
   if (text.trim() === '') throw new UsageError(`--${flag}: ${file} is empty`);
   const content = parseJson(flag, file, text) as Record<string, unknown> | null;
   if ((content?.version ?? 1) !== 1) {
-    throw new UsageError(`--${flag}: "version" in ${file} must be 1, not ${JSON.stringify(content?.version)}`);
+    remark(`--${flag}: ${file} has the version ${JSON.stringify(content?.version)}, and is read as version 1`);
   }
   const found = content?.[list];
   if (!Array.isArray(found)) throw new UsageError(`--${flag}: ${file} must be an object with a list "${list}"`);

@@ -197,7 +197,7 @@ export const tutorials: readonly CommandLine[] = [
     prints: /^Updated config for topic new\.\nUpdated config for topic newer\.\n$/,
   },
   {
-    line: 'kafka-configs --zookeeper localhost:2181 --entity-type topic --entity-name new --describe',
+    line: 'kafka-configs --zookeeper localhost:2181 -entity-type topics --entity-name new --describe',
     prints: /max\.message\.bytes=128000/,
   },
   {
@@ -207,6 +207,10 @@ export const tutorials: readonly CommandLine[] = [
   {
     line: 'kafka-run-class.sh kafka.tools.GetOffsetShell --broker-list localhost:9092 --topic hello --time -1',
     prints: /^hello:0:0\nhello:1:0\nhello:2:0\nhello:3:0\n$/,
+  },
+  {
+    line: 'echo bootstrap.servers=localhost:2182 > other.properties; kafka-console-consumer --bootstrap-server localhost:9092 --consumer.config other.properties --topic new --from-beginning --max-messages 1',
+    prints: /^x\nProcessed a total of 1 messages\n$/,
   },
   { line: 'kafka-preferred-replica-election.sh --zookeeper localhost:2181', prints: silent },
   {

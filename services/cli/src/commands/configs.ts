@@ -72,7 +72,7 @@ export const command: Command<typeof flags> = {
   flags,
   run: async (typed) => {
     rejectUnsupportedTypes(typed);
-    const argv = canonicalArguments(flags, typed).map(withFullEntityType);
+    const argv = canonicalArguments(flags, typed);
     if (isAboutPasswords(argv)) return explained(() => runForPasswords(argv));
     if (isAboutClients(argv)) return explained(() => runForClients(argv));
     const { values } = parseFlags(flags, argv);
@@ -96,11 +96,6 @@ export const command: Command<typeof flags> = {
     return explained(() => withClient(values, {}, (client) => work(client.admin())));
   },
 };
-
-/** Tutorials often write the type in the singular. */
-function withFullEntityType(word: string): string {
-  return word.replace(/^--entity-type=(?:topic|broker|user|client|group|ip)$/, '$&s');
-}
 
 async function explained(run: () => Promise<number>): Promise<number> {
   try {

@@ -1,4 +1,5 @@
 import type { Client, Consumer } from '@naru/client';
+import { withoutServers } from '../bootstrap.ts';
 import { type Command, CommandError } from '../command.ts';
 import {
   bootstrapFlags,
@@ -98,7 +99,7 @@ export const command: Command<typeof flags> = {
     const settings = consumerSettings(values);
     const group = settings['group.id'];
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
-      const consumer = client.consumer(settings);
+      const consumer = client.consumer(withoutServers(settings));
       try {
         if (group !== undefined) await subscribe(client, consumer, values, settings);
         else await assign(client, consumer, values, settings);

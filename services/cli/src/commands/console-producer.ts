@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { withoutServers } from '../bootstrap.ts';
 import type { Command } from '../command.ts';
 import {
   bootstrapFlags,
@@ -81,7 +82,7 @@ export const command: Command<typeof flags> = {
       { 'client.id': 'console-producer', ...connectionSettings(settings) },
       async (client) => {
         await describeOrCreate(client.admin(), values.topic);
-        const producer = client.producer(settings);
+        const producer = client.producer(withoutServers(settings));
         const report = new Outcome(values.topic);
         const input = values.file === undefined ? process.stdin : createReadStream(values.file);
         const prompt = values.file === undefined && process.stdin.isTTY ? () => process.stdout.write('>') : () => {};

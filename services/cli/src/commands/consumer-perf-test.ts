@@ -1,3 +1,4 @@
+import { withoutServers } from '../bootstrap.ts';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, connectionSettings, readClientSettings, withClient } from '../connection.ts';
 import { keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
@@ -78,7 +79,7 @@ export const command: Command<typeof flags> = {
     };
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
       const topics = await topicsToRead(client.admin(), values, settings);
-      const consumer = client.consumer(settings);
+      const consumer = client.consumer(withoutServers(settings));
       if (!values['hide-header']) process.stdout.write(`${columns}\n`);
       const total = new Interval();
       let window = new Interval();

@@ -42,7 +42,12 @@ const flags = {
   },
   'payload-monotonic': { kind: 'switch', doc: 'Send increasing numbers, instead of --record-size' },
   'key-distribution': { kind: 'value', value: 'none|range|random', default: 'none', doc: 'How the keys are chosen' },
-  'record-key-range': { kind: 'value', value: 'count', doc: 'With --key-distribution: the keys are 0 … count−1' },
+  'record-key-range': {
+    kind: 'value',
+    value: 'count',
+    doc: 'With --key-distribution: the keys are 0 … count−1',
+    compatibility: 'former',
+  },
   'warmup-records': {
     kind: 'value',
     value: 'count',

@@ -9,6 +9,7 @@ import * as node from './node.ts';
 const startFlags = {
   daemon: { kind: 'switch', doc: 'Run in the background, with the output in node.out' },
   override: { kind: 'words', value: 'key=value', doc: 'Settings that override the file' },
+  supervised: { kind: 'switch', doc: 'Stop when standard input closes', compatibility: 'former' },
   name: { kind: 'value', value: 'name', doc: 'The output is in node.out', compatibility: 'ignored' },
   loggc: { kind: 'switch', doc: 'There is no Java garbage collector', compatibility: 'ignored' },
 } as const;
@@ -16,6 +17,8 @@ const startFlags = {
 interface Start {
   readonly file: string;
   readonly isDaemon: boolean;
+  /** Further arguments of a node in the foreground. */
+  readonly passed: readonly string[];
   readonly overrides: Readonly<Record<string, string>>;
 }
 
@@ -33,7 +36,8 @@ function startOf(argv: readonly string[], example: string): Start {
     const similar = existsSync(join(examples, basename(file))) ? basename(file) : example;
     throw new CommandError(`cannot read ${file}: it does not exist; ${join(examples, similar)} is an example`);
   }
-  return { file, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
+  const passed = values.supervised ? ['--supervised'] : [];
+  return { file, passed, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
 }
 
 /** The folder that contains `bin/` and `config/`, in a checkout, a package or a release. */
@@ -65,9 +69,9 @@ export const brokerCommand: Command = {
     if (action === 'stop') return (await background()).stopNodes('broker', rest);
     if (action === '--daemon') return (await background()).startInBackground(rest);
     if (action !== 'start') return runBroker.run(argv);
-    const { file, isDaemon, overrides } = startOf(rest, 'server.properties');
+    const { file, isDaemon, overrides, passed } = startOf(rest, 'server.properties');
     const start = ['--config', file, ...overrideArguments(overrides)];
-    return isDaemon ? (await background()).startInBackground(start) : runBroker.run(start);
+    return isDaemon ? (await background()).startInBackground(start) : runBroker.run([...start, ...passed]);
   },
 };
 
@@ -88,7 +92,7 @@ export const coordinatorCommand: Command = {
   },
 };
 
-async function startCoordinator({ file, isDaemon, overrides }: Start): Promise<number> {
+async function startCoordinator({ file, isDaemon, overrides, passed }: Start): Promise<number> {
   const { fromZooKeeper, isZooKeeperFile } = await import('../zookeeper-settings.ts');
   const properties = readProperties(readBytes(file));
   const given = { ...properties.values, ...overrides };
@@ -98,7 +102,8 @@ async function startCoordinator({ file, isDaemon, overrides }: Start): Promise<n
     const start = ['start', file, ...overrideArguments(overrides)];
     return (await background()).startCoordinatorInBackground(translated?.settings ?? given, start);
   }
-  if (translated === undefined) return node.coordinatorCommand.run(['--config', file, ...overrideArguments(overrides)]);
+  if (translated === undefined)
+    return node.coordinatorCommand.run(['--config', file, ...overrideArguments(overrides), ...passed]);
   for (const line of [...properties.remarks, ...translated.remarks]) remark(`coordinator: ${line}`);
-  return node.coordinatorCommand.run(overrideArguments(translated.settings));
+  return node.coordinatorCommand.run([...overrideArguments(translated.settings), ...passed]);
 }

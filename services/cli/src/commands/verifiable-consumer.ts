@@ -1,4 +1,5 @@
 import type { Consumer, ConsumerRecord, KafkaError, TopicPartition } from '@naru/client';
+import { withoutServers } from '../bootstrap.ts';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, connectionSettings, readClientSettings, withClient } from '../connection.ts';
 import { ConsumedOffsets } from '../consumed-offsets.ts';
@@ -80,7 +81,7 @@ export const command: Command<typeof flags> = {
     return withClient({ ...values, 'command-config': undefined }, connectionSettings(settings), async (client) => {
       await createIfAllowed(client.admin(), values.topic, settings);
       return new VerifiableConsumer(
-        client.consumer(settings),
+        client.consumer(withoutServers(settings)),
         values,
         limit < 0 ? Number.POSITIVE_INFINITY : limit,
       ).run();

@@ -1,4 +1,5 @@
 import { type Admin, orThrow, TopicExistsError, UnknownTopicOrPartitionError } from '@naru/client';
+import { withoutServers } from '../bootstrap.ts';
 import type { Command } from '../command.ts';
 import { bootstrapFlags, connectionSettings, readClientSettings, withClient } from '../connection.ts';
 import { printEvent } from '../event-line.ts';
@@ -71,7 +72,7 @@ export const command: Command<typeof flags> = {
     const shared = { 'client.id': 'producer-1', ...connectionSettings(settings) };
     return withClient({ ...values, 'command-config': undefined }, shared, async (client) => {
       await createMissing(client.admin(), values.topic);
-      const producer = client.producer(settings);
+      const producer = client.producer(withoutServers(settings));
       const throttle = new Throttle(throughput);
       let [sent, acked, ended] = [0, 0, false];
       const end = (): void => {
