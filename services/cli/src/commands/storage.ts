@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { randomUuid } from '@naru/runtime';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { type Command, CommandError, Redirection } from '../command.ts';
+import { hostSources } from '../config-providers.ts';
 import { readPropertiesFile } from '../connection.ts';
 import { parseFlags, UsageError } from '../flags.ts';
 
@@ -57,8 +58,9 @@ export const command: Command<typeof flags> = {
     if (action === undefined) throw new UsageError(`specify one of ${actions.join(', ')}`);
     if (action === 'random-uuid') return print(uuid());
     if (values.config === undefined) throw new UsageError(`${action} needs --config`);
-    const { parseBrokerConfig } = await import('@naru/broker');
-    const directory = parseBrokerConfig(readPropertiesFile(values.config))['log.dirs'];
+    const { readBrokerConfig } = await import('@naru/broker');
+    const given = { file: readPropertiesFile(values.config), overrides: {} };
+    const directory = readBrokerConfig(given, hostSources)['log.dirs'];
     const identity = join(directory, 'meta.properties');
     if (action === 'info') return info(directory, identity);
     if (existsSync(identity) && !values['ignore-formatted']) {
