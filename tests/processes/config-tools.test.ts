@@ -141,10 +141,10 @@ listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0
 num.io.threads=8
 `;
 
-  test('explains how to configure the coordinators', async () => {
+  test('explains how to configure the coordinators if the node is not among the controllers', async () => {
     expect(await runTool('kafka-server-start.sh', [cluster.file('kafka.properties', ofKafka)])).toEqual(
       failed(
-        "broker: line 4: configuration 'controller.quorum.bootstrap.servers' cannot be used: name the coordinators with 'coordinator.connect', such as 127.0.0.1:2181; then this key is ignored",
+        "broker: line 4: configuration 'controller.quorum.bootstrap.servers' cannot be used: it does not say which controller this node is: list every controller as id@host:port in controller.quorum.voters and set node.id, or start coordinators (see 'naru coordinator --help') and name the coordinators with 'coordinator.connect'; then this key is ignored",
       ),
     );
   });
