@@ -2,8 +2,8 @@ import { ConfigError, type ConfigValues, type Settings } from '@naru/config';
 import { extensionsProblem, parseJaas, type SaslExtensions } from '@naru/kafka-protocol';
 
 /**
- * Returns a token for the brokers: a string, an object in the form of KafkaJS (`value`), or an object in the form of the
- * signer for Amazon MSK and of Azure's credentials (`token`). Expiry times are in milliseconds since the epoch.
+ * Returns a token for the brokers: a string, an object in the form of KafkaJS (`value`), or an object in the form of
+ * the signer for Amazon MSK and of Azure's credentials (`token`). Expiry times are in milliseconds since the epoch.
  */
 export type OauthBearerProvider = () => Token | Promise<Token>;
 type Token = string | (({ readonly value: string } | { readonly token: string }) & TokenDetails);

@@ -77,7 +77,7 @@ export class TopicAdmin {
     });
   }
 
-  /** Sends a change to the controller, and sends it again for the topics that the controller has throttled (KIP-599). */
+  /** Sends a change to the controller, and retries the topics that the controller has throttled (KIP-599). */
   async #change<Topic extends { readonly name: string }, Request>(
     method: UnaryMethod<Request, { topics: broker.TopicResult[] }>,
     topics: readonly Topic[],

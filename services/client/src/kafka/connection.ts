@@ -107,7 +107,7 @@ export class KafkaConnection {
     return version >= Math.max(own.min, offered.min, wanted.min ?? 0) ? version : undefined;
   }
 
-  /** Same as `versionOf`, but throws an `UnsupportedVersionError` that names the feature if there is no such version. */
+  /** Same as `versionOf`, but throws an `UnsupportedVersionError` that names the missing feature. */
   requiredVersion(api: Pick<Api, 'key' | 'name' | 'versions'>, wanted: WantedVersions = {}): number {
     const version = this.versionOf(api, wanted);
     if (version !== undefined) return version;

@@ -67,7 +67,7 @@ export class Throttles {
     return throttle;
   }
 
-  /** Returns the throttle that currently delays requests of this API. Without an API, only `request_percentage` counts. */
+  /** Returns the throttle that delays requests of this API. Without an API, only `request_percentage` counts. */
   of(api?: Pick<Api, 'name'>): Throttle | undefined {
     if (this.#byQuota.size === 0) return undefined;
     const nowMs = this.runtime.clock.monotonicMs();

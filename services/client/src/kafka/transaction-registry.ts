@@ -2,14 +2,13 @@ import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, RpcError } from '@naru/rpc';
 import { partitionKey, type TopicPartition } from '../topic-partition.ts';
 import { flattened, nested } from './by-topic.ts';
-import { coordinatorsOf } from './calls/lookups.ts';
 import type { KafkaConnection } from './connection.ts';
 import { ConnectionPool } from './connection-pool.ts';
+import { coordinatorsOf, transactionKeyType } from './coordinator-lookup.ts';
 import { afterMarkers } from './quick-retries.ts';
 
 /** After this time the coordinator is looked up again. */
 const limits = { timeoutMs: 5_000 };
-const transactionKeyType = 1;
 
 type Registration = (coordinator: KafkaConnection) => Promise<{ readonly errorCode: number }>;
 

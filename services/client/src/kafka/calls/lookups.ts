@@ -1,13 +1,13 @@
 import { apis, type Decoded, zeroUuid } from '@naru/kafka-protocol';
-import { type broker, brokerMethods, groupMethods, type groups, RpcError } from '@naru/rpc';
+import { type broker, brokerMethods, groupMethods, RpcError } from '@naru/rpc';
 import { flattened, nested } from '../by-topic.ts';
 import type { KafkaConnection } from '../connection.ts';
-import { type CallContext, inOrderOf, type Translation, translate, withMessage } from './translation.ts';
+import { coordinatorsOf } from '../coordinator-lookup.ts';
+import { type CallContext, type Translation, translate } from './translation.ts';
 
 type Metadata = Decoded<typeof apis.metadata.response.fields>;
 
 const largestTimestamp = -3;
-const transactionKeyType = 1;
 
 /** Requests all topics if `names` is undefined. As with Naru's protocol, no topic is created automatically. */
 export function metadataOf(connection: KafkaConnection, names: readonly string[] | undefined): Promise<Metadata> {
@@ -81,24 +81,6 @@ const listOffsets = translate(brokerMethods.listOffsets, async (request, { conne
   const body = { ...request, topics, timeoutMs: pool.settings.requestTimeoutMs };
   return { partitions: flattened((await connection.call(apis.listOffsets, body, versions)).topics) };
 });
-
-/** Returns the coordinators in the order of the keys. */
-export async function coordinatorsOf(
-  connection: KafkaConnection,
-  { keyType, keys }: groups.FindCoordinatorRequest,
-): Promise<groups.Coordinator[]> {
-  // A broker without transactions would report that their coordinator is not available, which the SDK would retry.
-  if (keyType === transactionKeyType) connection.requiredVersion(apis.endTxn);
-  if (connection.requiredVersion(apis.findCoordinator) >= 4) {
-    const { coordinators } = await connection.call(apis.findCoordinator, { keyType, coordinatorKeys: keys });
-    return inOrderOf(keys, coordinators.map(withMessage), ({ key }) => key);
-  }
-  // Before version 4, a request has one key.
-  const lookUp = async (key: string): Promise<groups.Coordinator> => {
-    return { ...withMessage(await connection.call(apis.findCoordinator, { keyType, key })), key };
-  };
-  return Promise.all(keys.map(lookUp));
-}
 
 const findCoordinator = translate(groupMethods.findCoordinator, async (request, { connection }) => ({
   coordinators: await coordinatorsOf(connection, request),
