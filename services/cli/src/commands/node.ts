@@ -23,7 +23,7 @@ export function nodeCommand(
 
 const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, onNotice }) => {
   const { createCoordinator, parseCoordinatorConfig } = await import('@naru/coordinator');
-  const edges = { logger: logger.child({ role: 'coordinator' }), onNotice };
+  const edges = { logger: logger.child({ part: 'coordinator' }), onNotice };
   return createCoordinator(runtime, parseCoordinatorConfig(settings), edges);
 };
 
