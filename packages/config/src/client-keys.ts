@@ -1,4 +1,5 @@
-// The keys of a client.properties file that the SDK's tables do not list. A table always takes precedence over these lists.
+// The keys of a client.properties file that the SDK's tables do not list. A table always takes
+// precedence over these lists.
 
 /** Names that are separated by white space. A name that ends in `*` matches all names with that prefix. */
 export class KeyList {

@@ -29,7 +29,8 @@ export type Setting =
       /** If set, the list must not be empty and may contain only these items. */
       readonly oneOf?: readonly string[];
       /**
-       * Whether Kafka accepts this item although Naru does not support it. Such items are left out with a remark, before
+       * Whether Kafka accepts this item although Naru does not support it. Such items are left out
+       * with a remark, before
        * `oneOf` is checked. A list that consists only of such items is invalid.
        */
       readonly isUnsupported?: (item: string) => boolean;

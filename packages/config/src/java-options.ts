@@ -81,7 +81,8 @@ export function loginModuleOf(mechanism: string): string | undefined {
 
 /**
  * Returns one line about the variables for the Java virtual machine, or none if there is nothing to report. Values are
- * omitted, because they may contain passwords. `bin/naru` applies `-Xmx`, because the limit must be set before Node starts.
+ * omitted, because they may contain passwords. `bin/naru` applies `-Xmx`, because the limit must be
+ * set before Node starts.
  */
 export function remarksOnJava(
   environment: Environment,

@@ -7,7 +7,8 @@ export function closest(word: string, candidates: Iterable<string>): string | un
 }
 
 /**
- * Like `closest`, for a key that may also belong to another program. Only two or three letters may differ, because valid
+ * Like `closest`, for a key that may also belong to another program. Only two or three letters may
+ * differ, because valid
  * keys such as `session.timeout.ms` and `request.timeout.ms` resemble each other.
  */
 export function misspelled(key: string, candidates: Iterable<string>): string | undefined {

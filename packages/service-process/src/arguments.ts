@@ -13,7 +13,8 @@ export interface ServiceArguments {
 }
 
 /**
- * Parses `--config FILE`, `--override key=value` or `--key=value`, `--supervised`, `--ignore-kafka-variables` and `--help`. Throws `ConfigError`
+ * Parses `--config FILE`, `--override key=value` or `--key=value`, `--supervised`,
+ * `--ignore-kafka-variables` and `--help`. Throws `ConfigError`
  * with a message of one line.
  */
 export function parseArguments(argv: readonly string[]): ServiceArguments {

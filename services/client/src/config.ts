@@ -402,7 +402,10 @@ function idempotenceConflict(config: ProducerConfig): string | undefined {
   return config.retries === 0 ? 'retries must not be 0' : undefined;
 }
 
-/** With `group.protocol=consumer`, the coordinator determines these settings, as in Kafka. The defaults of the `Client` do not apply. */
+/**
+ * With `group.protocol=consumer`, the coordinator determines these settings, as in Kafka. The defaults of the `Client`
+ * do not apply.
+ */
 const classicOnly = ['partition.assignment.strategy', 'session.timeout.ms', 'heartbeat.interval.ms'] as const;
 
 /** Checks a consumer's settings as `parseProducerConfig` does. */

@@ -52,7 +52,9 @@ export class SettingsReview {
     return Object.fromEntries(Object.entries(settings).filter(([key]) => !omitted.has(key))) as T;
   }
 
-  /** Leaves out the Java classes in `partition.assignment.strategy` that are not available, if other assignors remain. */
+  /**
+   * Leaves out the Java classes in `partition.assignment.strategy` that are not available, if other assignors remain.
+   */
   availableAssignors(names: readonly string[], custom: readonly { readonly name: string }[] = []): readonly string[] {
     const ofKafka = /^org\.apache\.kafka\.clients\.consumer\.(Range|RoundRobin|Sticky|CooperativeSticky)Assignor$/;
     const isUnsupported = (item: string): boolean =>

@@ -17,7 +17,9 @@ export interface Variable {
   readonly value: string;
 }
 
-/** Kubernetes describes every service of a namespace in variables, and services are often named `kafka` or `kafka-…`. */
+/**
+ * Kubernetes describes every service of a namespace in variables, and services are often named `kafka` or `kafka-…`.
+ */
 const serviceLink = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_\w+)?$/;
 /** These variables describe an installation. */
 const ofInstallation = /^KAFKA_(VERSION|HOME|SCALA_VERSION)$/;

@@ -106,7 +106,9 @@ export function separateListenerSasl(input: ConfigInput): {
   return { rest, ofListeners };
 }
 
-/** Returns the SASL configuration of each SASL listener by listener name, and remarks on what the listeners leave out. */
+/**
+ * Returns the SASL configuration of each SASL listener by listener name, and remarks on what the listeners leave out.
+ */
 export function saslOfListeners(
   endpoints: readonly Endpoint[],
   values: SaslValues,

@@ -18,7 +18,9 @@ export interface SharedProperties {
   readonly problems: readonly string[];
 }
 
-/** Streams determines these settings of its clients itself. A shared file has them for plain producers and consumers. */
+/**
+ * Streams determines these settings of its clients itself. A shared file has them for plain producers and consumers.
+ */
 const setByStreams =
   /^(group\.id|group\.remote\.assignor|enable\.auto\.commit|partition\.assignment\.strategy|transactional\.id|(key|value)\.(de)?serializer)$/;
 
@@ -29,7 +31,9 @@ const handlerOptions: Input = {
   production: 'onProductionError',
 };
 
-/** Settings whose omission would change results or durability, with the one value that is harmless and the alternative. */
+/**
+ * Settings whose omission would change results or durability, with the one value that is harmless and the alternative.
+ */
 const refused: readonly (readonly [key: RegExp, harmless: RegExp, fix: string])[] = [
   [
     /^default\.timestamp\.extractor$/,
@@ -43,8 +47,10 @@ const refused: readonly (readonly [key: RegExp, harmless: RegExp, fix: string])[
 const clientKeys = Object.keys({ ...clientSettings.producer, ...clientSettings.consumer });
 
 /**
- * Prepares the keys of a properties file that Java applications and other clients may read as well. `isOwn` says whether
- * a key is a setting of Streams. Options in camel case pass unchanged, and so do misspelled keys, which are reported later.
+ * Prepares the keys of a properties file that Java applications and other clients may read as well.
+ * `isOwn` says whether
+ * a key is a setting of Streams. Options in camel case pass unchanged, and so do misspelled keys,
+ * which are reported later.
  */
 export function sharedProperties(given: Input, isOwn: (key: string) => boolean): SharedProperties {
   const input = withKafkaNames(given);
