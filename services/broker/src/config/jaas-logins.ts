@@ -1,5 +1,5 @@
 import { ConfigError, type JaasFile, type JaasSections, loginModuleOf } from '@naru/config';
-import type { ListenerSaslSetting } from './sasl-config.ts';
+import type { ListenerSaslSetting } from './listener-sasl-setting.ts';
 
 /** A mechanism that is enabled on a listener. */
 export interface EnabledMechanism {

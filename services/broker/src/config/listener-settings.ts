@@ -1,6 +1,7 @@
 import { type ConfigInput, formatValue, type Setting, type Settings } from '@naru/config';
 import { dynamicListenerLimit } from './listener-limits.ts';
-import { type ListenerSaslSetting, saslSettings, separateListenerSasl } from './sasl-config.ts';
+import type { ListenerSaslSetting } from './listener-sasl-setting.ts';
+import { saslSettings, separateListenerSasl } from './sasl-config.ts';
 import { dynamicListenerTls, type SeparatedSettings } from './tls-config.ts';
 
 /**

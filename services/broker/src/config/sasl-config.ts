@@ -11,6 +11,7 @@ import { jaasForm, parseJaas } from '@naru/kafka-protocol';
 import type { Endpoint } from '../metadata/endpoint.ts';
 import { jaasLoginsOf } from './jaas-logins.ts';
 import { itemsOf } from './kafka-forms.ts';
+import type { ListenerSaslSetting } from './listener-sasl-setting.ts';
 import { isOauthKey, type OauthConfig, type OauthValues, oauthOf, oauthSettings } from './oauth-config.ts';
 
 export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const;
@@ -71,15 +72,6 @@ const ofListener =
  */
 const oauthHandler =
   /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/;
-
-/** A setting of one listener or of one of its mechanisms, such as `listener.name.clients.plain.sasl.jaas.config`. */
-export interface ListenerSaslSetting {
-  readonly key: string;
-  readonly listener: string;
-  readonly mechanism: string | undefined;
-  readonly name: string;
-  readonly value: string;
-}
 
 /** Separates the per-listener SASL settings from the other settings. */
 export function separateListenerSasl(input: ConfigInput): {
