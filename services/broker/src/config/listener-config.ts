@@ -170,13 +170,16 @@ function rejectSasl(interBroker: string, settings: ListenerSettings, bound: read
     `set listener.security.protocol.map=${[...settings['listener.security.protocol.map'], 'BROKERS:PLAINTEXT'].join(',')}`,
     ...(settings['security.inter.broker.protocol'] === undefined ? [] : ['remove security.inter.broker.protocol']),
     'set inter.broker.listener.name=BROKERS',
-    ...(settings['authorizer.class.name'] ? ['add User:ANONYMOUS to super.users'] : []),
   ];
+  const withTls =
+    'map it as BROKERS:SSL and set inter.broker.listener.name=BROKERS, broker.principals and listener.name.brokers.ssl.client.auth=required';
+  // With an authorizer, anonymous brokers would need permissions that every other anonymous client would share.
+  const fix = settings['authorizer.class.name']
+    ? `add ${uri} to the listeners, ${withTls}`
+    : `${changes.join(', ')}. That listener does not authenticate; for several hosts, replace 127.0.0.1 by an address on a private network. For TLS instead, ${withTls}`;
   fail(
     'inter.broker.listener.name',
-    `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}. Give them their own listener: ${changes.join(', ')}. ` +
-      'That listener does not authenticate; for several hosts, replace 127.0.0.1 by an address on a private network. ' +
-      'For TLS instead, map it as BROKERS:SSL and set inter.broker.listener.name=BROKERS, broker.principals and listener.name.brokers.ssl.client.auth=required',
+    `brokers do not use SASL with each other, but listener ${interBroker} uses ${protocol}. Give them their own listener: ${fix}`,
   );
 }
 
