@@ -1,8 +1,9 @@
 import zlib from 'node:zlib';
 
 /**
- * Options that make `node:zlib` decompress into one buffer. By default it fills many small buffers and concatenates them,
- * which touches twice the memory. `declaredBytes` comes from the input, so it only selects the size of the buffer.
+ * Options that make `node:zlib` decompress into one buffer. By default it fills many small buffers and concatenates
+ * them, which touches twice the memory. `declaredBytes` comes from the input, so it only selects the size of the
+ * buffer.
  */
 export function zlibOutput(declaredBytes: number, maxBytes: number): { maxOutputLength: number; chunkSize: number } {
   const maxOutputLength = Math.max(1, maxBytes);

@@ -19,8 +19,8 @@ const hints: Readonly<Record<string, string>> = {
 };
 
 /**
- * Follows a `bigint` or a `Date` that must be read back with its type. It is white space, so the text has the same value
- * for every other parser, including those of earlier releases and of Java.
+ * Follows a `bigint` or a `Date` that must be read back with its type. It is white space, so the text has the same
+ * value for every other parser, including those of earlier releases and of Java.
  */
 const typeMark = '\t \t';
 

@@ -11,15 +11,15 @@ export interface JsonOptions {
    */
   readonly bigints?: readonly string[] | undefined;
   /**
-   * `false` uses plain `JSON.stringify` and `JSON.parse`, which round long integers, and write `{}` for a `Set` or `Map`
-   * and `null` for `NaN`. Default: true.
+   * `false` uses plain `JSON.stringify` and `JSON.parse`, which round long integers, and write `{}` for a `Set` or
+   * `Map` and `null` for `NaN`. Default: true.
    */
   readonly exact?: boolean | undefined;
 }
 
 /**
- * JSON as UTF-8. Integers keep all digits, and a value that JSON cannot represent, such as a `Set`, a `Map` or `NaN`, is
- * rejected. With a schema (of any library that implements Standard Schema: zod, valibot, arktype, …), values are
+ * JSON as UTF-8. Integers keep all digits, and a value that JSON cannot represent, such as a `Set`, a `Map` or `NaN`,
+ * is rejected. With a schema (of any library that implements Standard Schema: zod, valibot, arktype, …), values are
  * validated before they are written and after they were read. The output of the schema is written or returned.
  */
 export function json<T = unknown>(schema?: StandardSchema<T> | JsonOptions, options?: JsonOptions): Serde<T> {

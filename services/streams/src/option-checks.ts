@@ -69,7 +69,9 @@ export function checked<T>(
   return options;
 }
 
-/** Returns an object of functions, or throws if one is missing. The object may have other members, such as `initial`. */
+/**
+ * Returns an object of functions, or throws if one is missing. The object may have other members, such as `initial`.
+ */
 export function functionsOf<T>(owner: string, functions: T, required: readonly string[]): T {
   const missing = required.find((name) => typeof Object(functions)[name] !== 'function');
   if (missing !== undefined) throw new TopologyError(`${owner} needs an object with the function '${missing}'`);

@@ -21,7 +21,7 @@ const flags = {
   'cluster-id': {
     kind: 'value',
     value: 'id',
-    doc: 'The first broker that starts chooses the id, which kafka-cluster.sh cluster-id prints',
+    doc: 'To choose the id of a new cluster, set cluster.id in the file of its first broker',
     compatibility: 'ignored',
   },
   standalone: { kind: 'switch', ...ofQuorum },

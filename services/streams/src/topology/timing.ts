@@ -11,7 +11,9 @@ export function synchronized<Supplier extends object>(supplier: Supplier): Suppl
   return supplier;
 }
 
-/** Returns the node and all nodes that its records can reach, also through topics that the topology writes and reads. */
+/**
+ * Returns the node and all nodes that its records can reach, also through topics that the topology writes and reads.
+ */
 export function downstreamOf(topology: Topology, start: TopologyNode): TopologyNode[] {
   const { nodes } = topology;
   const reached = new Set([start]);
