@@ -84,6 +84,7 @@ test('--producer and --consumer add what these clients need', async () => {
 
 test('a request that the broker rejects is an error with the reason', async () => {
   const refused = await acls('--add', '--topic', 'a', '--allow-principal', 'User:a', '--allow-host', 'db1');
-  const stderr = "Error while executing ACL command: The host 'db1' is not an IP address or *.";
+  const stderr =
+    "Error while executing ACL command: The host 'db1' is not an IP address, a range such as 10.0.0.0/8, or *.";
   expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining(stderr) });
 });

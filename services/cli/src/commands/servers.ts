@@ -9,6 +9,7 @@ import * as node from './node.ts';
 const startFlags = {
   daemon: { kind: 'switch', doc: 'Run in the background, with the output in node.out' },
   override: { kind: 'words', value: 'key=value', doc: 'Settings that override the file' },
+  'ignore-kafka-variables': { kind: 'switch', doc: 'Do not read settings from KAFKA_* variables' },
   supervised: { kind: 'switch', doc: 'Stop when standard input closes', compatibility: 'former' },
   name: { kind: 'value', value: 'name', doc: 'The output is in node.out', compatibility: 'ignored' },
   loggc: { kind: 'switch', doc: 'There is no Java garbage collector', compatibility: 'ignored' },
@@ -17,7 +18,7 @@ const startFlags = {
 interface Start {
   readonly file: string;
   readonly isDaemon: boolean;
-  /** Further arguments of a node in the foreground. */
+  /** Further arguments of the node. */
   readonly passed: readonly string[];
   readonly overrides: Readonly<Record<string, string>>;
 }
@@ -36,7 +37,9 @@ function startOf(argv: readonly string[], example: string): Start {
     const similar = existsSync(join(examples, basename(file))) ? basename(file) : example;
     throw new CommandError(`cannot read ${file}: it does not exist; ${join(examples, similar)} is an example`);
   }
-  const passed = values.supervised ? ['--supervised'] : [];
+  const passed = (['supervised', 'ignore-kafka-variables'] as const).flatMap((flag) =>
+    values[flag] ? `--${flag}` : [],
+  );
   return { file, passed, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
 }
 
@@ -70,8 +73,8 @@ export const brokerCommand: Command = {
     if (action === '--daemon') return (await background()).startInBackground(rest);
     if (action !== 'start') return runBroker.run(argv);
     const { file, isDaemon, overrides, passed } = startOf(rest, 'server.properties');
-    const start = ['--config', file, ...overrideArguments(overrides)];
-    return isDaemon ? (await background()).startInBackground(start) : runBroker.run([...start, ...passed]);
+    const start = ['--config', file, ...overrideArguments(overrides), ...passed];
+    return isDaemon ? (await background()).startInBackground(start) : runBroker.run(start);
   },
 };
 

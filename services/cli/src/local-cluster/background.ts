@@ -11,6 +11,7 @@ import { readBytes } from '../text-file.ts';
 const flags = {
   config: { kind: 'value', value: 'file', required: true, doc: 'Properties file of the broker' },
   override: { kind: 'list', value: 'key=value', doc: 'A setting that overrides the file' },
+  'ignore-kafka-variables': { kind: 'switch', doc: 'Do not read settings from KAFKA_* variables' },
 } as const;
 
 const pollMs = 100;
@@ -34,7 +35,11 @@ export async function startInBackground(argv: readonly string[]): Promise<number
   const { values } = parseFlags(flags, argv);
   const { readBrokerConfig } = await import('@naru/broker');
   const properties = readProperties(readBytes(values.config)).values;
-  const config = readBrokerConfig({ file: properties, overrides: keyValues('override', values.override) }, hostSources);
+  const others = Object.entries(process.env).filter(([name]) => !name.startsWith('KAFKA_'));
+  const sources = values['ignore-kafka-variables']
+    ? { ...hostSources, environment: Object.fromEntries(others) }
+    : hostSources;
+  const config = readBrokerConfig({ file: properties, overrides: keyValues('override', values.override) }, sources);
   return detach('broker', config['broker.id'], config['node.dir'] ?? config['log.dirs'], argv);
 }
 
