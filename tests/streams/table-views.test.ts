@@ -106,7 +106,7 @@ test.each([false, true])('any join of views has the rows of the model, and count
       expect(resultOf(tasks)).toEqual(withCounts(['p', 'q'].map((key) => [key, expected(view, rows[key]!)])));
     }
   });
-  fc.assert(property, { seed: 7, numRuns: Number(process.env.RUNS ?? 150) });
+  fc.assert(property, { seed: 7, numRuns: 150 });
 });
 
 test.each([
