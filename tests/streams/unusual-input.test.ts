@@ -89,3 +89,14 @@ test('a record that the broker rejects is skipped without the other records of i
   await world.sim.runFor(3_000);
   expect(await world.read('latest')).toHaveLength(99);
 });
+
+test('after partitions were added to the input, the error recommends the reset tool', async () => {
+  const world = await World.start(['in']);
+  await world.cluster.createTopic('app-rows-changelog', 1, 1);
+  const build = () => {
+    const builder = new StreamsBuilder();
+    builder.table('in', { store: 'rows' });
+    return builder.build();
+  };
+  await expect(world.run(build)).rejects.toThrow('kafka-streams-application-reset --application-id app --input-topics');
+});
