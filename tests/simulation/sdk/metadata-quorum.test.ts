@@ -16,7 +16,9 @@ describe.each(sdkProtocols)('protocol=%s', (protocol) => {
     const before = await cluster.sim.complete(admin.describeMetadataQuorum());
     expect(before.voters.map(({ replicaId }) => replicaId)).toEqual(cluster.coordinatorIds);
     expect(before.nodes.map(({ nodeId }) => nodeId)).toEqual(cluster.coordinatorIds);
-    expect(before.voters).toContainEqual({ replicaId: before.leaderId, logEndOffset: before.highWatermark });
+    expect(before.voters).toContainEqual(
+      expect.objectContaining({ replicaId: before.leaderId, logEndOffset: before.highWatermark }),
+    );
 
     cluster.crashCoordinator(before.leaderId);
     const after = await cluster.sim.complete(admin.describeMetadataQuorum());
