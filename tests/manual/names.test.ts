@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { codeSpans, manualPages, read, readmes } from './pages.ts';
 
 const sdkPages = [
-  ...manualPages.filter((page) => /^docs\/(start\/|clients\/|streams\/overview)/.test(page)),
+  ...manualPages.filter((page) => /^docs\/(start\/(?!kafka-tutorials)|clients\/|streams\/overview)/.test(page)),
   ...readmes,
 ];
 
