@@ -83,7 +83,7 @@ async function lockedDirectory(disk: Disk, directory: string, id: number): Retur
  * Starts the coordinator as a joining member. The first start records that the coordinator is not an initial voter.
  * Later starts follow this record, regardless of `join` and `members` in their settings.
  */
-function startAsLearner(runtime: Runtime, config: CoordinatorConfig): Promise<Coordinator> {
+function startAsLearner(runtime: Runtime, { remarks: _, ...config }: CoordinatorConfig): Promise<Coordinator> {
   const members = config.members.filter((text) => !text.startsWith(`${config['node.id']}@`));
   return createCoordinator(runtime, parseCoordinatorConfig({ ...config, join: true, members, 'metrics.port': -1 }));
 }
