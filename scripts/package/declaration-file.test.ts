@@ -67,3 +67,14 @@ export declare const left: typeof errors;
 test('an unknown kind of declaration is an error, not left out', () => {
   expect(() => new DeclarationFile('export default class {}\n')).toThrow('unknown kind of declaration');
 });
+
+test('the type of an internal property is not part of the declarations', () => {
+  const file = new DeclarationFile(`import type { Hinge } from './hinge.ts';
+export declare class Gate {
+    /** @internal */
+    readonly hinge: Hinge;
+}
+`);
+  expect(file.keep('Gate')).toEqual([]);
+  expect(file.write(here)).toContain('readonly hinge: any;');
+});

@@ -34,6 +34,12 @@ const identifiers = /[\w$]+/g;
 const internalConstructor =
   /\/\*\*(?:(?!\*\/)[\s\S])*@internal(?:(?!\*\/)[\s\S])*\*\/\s*constructor\((?:[^()]|\([^()]*\))*\);/g;
 
+/**
+ * Neither is the type of an `@internal` property. The property itself stays, with the type `any`, because earlier
+ * releases declare it.
+ */
+const internalProperty = /(\/\*\* @internal \*\/\s*readonly \w+): [^;{}\n]+;/g;
+
 /** A declaration file of the compiler, reduced to the names that are needed. */
 export class DeclarationFile {
   /** Whether all exports of the file are needed. */
@@ -47,7 +53,7 @@ export class DeclarationFile {
   readonly #usedImports = new Set<string>();
 
   constructor(text: string) {
-    const whole = text.replace(internalConstructor, 'protected constructor();');
+    const whole = text.replace(internalConstructor, 'protected constructor();').replace(internalProperty, '$1: any;');
     const starts = [...whole.matchAll(statementStart)].map((match) => match.index);
     for (const [i, start] of starts.entries()) this.#add(whole.slice(start, starts[i + 1] ?? whole.length));
   }

@@ -33,6 +33,7 @@ export type {
   Stored,
   StoredWindows,
   StoreOptions,
+  TopicSerdes,
 } from './dsl/options.ts';
 export type { StreamJoined } from './dsl/stream-joins.ts';
 export {

@@ -10,12 +10,12 @@ import { synchronized } from '../topology/timing.ts';
 import type { GlobalKTable } from './global-table.ts';
 import { completeSerdes, follow, lazy, withSerdes } from './operators.ts';
 import { grouped } from './option-names.ts';
-import type { Named, Serdes } from './options.ts';
+import type { Named, TopicSerdes } from './options.ts';
 import type { StreamOrigin, TableOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
 
 /** Options of a stream-table join. The serdes apply to the stream. */
-export interface Joined<K, V> extends Named, Serdes<K, V> {
+export interface Joined<K, V> extends Named, TopicSerdes<K, V> {
   /** How long records are buffered, in stream time, to wait for late versions. Requires a versioned table. */
   readonly grace?: Duration | undefined;
 }

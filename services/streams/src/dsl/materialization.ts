@@ -5,7 +5,7 @@ import { keyValue } from '../stores/key-value-store.ts';
 import type { StoreDefinition } from '../stores/store-definition.ts';
 import { versioned } from '../stores/versioned-store.ts';
 import { completeSerdes } from './operators.ts';
-import type { Logged, Serdes, StoreOptions } from './options.ts';
+import type { Logged, StoreOptions, TopicSerdes } from './options.ts';
 import type { KnownSerdes } from './origins.ts';
 
 /** Creates a table backed by the named store. Unless `isStored`, it is materialized only if an operator reads it. */
@@ -57,6 +57,6 @@ export function isMaterialized({
   value,
   logging,
   caching,
-}: StoreOptions & Serdes<unknown, unknown>): boolean {
+}: StoreOptions & TopicSerdes<unknown, unknown>): boolean {
   return [store, key, value, logging, caching].some((option) => option !== undefined);
 }

@@ -4,7 +4,7 @@ import { TopologyError } from '../errors.ts';
 import type { StoreList } from '../topology/options.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import type { Operator } from './operator.ts';
-import type { Serdes } from './options.ts';
+import type { TopicSerdes } from './options.ts';
 import type { KnownSerdes, Origin, StreamOrigin } from './origins.ts';
 
 export interface FollowOptions extends Pick<Operator, 'joinsNullKeys' | 'effect'> {
@@ -53,6 +53,6 @@ export function lazy<T>(make: () => T): () => T {
 }
 
 /** Returns the stream with the serdes from the options. */
-export function withSerdes<K, V>(origin: StreamOrigin<K, V>, { key, value }: Serdes<K, V>): StreamOrigin<K, V> {
+export function withSerdes<K, V>(origin: StreamOrigin<K, V>, { key, value }: TopicSerdes<K, V>): StreamOrigin<K, V> {
   return { ...origin, key: key ?? origin.key, value: value ?? origin.value } as StreamOrigin<K, V>;
 }

@@ -15,6 +15,12 @@ export interface Named {
 
 /** The serdes of keys and values. Default: the upstream serdes, unless the type has changed. */
 export interface Serdes<K, V> {
+  readonly key?: SerdeOf<NonNullable<K>> | undefined;
+  readonly value?: SerdeOf<NonNullable<V>> | undefined;
+}
+
+/** The same for an operator that writes a topic. Unlike the serdes of a store, these may be asynchronous. */
+export interface TopicSerdes<K, V> {
   readonly key?: AsyncSerdeOf<NonNullable<K>> | undefined;
   readonly value?: AsyncSerdeOf<NonNullable<V>> | undefined;
 }
@@ -37,7 +43,7 @@ export interface Deserialized<K, V> extends Named {
 export interface Consumed<K, V> extends Deserialized<K, V>, ReadOptions<K, V> {}
 
 /** Options for writing to a topic. */
-export interface Produced<K, V> extends Named, Serdes<K, V> {
+export interface Produced<K, V> extends Named, TopicSerdes<K, V> {
   /** Chooses the partition of a record. If it is omitted or returns undefined, the hash of the key is used. */
   partitioner?(record: StreamRecord<K, V>, sink: SinkTopic): number | undefined;
 }
@@ -49,7 +55,7 @@ export interface Repartitioned<K, V> extends Produced<K, V> {
 }
 
 /** Options of `process` and `processValues`. The serdes apply to the records that the processor forwards. */
-export interface Processed<K, V, Stores extends StoreList> extends Concurrent, Serdes<K, V> {
+export interface Processed<K, V, Stores extends StoreList> extends Concurrent, TopicSerdes<K, V> {
   /** The stores that the processor uses. */
   readonly stores?: Stores | undefined;
 }
@@ -74,11 +80,7 @@ export interface StoreOptions extends Logged {
 }
 
 /** Options of operators whose results are the rows of a table. */
-export interface Stored<K, V> extends Named, Serdes<K, V>, StoreOptions {
-  /** The serdes of a store must be synchronous. */
-  readonly key?: SerdeOf<NonNullable<K>> | undefined;
-  readonly value?: SerdeOf<NonNullable<V>> | undefined;
-}
+export interface Stored<K, V> extends Named, Serdes<K, V>, StoreOptions {}
 
 /** Options of windowed aggregations. */
 export interface StoredWindows<K, V> extends Omit<Stored<K, V>, 'historyRetention'> {

@@ -14,12 +14,12 @@ import { withLogging } from './materialization.ts';
 import { type Build, type Operator, parentsOf } from './operator.ts';
 import { completeSerdes, lazy } from './operators.ts';
 import { grouped } from './option-names.ts';
-import type { Logged, Named, Serdes } from './options.ts';
+import type { Logged, Named, TopicSerdes } from './options.ts';
 import type { KnownSerdes, StreamOrigin } from './origins.ts';
 import { partitionedForJoin } from './repartitioning.ts';
 
 /** Options of a stream-stream join. */
-export interface StreamJoined<K, L, R> extends Named, Logged, Serdes<K, L> {
+export interface StreamJoined<K, L, R> extends Named, Logged, TopicSerdes<K, L> {
   /** The maximum time difference between joined records, from `windows.join(…)`. */
   readonly windows: JoinWindows;
   /** The serde of the right side's values. `value` applies to the left side. */

@@ -25,9 +25,9 @@ import type {
   Processed,
   Produced,
   Repartitioned,
-  Serdes,
   Stored,
   StoredWindows,
+  TopicSerdes,
 } from './options.ts';
 import type { GroupOrigin, StreamOrigin, TableOrigin } from './origins.ts';
 import { repartitioned } from './repartitioning.ts';
@@ -152,7 +152,7 @@ export class KStream<K, V> {
   }
 
   /** Groups the records by their current key for aggregation. */
-  groupByKey(options: Named & Serdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
+  groupByKey(options: Named & TopicSerdes<K, V> = {}): KGroupedStream<NonNullable<K>, V> {
     const { name, key, value } = checked('groupByKey', options, names.grouped);
     const group = { ...withSerdes(this.#origin, { key, value }), name } as StreamGroup<NonNullable<K>, V>;
     return new KGroupedStream<NonNullable<K>, V>({ group, layout: byKey });
@@ -161,7 +161,7 @@ export class KStream<K, V> {
   /** Groups the records by a new key for aggregation. */
   groupBy<K2>(
     selector: (record: StreamRecord<K, V>) => K2,
-    options: Named & Serdes<K2, V> = {},
+    options: Named & TopicSerdes<K2, V> = {},
   ): KGroupedStream<NonNullable<K2>, V> {
     const { name, key, value } = checked('groupBy', options, names.grouped);
     return this.selectKey(selector, { name }).groupByKey({ name, key, value });
@@ -287,7 +287,7 @@ export class KTable<K, V> {
   /** Maps the rows to new keys and values for aggregation. A row whose new key or value is null is dropped. */
   groupBy<K2, V2>(
     selector: (row: KeyValue<K, V>) => KeyValue<K2, V2>,
-    options: Named & Serdes<K2, V2> = {},
+    options: Named & TopicSerdes<K2, V2> = {},
   ): KGroupedTable<NonNullable<K2>, NonNullable<V2>> {
     return new KGroupedTable(regrouped(this.origin, selector, checked('groupBy', options, names.grouped)));
   }

@@ -6,7 +6,7 @@ import type { KeyValue } from '../operators/stateless.ts';
 import { changeSerde } from '../serialization/change-serde.ts';
 import { isVersioned, storedTable } from './materialization.ts';
 import { completeSerdes, follow } from './operators.ts';
-import type { Named, Serdes, Stored } from './options.ts';
+import type { Named, Stored, TopicSerdes } from './options.ts';
 import type { GroupOrigin, KnownSerdes, TableOrigin } from './origins.ts';
 
 /** The functions that update an aggregate when the rows of a table change. */
@@ -20,7 +20,7 @@ export interface RowAggregators<A, V> {
 export function regrouped<K, V, K2, V2>(
   origin: TableOrigin<K, V>,
   selector: (row: KeyValue<K, V>) => KeyValue<K2, V2>,
-  { name, key, value }: Named & Serdes<K2, V2>,
+  { name, key, value }: Named & TopicSerdes<K2, V2>,
 ): GroupOrigin<NonNullable<K2>, NonNullable<V2>> {
   const { graph, table } = origin;
   const operator = follow(origin, graph.nameOf('KTABLE-SELECT-', name), regroup(selector, origin.isVersioned));

@@ -4,7 +4,7 @@ import type { ProcessorSupplier } from '../topology/processor.ts';
 import { because } from './drop-reasons.ts';
 import { resultOf } from './result.ts';
 import type { KeyValue } from './stateless.ts';
-import type { StoredTable, Table, TableReader, Traceable } from './table.ts';
+import { type StoredTable, sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
 /** Defines how the rows of a table are computed from the rows of another table. */
 export interface Derivation<K, V, R> {
@@ -47,7 +47,7 @@ export class DerivedTable<K, V, R> implements Table<K, R> {
   }
 
   sources(): readonly Traceable[] {
-    return [...this.#parent.sources(), ...(this.#derivation.stored?.sources() ?? [])];
+    return sourcesOf(this.#parent, this.#derivation.stored);
   }
 
   sendOldValues(force: boolean): boolean {

@@ -6,7 +6,7 @@ import type { ProcessorSupplier } from '../topology/processor.ts';
 import { because } from './drop-reasons.ts';
 import { type Moment, rootOf } from './lineage.ts';
 import { resultOf } from './result.ts';
-import type { StoredTable, Table, TableReader, Traceable } from './table.ts';
+import { type StoredTable, sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
 /** Combines the values of two sides that have the same key. */
 export type Joiner<K, L, R, Result> = (left: L, right: R, key: K) => Result;
@@ -78,7 +78,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
     this.#join = join;
     this.leftReader = join.left.reader();
     this.rightReader = join.right.reader();
-    const [ofLeft, ofRight] = [join.left.sources(), join.right.sources()];
+    const [ofLeft, ofRight] = [sourcesOf(join.left), sourcesOf(join.right)];
     this.#isRelated = ofLeft.some((table) => ofRight.includes(table));
     if (this.#isRelated) for (const table of [...ofLeft, ...ofRight]) table.isTraced = true;
     // An unmatched result is deleted together with its row, so the join must know whether the row existed.
@@ -93,7 +93,7 @@ export class JoinedTable<K, L, R, Result> implements Table<K, Result> {
 
   sources(): readonly Traceable[] {
     const { left, right, stored } = this.#join;
-    return [...new Set([...left.sources(), ...right.sources(), ...(stored?.sources() ?? [])])];
+    return sourcesOf(left, right, stored);
   }
 
   /** Handles changes of the left table. */

@@ -5,7 +5,7 @@ import type { SuppressionBuffer } from '../stores/suppression-buffer.ts';
 import type { ProcessorSupplier } from '../topology/processor.ts';
 import { CommittedTime } from './committed-time.ts';
 import { rootOf, rowAt } from './lineage.ts';
-import type { Table, TableReader, Traceable } from './table.ts';
+import { sourcesOf, type Table, type TableReader, type Traceable } from './table.ts';
 
 /** Defines which updates of a table are suppressed, and for how long. */
 export interface Suppression<K> {
@@ -68,7 +68,7 @@ export class SuppressedTable<K, V> implements Table<K, V> {
   }
 
   sources(): readonly Traceable[] {
-    return [...this.#parent.sources(), this];
+    return [...sourcesOf(this.#parent), this];
   }
 
   sendOldValues(force: boolean): boolean {

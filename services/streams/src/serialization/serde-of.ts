@@ -13,8 +13,8 @@ export interface AsyncSerializer<T> {
 /** A deserializer for a topic. It may return a promise. */
 export interface AsyncDeserializer<T> {
   /** Returns the value of these bytes. */
-  deserialize(bytes: Buffer, context: DeserializeContext): Awaitable<T>;
+  deserialize(bytes: Buffer, context: DeserializeContext): T | Promise<T>;
 }
 
 /** A serde for a topic, whose methods may return promises. The serdes of stores must be synchronous. */
-export type AsyncSerdeOf<T> = AsyncDeserializer<T> & AsyncSerializer<never>;
+export interface AsyncSerdeOf<T> extends AsyncDeserializer<T>, AsyncSerializer<never> {}

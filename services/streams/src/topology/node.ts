@@ -1,5 +1,5 @@
+import type { Deserializer, Serializer } from '@naru/client';
 import type { StreamRecord } from '../record.ts';
-import type { AsyncDeserializer, AsyncSerializer } from '../serialization/serde-of.ts';
 import type { ProcessorSupplier } from './processor.ts';
 
 /** Returns the timestamp of a record. `partitionTime` is the highest timestamp in its partition so far, or -1. */
@@ -21,8 +21,8 @@ export interface SourceNode {
   readonly name: string;
   readonly parents: readonly [];
   readonly topics: readonly string[] | RegExp;
-  readonly key: AsyncDeserializer<unknown>;
-  readonly value: AsyncDeserializer<unknown>;
+  readonly key: Deserializer<unknown>;
+  readonly value: Deserializer<unknown>;
   readonly timestamp?: TimestampExtractor<unknown, unknown> | undefined;
   readonly offsetReset?: 'earliest' | 'latest' | undefined;
 }
@@ -42,14 +42,14 @@ export interface ProcessorNode {
 /** Chooses the topic of a record. */
 export type TopicOf<K, V> = (record: StreamRecord<K, V>) => string;
 
-/** Writes records to a topic. */
+/** Writes records to a topic. The serializers return promises if the application has passed asynchronous ones. */
 export interface SinkNode {
   readonly kind: 'sink';
   readonly name: string;
   readonly parents: readonly string[];
   readonly topic: string | TopicOf<unknown, unknown>;
-  readonly key: AsyncSerializer<unknown>;
-  readonly value: AsyncSerializer<unknown>;
+  readonly key: Serializer<unknown>;
+  readonly value: Serializer<unknown>;
   readonly partitioner?: StreamPartitioner<unknown, unknown> | undefined;
   /** Returns the part of a serialized key that is hashed, so that all windows of a key share a partition. */
   readonly partitionKey?: ((key: Buffer) => Buffer) | undefined;

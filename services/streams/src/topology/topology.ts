@@ -83,7 +83,8 @@ export class Topology {
     // Java hashes the whole key when it writes to a repartition topic.
     const repartitions = typeof topic === 'string' && topic.endsWith('-repartition') && this.#internalTopics.has(topic);
     const partitionKey: SinkNode['partitionKey'] = repartitions ? undefined : withoutWindow(key);
-    return this.#add({ kind: 'sink', name, parents, topic, key, value, partitioner, partitionKey, isDescribed });
+    const serializers = { key, value } as Pick<SinkNode, 'key' | 'value'>;
+    return this.#add({ kind: 'sink', name, parents, topic, ...serializers, partitioner, partitionKey, isDescribed });
   }
 
   /** Adds a store and connects it to these processors. Processors that are added later can refer to it by name. */
