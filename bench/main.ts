@@ -16,6 +16,7 @@ import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafka } from './workloads/kafka.ts';
 import { benchLatency } from './workloads/latency.ts';
+import { benchFloor } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
 import { benchPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
@@ -35,20 +36,32 @@ const { values } = parseArgs({
   options: {
     json: { type: 'string' },
     only: { type: 'string' },
+    /** Multiplies the sizes of the comparisons with the floor and with Kafka. Published figures use 1. */
+    scale: { type: 'string', default: '1' },
     /** The duration of the `memory` benchmark. Published figures use 10. */
     minutes: { type: 'string', default: '1' },
   },
 });
-const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure[]>>> = {
+const figures: Figure[] = [];
+let limits: MachineLimits | undefined;
+/** Measures the machine's limits before the first benchmark that needs them. */
+const withLimits = (bench: (limits: MachineLimits) => Promise<Figure[]>) => async (): Promise<Figure[]> => {
+  if (limits !== undefined) return bench(limits);
+  limits = await measureMachine();
+  return [...limitFigures(limits), ...(await bench(limits))];
+};
+
+const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
+  floor: () => benchFloor(Number(values.scale)),
   start: benchStart,
   restart: benchRestart,
-  throughput: benchThroughput,
-  latency: benchLatency,
-  coordinator: benchCoordinator,
+  throughput: withLimits(benchThroughput),
+  latency: withLimits(benchLatency),
+  coordinator: withLimits(benchCoordinator),
   console: benchConsole,
   failover: benchFailover,
   groups: benchGroups,
-  kafka: benchKafka,
+  kafka: withLimits(benchKafka),
   'beside-kafka': benchBesideKafka,
   partitions: benchPartitions,
   metrics: benchMetrics,
@@ -61,7 +74,7 @@ const benches: Readonly<Record<string, (limits: MachineLimits) => Promise<Figure
   transactions: async () => [...(await benchTransactions()), ...(await benchTransactionsBesideKafka())],
   streams: () => benchStreams(),
   scaling: benchScaling,
-  sdk: benchSdk,
+  sdk: withLimits(benchSdk),
   memory: () => benchMemory(Number(values.minutes)),
 };
 
@@ -74,13 +87,10 @@ const progress = (text: string): void => {
   if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 };
 
-progress("the machine's limits …");
-const limits = await measureMachine();
-const figures = limitFigures(limits);
 for (const [name, bench] of Object.entries(benches)) {
   if (values.only !== undefined && values.only !== name) continue;
   progress(`${name} …`);
-  figures.push(...(await bench(limits)));
+  figures.push(...(await bench()));
 }
 progress('');
 console.log(formatTable(figures));

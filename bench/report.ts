@@ -1,53 +1,94 @@
-/** A measured value. */
+/** A target of the project. */
+export interface Aim {
+  readonly value: number;
+  /** `at most` for costs, latencies and sizes. */
+  readonly bound: 'at least' | 'at most';
+  /** Makes the value a ratio to the figure's `limit` or to its `kafka`. Without it, the value has the figure's unit. */
+  readonly of?: 'limit' | 'kafka';
+}
+
+/**
+ * A measured value. The figures that have an aim form the summary of a run. For example, a rate that should be three
+ * times that of another client has `limit: { name: 'KafkaJS', value }` and
+ * `aim: { value: 3, bound: 'at least', of: 'limit' }`.
+ */
 export interface Figure {
   readonly name: string;
   readonly value: number;
   readonly unit: string;
-  /** The machine's limit for the same kind of work, measured in the same run and in the same unit. */
-  readonly limit?: { readonly name: string; readonly value: number };
-  /** The project's target; `at most` for latencies and sizes. */
-  readonly aim?: { readonly value: number; readonly bound: 'at least' | 'at most' };
-  readonly note?: string;
+  /** A reference from the same run and in the same unit: the machine's limit, the floor or another client. */
+  readonly limit?: { readonly name: string; readonly value: number } | undefined;
+  /** The same measurement on Apache Kafka, from the same run. */
+  readonly kafka?: number | undefined;
+  /** The figure must meet all of its aims. */
+  readonly aim?: Aim | readonly Aim[] | undefined;
+  readonly note?: string | undefined;
+  /** A short label, which puts the figure into the README and its chart. Less must be better for such a figure. */
+  readonly headline?: string;
 }
 
-export function formatTable(figures: readonly Figure[]): string {
-  const rows = figures.map((figure) => [
-    figure.name,
-    `${formatNumber(figure.value)} ${figure.unit}`,
-    figure.aim === undefined
-      ? ''
-      : `${figure.aim.bound} ${formatNumber(figure.aim.value)}${meets(figure) ? '' : '  MISSED'}`,
-    figure.limit === undefined
-      ? ''
-      : `${formatRatio(figure.value / figure.limit.value)} of ${figure.limit.name} (${formatNumber(figure.limit.value)})`,
-    figure.note ?? '',
-  ]);
-  const header = ['figure', 'measured', 'aim', "share of the machine's limit", ''];
-  const widths = header.map((title, column) =>
-    Math.max(title.length, ...rows.map((row) => (row[column] as string).length)),
-  );
-  return [header, widths.map((width) => '-'.repeat(width)), ...rows]
-    .map((row) =>
-      row
-        .map((cell, column) => (cell as string).padEnd(widths[column] as number))
-        .join('  ')
-        .trimEnd(),
-    )
-    .join('\n');
+export const atMost = (value: number, of?: Aim['of']): Aim => ({ value, bound: 'at most', ...(of && { of }) });
+export const atLeast = (value: number, of?: Aim['of']): Aim => ({ value, bound: 'at least', ...(of && { of }) });
+
+export function aimsOf({ aim }: Figure): readonly Aim[] {
+  return aim === undefined ? [] : [aim].flat();
 }
 
-export function meets(figure: Figure): boolean {
-  if (figure.aim === undefined) return true;
-  return figure.aim.bound === 'at least' ? figure.value >= figure.aim.value : figure.value <= figure.aim.value;
+/** An aim is undecided if the value or its reference was not measured. A missed aim outweighs an undecided one. */
+export function verdictOf(figure: Figure): 'met' | 'missed' | 'undecided' {
+  const verdicts = aimsOf(figure).map(({ value, bound, of }) => {
+    const reference = of === undefined ? 1 : of === 'kafka' ? figure.kafka : figure.limit?.value;
+    const measured = figure.value / (reference ?? Number.NaN);
+    if (Number.isNaN(measured)) return 'undecided';
+    return (bound === 'at least' ? measured >= value : measured <= value) ? 'met' : 'missed';
+  });
+  return verdicts.includes('missed') ? 'missed' : verdicts.includes('undecided') ? 'undecided' : 'met';
 }
 
-function formatRatio(ratio: number): string {
-  return ratio >= 10 ? `${Math.round(ratio)} times` : ratio.toFixed(2);
+/** Returns a header and a row for each figure, without the columns that no figure uses. */
+export function cellsOf(figures: readonly Figure[], kafkaName: string): string[][] {
+  const header = ['Figure', 'Naru', 'Reference', 'Ratio', kafkaName, 'Ratio', 'Aim', 'Result', 'Note'];
+  const rows = figures.map((figure) => {
+    const { name, value, unit, limit, kafka, note = '' } = figure;
+    const aims = aimsOf(figure).map((aim) => formatAim(aim, figure));
+    return [
+      name,
+      formatValue(value, unit),
+      ...(limit === undefined ? ['', ''] : [`${formatNumber(limit.value)} (${limit.name})`, ratio(value, limit.value)]),
+      ...(kafka === undefined ? ['', ''] : [formatNumber(kafka), ratio(value, kafka)]),
+      aims.join(' and '),
+      aims.length === 0 ? '' : verdictOf(figure),
+      note,
+    ];
+  });
+  return [header, ...rows].map((row) => row.filter((_, column) => rows.some((cells) => cells[column] !== '')));
 }
 
-function formatNumber(value: number): string {
-  if (value >= 1000) return Math.round(value).toLocaleString('en-US');
-  return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2);
+export function formatTable(figures: readonly Figure[], kafkaName = 'Kafka'): string {
+  const [header = [], ...rows] = cellsOf(figures, kafkaName);
+  const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
+  const line = (row: readonly string[]): string => row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join('  ');
+  return [header, widths.map((width) => '-'.repeat(width)), ...rows].map((row) => line(row).trimEnd()).join('\n');
+}
+
+function formatAim({ value, bound, of }: Aim, { unit, limit }: Figure): string {
+  const reference = of === 'kafka' ? 'Kafka' : (limit?.name ?? 'reference');
+  const amount = value.toLocaleString('en-US');
+  return `${bound === 'at least' ? '≥' : '≤'} ${amount} ${of === undefined ? unit : `× ${reference}`}`;
+}
+
+function ratio(value: number, reference: number): string {
+  return Number.isFinite(value / reference) ? formatNumber(value / reference) : '';
+}
+
+export function formatValue(value: number, unit: string): string {
+  return Number.isFinite(value) ? `${formatNumber(value)} ${unit}` : formatNumber(value);
+}
+
+export function formatNumber(value: number): string {
+  if (!Number.isFinite(value)) return 'not measured';
+  if (value >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString('en-US');
+  return value.toFixed(value >= 10 ? 1 : 2);
 }
 
 export function quantile(sorted: Float64Array, q: number): number {

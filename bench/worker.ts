@@ -6,6 +6,7 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
 import { partitionsOf } from '../tests/harness/topics.ts';
+import { atRate } from './pace.ts';
 import { quantile } from './report.ts';
 import {
   type ForAwait,
@@ -201,19 +202,6 @@ async function endToEnd(client: Client, workload: Extract<Workload, { kind: 'end
   await reading;
   await Promise.all([producer.close(), consumer.close()]);
   return summary(latencies);
-}
-
-/**
- * Calls `action` `count` times at a fixed rate, with the time at which each call was due. So a stall of the sender is
- * part of the latencies instead of lowering the rate (coordinated omission).
- */
-async function atRate(count: number, perSecond: number, action: (dueMs: number) => void): Promise<void> {
-  const startedAtMs = performance.now();
-  for (let i = 0; i < count; ) {
-    const due = Math.min(count, Math.floor(((performance.now() - startedAtMs) * perSecond) / 1000) + 1);
-    for (; i < due; i++) action(startedAtMs + (i * 1000) / perSecond);
-    await new Promise((resolve) => setTimeout(resolve, 1));
-  }
 }
 
 function summary(latencies: readonly number[]): Latency {

@@ -30,7 +30,7 @@ export class ApacheKafka implements AsyncDisposable {
   readonly directory: string;
   readonly #java: readonly string[];
   readonly #nodes: Listeners[] = [];
-  #programs: readonly Program[] = [];
+  #programs: Program[] = [];
 
   private constructor(directory: string, { javaOptions, classPath }: ApacheKafkaOptions) {
     this.directory = directory;
@@ -61,10 +61,7 @@ export class ApacheKafka implements AsyncDisposable {
   /** Kills the nodes that are running and starts all nodes. Resolves when the cluster responds. */
   async restart(): Promise<void> {
     await this.#kill();
-    const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
-    this.#programs = this.#nodes.map(
-      (_, i) => new Program('java', [...this.#java, 'kafka.Kafka', `${i + 1}.properties`], options),
-    );
+    for (let id = 1; id <= this.#nodes.length; id++) this.startNode(id);
     const failures = this.#programs.map(async (program) => {
       await program.exited;
       throw new Error(`Kafka ${program.exitReason}`);
@@ -76,6 +73,17 @@ export class ApacheKafka implements AsyncDisposable {
   /** Node ids begin at 1. */
   async killNode(id: number): Promise<void> {
     await this.#programs[id - 1]?.kill();
+  }
+
+  /** Starts a node that is not running, and does not wait until it is ready. */
+  startNode(id: number): void {
+    const options = { cwd: this.directory, logFile: join(this.directory, 'output.txt') };
+    this.#programs[id - 1] = new Program('java', [...this.#java, 'kafka.Kafka', `${id}.properties`], options);
+  }
+
+  /** The processes of the nodes, in the order of their ids. */
+  get programs(): readonly Program[] {
+    return this.#programs;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,0 +1,52 @@
+// What server processes use, read from /proc. On systems without /proc, the results are NaN.
+import { readdirSync, readFileSync } from 'node:fs';
+
+/** The user and system time of all threads of the processes. The kernel reports hundredths of a second. */
+export function cpuSecondsOf(pids: readonly number[]): number {
+  return sum(pids, (pid) => {
+    const fields = read(pid, 'stat').split(') ').at(-1)?.split(' ') ?? [];
+    return (Number(fields[11]) + Number(fields[12])) / 100;
+  });
+}
+
+/** The bytes that the processes have read with system calls, whether from the page cache or from the disk. */
+export function bytesReadBy(pids: readonly number[]): number {
+  return sum(pids, (pid) => Number(/^rchar: (\d+)/m.exec(read(pid, 'io'))?.[1]));
+}
+
+export function residentMebibytesOf(pid: number): number {
+  return Number(/^VmRSS:\s+(\d+) kB/m.exec(read(pid, 'status'))?.[1]) / 1_024;
+}
+
+/** Counts files and connections. */
+export function openFilesOf(pid: number): number {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).length;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+export interface Cost {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+}
+
+/** Measures the duration of `work`, and the CPU time that the processes use meanwhile. */
+export async function costOf(pids: readonly number[], work: () => Promise<unknown>): Promise<Cost> {
+  const [before, startedAtMs] = [cpuSecondsOf(pids), performance.now()];
+  await work();
+  return { seconds: (performance.now() - startedAtMs) / 1_000, cpuSeconds: cpuSecondsOf(pids) - before };
+}
+
+function sum(pids: readonly number[], valueFor: (pid: number) => number): number {
+  return pids.reduce((total, pid) => total + valueFor(pid), 0);
+}
+
+function read(pid: number, file: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
+  } catch {
+    return '';
+  }
+}
