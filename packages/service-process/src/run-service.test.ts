@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import type { Timer, Timers } from '@naru/runtime';
+import { createNodeRuntime } from '@naru/runtime/node';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { runService, type Service } from './run-service.ts';
 
@@ -10,28 +12,42 @@ let directory: string;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'naru-service-'));
   vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  // The process also runs other test files, so it must not get the handlers of a node.
+  vi.spyOn(process, 'once').mockReturnThis();
+  vi.spyOn(process, 'on').mockReturnThis();
 });
 
 afterEach(() => {
-  vi.useRealTimers();
   vi.restoreAllMocks();
   rmSync(directory, { recursive: true, force: true });
 });
 
+/** Timers that never fire. Replacing the global `setTimeout` would also catch timers of earlier test files. */
+function countedTimers(pending: Set<Timer>): Timers {
+  const add = (): Timer => {
+    const timer: Timer = { cancel: () => pending.delete(timer) };
+    pending.add(timer);
+    return timer;
+  };
+  return { after: add, nextTurn: add };
+}
+
 test('a node that shuts down cleanly leaves no timer behind, which would keep the process running', async () => {
+  const close = vi.fn(async () => {});
   const service: Service<object> = {
     name: 'node',
     settings: {},
     parse: () => ({}),
     nodeOf: () => ({ id: 1, directory, logLevel: 'silent' }),
     start: async () => {
-      // The signal arrives as soon as the node has reported that it is ready.
-      vi.mocked(process.stdout.write).mockImplementation(() => process.emit('SIGTERM'));
-      return { clientAddress: { host: 'localhost', port: 1 }, onFailure: () => {}, close: async () => {} };
+      const [, onSignal] = vi.mocked(process.on).mock.calls.find(([event]) => event === 'SIGTERM') ?? [];
+      // The signal arrives when the node has started, which is when it is asked for its failures.
+      return { clientAddress: { host: 'localhost', port: 1 }, onFailure: () => onSignal?.(), close };
     },
     closeTimeoutMs: 25_000,
   };
-  expect(await runService(service, [])).toBe(0);
-  expect(vi.getTimerCount()).toBe(0);
+  const pending = new Set<Timer>();
+  expect(await runService(service, [], { ...createNodeRuntime(), timers: countedTimers(pending) })).toBe(0);
+  expect(close).toHaveBeenCalledOnce();
+  expect(pending.size).toBe(0);
 });

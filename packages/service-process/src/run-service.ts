@@ -83,7 +83,11 @@ export interface RunningNode {
  * Runs one node until it is asked to shut down (SIGTERM, SIGINT, with `--supervised` also the end of standard input) or
  * has a fatal error. Resolves with the exit status. Every failure is one line on standard error.
  */
-export async function runService<Config>(service: Service<Config>, argv: readonly string[]): Promise<number> {
+export async function runService<Config>(
+  service: Service<Config>,
+  argv: readonly string[],
+  runtime: Runtime = createNodeRuntime(),
+): Promise<number> {
   let isSupervised = false;
   const streams = new StandardStreams();
   try {
@@ -93,7 +97,6 @@ export async function runService<Config>(service: Service<Config>, argv: readonl
       process.stdout.write(helpText(service));
       return 0;
     }
-    const runtime = createNodeRuntime();
     const properties = await readFileSettings(runtime, options);
     const config = parseSettings(service, properties, options);
     const remarks = [
