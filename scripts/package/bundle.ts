@@ -73,7 +73,7 @@ function versionOnly(commit: string | undefined): Plugin {
   };
 }
 
-function isExternal(id: string): boolean {
+export function isExternal(id: string): boolean {
   if (id.startsWith('.') || id.startsWith('/') || id.startsWith('\0')) return false;
   return isBuiltin(id) || !['@naru', ...bundledPackages].some((name) => id.startsWith(`${name}/`) || id === name);
 }

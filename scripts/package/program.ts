@@ -7,7 +7,7 @@ export async function writeProgram(dist: string, commit?: string): Promise<void>
   const service = join(root, 'services/cli');
   await writeBundles({
     service,
-    sources: { './main': 'src/main.ts' },
+    sources: { './main': 'src/program.ts' },
     dist: join(dist, 'cli'),
     formats: ['es'],
     manifest: readManifest(root),
