@@ -3,6 +3,7 @@ import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { consolePage } from './console-page.ts';
+import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
 import { bundleName, type Manifest, readManifest, root } from './manifest.ts';
 
 /** The oldest Node version that the published packages support. */
@@ -23,17 +24,19 @@ export interface Bundling {
   readonly manifest: Manifest;
   /** The commit that the program prints with its version. */
   readonly commit?: string;
+  /** Only Node loads a program. A library must keep plain imports for the bundlers of applications. */
+  readonly isProgram?: boolean;
 }
 
 /** Writes each source as an ES module (`.js`) and as CommonJS (`.cjs`). */
 export async function writeBundles(bundling: Bundling): Promise<void> {
-  const { service, sources, dist, formats, manifest, commit } = bundling;
+  const { service, sources, dist, formats, manifest, commit, isProgram = false } = bundling;
   const bundle = await rolldown({
     cwd: service,
     input: Object.fromEntries(Object.entries(sources).map(([subpath, source]) => [bundleName(subpath), source])),
     platform: 'node',
-    external: isExternal,
-    plugins: [versionOnly(commit), consolePage()],
+    external: (id) => isExternal(id) && !(isProgram && isLazyBuiltIn(id)),
+    plugins: [versionOnly(commit), consolePage(), isProgram && lazyBuiltIns()],
     transform: { target },
     // Loading a Naru module has no side effects, except for the entry points of programs.
     treeshake: { moduleSideEffects: false },

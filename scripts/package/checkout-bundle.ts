@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { type Plugin, rolldown } from 'rolldown';
 import { stampOf } from '../../services/cli/src/bundle-cache.ts';
 import { isExternal } from './bundle.ts';
+import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
 import { root } from './manifest.ts';
 
 const folder = process.argv[2] as string;
@@ -16,7 +17,7 @@ const service = join(root, 'services/cli');
 
 // These files decide how imports are resolved and translated. An added source matters only once another imports it.
 const settings = ['{.,packages/*,services/*}/package.json', 'package-lock.json', 'tsconfig.json'];
-const tools = [import.meta.filename, join(import.meta.dirname, 'bundle.ts')];
+const tools = ['checkout-bundle.ts', 'bundle.ts', 'lazy-built-ins.ts'].map((name) => join(import.meta.dirname, name));
 const inputs = new Map(
   [...tools, ...globSync(settings, { cwd: root }).map((path) => join(root, path))].map((path) => [path, stampOf(path)]),
 );
@@ -45,8 +46,8 @@ const bundle = await rolldown({
   cwd: root,
   input: { main: join(service, 'src/program.ts') },
   platform: 'node',
-  external: isExternal,
-  plugins: [likeSources],
+  external: (id) => isExternal(id) && !isLazyBuiltIn(id),
+  plugins: [likeSources, lazyBuiltIns()],
   treeshake: { moduleSideEffects: false },
   onLog: (_level, log) => {
     throw new Error(log.message);

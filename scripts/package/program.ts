@@ -10,6 +10,7 @@ export async function writeProgram(dist: string, commit?: string): Promise<void>
     sources: { './main': 'src/program.ts' },
     dist: join(dist, 'cli'),
     formats: ['es'],
+    isProgram: true,
     manifest: readManifest(root),
     ...(commit === undefined ? {} : { commit }),
   });
