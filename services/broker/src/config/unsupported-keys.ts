@@ -230,6 +230,7 @@ export function matchesKey({ keys }: UnsupportedKeys, key: string): boolean {
 }
 
 function matches(name: string, key: string): boolean {
+  if (!name.includes('*')) return name === key;
   const parts = name.split('*').map((part) => part.replaceAll('.', '\\.'));
   return new RegExp(`^${parts.join('.*')}$`, 's').test(key);
 }
