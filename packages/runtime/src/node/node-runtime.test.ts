@@ -164,9 +164,13 @@ describe('the network of the Node runtime', () => {
   });
 
   test('a connection attempt fails after its timeout', async () => {
-    // TEST-NET-1. Most machines have no route to it, and the others receive no response.
-    const attempt = network.connect({ host: '192.0.2.1', port: 9 }, { timeoutMs: 50 });
-    await expect(attempt).rejects.toMatchObject({ code: expect.stringMatching(/timeout|unreachable|refused/) });
+    // The listener accepts the connection but never responds to the TLS handshake.
+    const accepted = Promise.withResolvers<Connection>();
+    const listener = await network.listen({ host: '127.0.0.1', port: 0 }, accepted.resolve);
+    const attempt = network.connect(listener.address, { timeoutMs: 50, tls: () => ({}) });
+    await expect(attempt).rejects.toMatchObject({ code: 'timeout' });
+    void accepted.promise.then((connection) => connection.destroy());
+    await listener.close();
   });
 });
 
