@@ -70,7 +70,9 @@ async function measure(compression: Compression): Promise<void> {
   const delays = monitorEventLoopDelay({ resolution: 1 });
   delays.enable();
   const [startMs, cpu] = [performance.now(), process.cpuUsage()];
+  const loop = performance.eventLoopUtilization();
   await manager.compact();
+  const { active } = performance.eventLoopUtilization(loop);
   const { user, system } = process.cpuUsage(cpu);
   const seconds = (performance.now() - startMs) / 1000;
   const cpuSeconds = (user + system) / 1e6;
@@ -80,7 +82,7 @@ async function measure(compression: Compression): Promise<void> {
     `${compression.padEnd(5)} ${records} records, ${megabytes.toFixed(0)} MB to ${(log.sizeBytes / 1e6).toFixed(0)} MB: ` +
       `${(megabytes / seconds).toFixed(0)} MB/s (${(megabytes / cpuSeconds).toFixed(0)} MB per second of CPU, ` +
       `${(records / cpuSeconds / 1000).toFixed(0)},000 records); ` +
-      `event loop delay ${(delays.percentile(99) / 1e6).toFixed(1)} ms (p99), ${(delays.max / 1e6).toFixed(1)} ms (max)`,
+      `event loop busy for ${active.toFixed(0)} ms, delay ${(delays.percentile(99) / 1e6).toFixed(1)} ms (p99), ${(delays.max / 1e6).toFixed(1)} ms (max)`,
   );
   await manager.close(1);
 }

@@ -5,6 +5,7 @@ import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { consolePage } from './console-page.ts';
 import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
 import { bundleName, type Manifest, readManifest, root } from './manifest.ts';
+import { workerProgram } from './worker-program.ts';
 
 /** The oldest Node version that the published packages support. */
 const target = 'node20';
@@ -36,7 +37,12 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
     input: Object.fromEntries(Object.entries(sources).map(([subpath, source]) => [bundleName(subpath), source])),
     platform: 'node',
     external: (id) => isExternal(id) && !(isProgram && isLazyBuiltIn(id)),
-    plugins: [versionOnly(commit), consolePage(), isProgram && lazyBuiltIns()],
+    plugins: [
+      versionOnly(commit),
+      consolePage(),
+      workerProgram({ external: isExternal, transform: { target } }),
+      isProgram && lazyBuiltIns(),
+    ],
     transform: { target },
     // Loading a Naru module has no side effects, except for the entry points of programs.
     treeshake: { moduleSideEffects: false },

@@ -14,3 +14,4 @@ export * from './scheduling/index.ts';
 export * from './store.ts';
 export * from './tls.ts';
 export { tlsCauseOf, toTlsError } from './tls-error.ts';
+export * from './workers/index.ts';

@@ -4,6 +4,7 @@ import type { Disk } from './disk.ts';
 import type { Network } from './network.ts';
 import type { Random } from './random.ts';
 import type { StoreFactory } from './store.ts';
+import type { Workers } from './workers/task.ts';
 
 /**
  * Everything that a node uses from its environment. It is passed to `createBroker(runtime, config)` and
@@ -17,6 +18,8 @@ export interface Runtime {
   readonly disk: Disk;
   readonly stores: StoreFactory;
   readonly network: Network;
+  /** Read it with `workersOf`, which runs tasks on the event loop if it is absent. */
+  readonly workers?: Workers;
   /** Set by `withDescriptorBudget`. Without it, files and connections are not limited. */
   readonly descriptors?: DescriptorBudget;
 }

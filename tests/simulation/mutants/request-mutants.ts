@@ -17,9 +17,9 @@ const guard = 'row 75';
 export const requestMutants: readonly Mutant[] = [
   {
     name: 'decode-a-request-without-a-budget',
-    file: `${requests}produce/record-validation.ts`,
-    line: 'if (budget.isSpent)',
-    wrong: 'if (false)',
+    file: `${requests}produce/batch-checker.ts`,
+    line: 'if (budget.isSpent) return;',
+    wrong: '',
     guard,
     test: tests.cluster,
   },
@@ -34,7 +34,7 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'check-all-records-in-one-turn',
     file: `${requests}produce/validation-queue.ts`,
-    line: 'if (this.#scheduler.isSpent) return false;',
+    line: "if (this.#scheduler.isSpent) return 'next-turn';",
     wrong: '',
     guard,
     test: tests.checks,

@@ -11,6 +11,7 @@ import {
   type TestIdentity,
   timersContract,
   type World,
+  workersContract,
 } from '../contracts/index.ts';
 import type { TlsSettings } from '../tls.ts';
 import { createNodeRuntime } from './index.ts';
@@ -51,6 +52,7 @@ describe('the Node runtime', () => {
   storeContract(makeWorld);
   networkContract(makeWorld);
   timersContract(makeWorld);
+  workersContract(makeWorld);
 });
 
 /** All connections of this world use TLS. */

@@ -5,6 +5,7 @@ import { nodeNetwork } from './network.ts';
 import { nodeRandom } from './random.ts';
 import { nodeStores } from './store.ts';
 import { nodeTimers } from './timers.ts';
+import { nodeWorkers } from './workers.ts';
 
 export { createClientRuntime } from './client-runtime.ts';
 export { NodeConnection } from './connection.ts';
@@ -23,6 +24,7 @@ export function createNodeRuntime(): Runtime {
     disk: nodeDisk,
     stores: nodeStores,
     network: nodeNetwork,
+    workers: nodeWorkers,
   };
 }
 export { ignoreInGit, ignoreNodeDirectory } from './ignore-in-git.ts';

@@ -1,5 +1,12 @@
 import { describe } from 'vitest';
-import { diskContract, networkContract, storeContract, timersContract, type World } from '../contracts/index.ts';
+import {
+  diskContract,
+  networkContract,
+  storeContract,
+  timersContract,
+  type World,
+  workersContract,
+} from '../contracts/index.ts';
 import { simulatedCertificate } from './certificates.ts';
 import { createSimulation } from './simulation.ts';
 
@@ -28,4 +35,5 @@ describe('the simulated runtime', () => {
   storeContract(makeWorld);
   networkContract(makeWorld);
   timersContract(makeWorld);
+  workersContract(makeWorld);
 });

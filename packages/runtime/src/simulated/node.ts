@@ -8,6 +8,7 @@ import { SimulatedClock, SimulatedProcess, SimulatedTimers } from './process.ts'
 import { type DescriptorFaults, ProcessDisk } from './process-disk.ts';
 import { ProcessStores } from './process-stores.ts';
 import type { SeededRandom } from './seeded-random.ts';
+import { simulatedWorkers, type WorkerFaults } from './workers.ts';
 
 export interface PowerLoss {
   /** The effect on unsynced writes and names; default `random`. */
@@ -23,6 +24,7 @@ export class SimulatedNode {
   readonly name: string;
   readonly disk: SimulatedDisk;
   readonly descriptors: DescriptorFaults = { openFilesMax: Number.POSITIVE_INFINITY, losesWritesOfClosedFiles: false };
+  readonly workers: WorkerFaults = { delay: { minMs: 0.05, meanMs: 1 }, deaths: 0 };
   readonly #loop: EventLoop;
   readonly #network: SimulatedNetwork;
   readonly #random: SeededRandom;
@@ -126,6 +128,7 @@ export class SimulatedNode {
       disk: new ProcessDisk(this.disk, process, this.descriptors),
       stores: new ProcessStores(this.disk, process),
       network: this.#network.networkOf(process),
+      workers: simulatedWorkers(process, this.#random.fork(`workers-${this.#lives}`), this.workers),
     };
     return [process, runtime];
   }

@@ -7,7 +7,7 @@ import type { LogDamage } from './log-types.ts';
 import type { PartitionLog } from './partition-log.ts';
 
 export interface LogManagerOptions {
-  readonly runtime: Pick<Runtime, 'disk' | 'clock' | 'timers' | 'random'>;
+  readonly runtime: Pick<Runtime, 'disk' | 'clock' | 'timers' | 'random' | 'workers'>;
   readonly logger: Logger;
   /** `log.dirs`, at least one. */
   readonly directories: readonly string[];

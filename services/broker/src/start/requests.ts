@@ -1,6 +1,7 @@
 import { coordinatorStatus } from '@naru/coordinator-client';
 import type { LogThreshold } from '@naru/observability';
 import { type Rpc, type RpcHost, withReflection } from '@naru/rpc';
+import { workersOf } from '@naru/runtime';
 import { brokerConfigDefinition } from '../config/broker-config.ts';
 import { dynamicConfigDefinition } from '../config/dynamic-config.ts';
 import { listenerSettingOf } from '../config/listener-settings.ts';
@@ -86,6 +87,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       deadlines,
       clock,
       timers: runtime.timers,
+      workers: workersOf(runtime),
       scheduler,
       decodeLimits: {
         batchBytesMax: config['batch.max.decoded.bytes'],

@@ -48,6 +48,9 @@ export interface CleaningRules {
   readonly onDecompressed?: OnDecompressed;
 }
 
+/** The rules that are plain data, and can be sent to a worker thread. */
+export type PlainRules = Omit<CleaningRules, 'lastOffsetOf' | 'onDecompressed'>;
+
 /** Called with the decompressed size of a batch, which can be thousands of times its stored size. */
 export type OnDecompressed = (bytes: number) => void;
 
@@ -79,7 +82,7 @@ export function visitKeys(
  * - A tombstone is retained until its delete horizon, which is set when its batch is first cleaned (bit 6 of the
  *   attributes; the base timestamp then holds the horizon, KIP-534). This gives consumers time to read from the start
  *   and see that the key was deleted.
- * - The records of an aborted transaction are removed. `MarkerFilter` handles control batches.
+ * - `MarkerFilter` handles control batches.
  *
  * Throws `RecordError`.
  */
@@ -88,11 +91,9 @@ export function filterBatch(
   header: BatchHeader,
   rules: CleaningRules,
   mustStay: boolean,
-  isAborted = false,
 ): Uint8Array | undefined {
   if (header.isControl) return batch;
-  if (header.recordsCount === 0) return mustStay ? batch : undefined;
-  if (isAborted) return mustStay ? emptyBatch(batch, header) : undefined;
+  if (header.recordsCount === 0) return withoutRecords(batch, header, mustStay);
   const records = recordsOf(batch, header, rules.onDecompressed);
   const hasHorizon = (header.attributes & attributeBits.deleteHorizon) !== 0;
   const keepsTombstones = !removesTombstones(header, rules);
@@ -103,15 +104,21 @@ export function filterBatch(
     hasTombstones ||= span.isTombstone;
     kept.push(span);
   }
-  if (kept.length === 0) return mustStay ? emptyBatch(batch, header) : undefined;
+  if (kept.length === 0) return withoutRecords(batch, header, mustStay);
   // A tombstone beyond the offset map was not cleaned: older records of its key may still be in the log.
   const needsHorizon = hasTombstones && !hasHorizon && header.lastOffset <= rules.latestOffset;
   if (kept.length === header.recordsCount && !needsHorizon) return batch;
   return rewrite(batch, header, records, kept, needsHorizon ? rules.nowMs + rules.deleteRetentionMs : undefined);
 }
 
+/** Returns what remains of a batch whose records are all removed, for example because they were aborted. */
+export function withoutRecords(batch: Uint8Array, header: BatchHeader, mustStay: boolean): Uint8Array | undefined {
+  if (!mustStay) return undefined;
+  return header.recordsCount === 0 ? batch : emptyBatch(batch, header);
+}
+
 /** Whether the delete horizon of a batch has passed, so that `filterBatch` removes its tombstones. */
-export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombstones }: CleaningRules): boolean {
+export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombstones }: PlainRules): boolean {
   const hasHorizon = (header.attributes & attributeBits.deleteHorizon) !== 0;
   return hasHorizon && nowMs >= header.baseTimestampMs && !keepsAllTombstones;
 }
@@ -123,7 +130,7 @@ export function removesTombstones(header: BatchHeader, { nowMs, keepsAllTombston
 export function withDeleteHorizon(
   batch: Uint8Array,
   header: BatchHeader,
-  { nowMs, deleteRetentionMs }: CleaningRules,
+  { nowMs, deleteRetentionMs }: PlainRules,
 ): Uint8Array | undefined {
   if ((header.attributes & attributeBits.deleteHorizon) !== 0) {
     return nowMs < header.baseTimestampMs ? batch : undefined;

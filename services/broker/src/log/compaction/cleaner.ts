@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { RecordError } from '@naru/record';
-import { isDiskError, isDiskShortage, type Runtime, sleep } from '@naru/runtime';
+import { isDiskError, isDiskShortage, type Runtime, sleep, WorkerError, type Workers, workersOf } from '@naru/runtime';
 import { isCompacted } from '../log-config.ts';
 import { StorageError } from '../log-errors.ts';
 import type { PartitionLog } from '../partition-log.ts';
@@ -28,7 +28,7 @@ export interface CleanerCheckpoint {
 }
 
 export interface LogCleanerOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'workers'>;
   readonly logger: Logger;
   readonly logs: () => Iterable<PartitionLog>;
   readonly checkpointOf: (log: PartitionLog) => CleanerCheckpoint | undefined;
@@ -54,8 +54,8 @@ class Stopped extends Error {}
 
 /**
  * Compacts logs one at a time, starting with the dirtiest. A broker has one cleaner for all its logs. The cleaner
- * yields to the event loop frequently, and works only on closed segments of committed records. It blocks other
- * operations on a log only while it swaps files.
+ * reads records on a worker thread, and works only on closed segments of committed records. It blocks other operations
+ * on a log only while it swaps files.
  */
 export class LogCleaner {
   readonly counts: CleanerCounts = {
@@ -67,6 +67,7 @@ export class LogCleaner {
     maxDirtyRatio: 0,
   };
   readonly #options: LogCleanerOptions;
+  readonly #workers: Workers;
   readonly #uncleanable = new WeakSet<PartitionLog>();
   #isStopped = false;
   #round: Promise<void> | undefined;
@@ -76,6 +77,7 @@ export class LogCleaner {
 
   constructor(options: LogCleanerOptions) {
     this.#options = options;
+    this.#workers = workersOf(options.runtime);
   }
 
   /** Cleans until no log is dirty enough. A call during a round waits for that round. Never rejects. */
@@ -147,7 +149,8 @@ export class LogCleaner {
       mapBytesMax: settings.dedupeBufferBytes,
       nowMs: runtime.clock.wallMs(),
       isFullyReplicated: this.#options.isFullyReplicated(log),
-      turn: () => this.#turn(),
+      workers: this.#workers,
+      signal: this.#stopping.signal,
       throttle: (readBytes) => this.#throttle(readBytes),
     });
     const result = await this.#guarded(log, () => pass.run());
@@ -187,6 +190,8 @@ export class LogCleaner {
         );
         this.#uncleanable.add(log);
         this.counts.uncleanable++;
+      } else if (error instanceof WorkerError) {
+        logger.warn({ err: error, directory }, 'could not clean the log; the next round tries again');
       } else if (isDiskShortage(error)) {
         logger.warn(
           { err: error, directory },
@@ -197,12 +202,6 @@ export class LogCleaner {
       } else throw error;
       return undefined;
     }
-  }
-
-  async #turn(): Promise<void> {
-    if (this.#isStopped) throw new Stopped();
-    await new Promise<void>((resolve) => this.#options.runtime.timers.nextTurn(resolve));
-    if (this.#isStopped) throw new Stopped();
   }
 
   /** Waits when more bytes were read than the I/O limit allows. */

@@ -1,4 +1,5 @@
 import { type BatchHeader, batchSizeAt, CommittedBatches, readBatchHeader, validateBatch } from '@naru/record';
+import type { Workers } from '@naru/runtime';
 import { type LogConfig, relativeOffsetMax } from '../log-config.ts';
 import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
@@ -6,19 +7,20 @@ import { storedBatchBytesMax } from '../segment/batch-scan.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { CleanedSegment } from '../segment/segment-swap.ts';
-import { type CleaningRules, filterBatch, removesTombstones, visitKeys } from './batch-filter.ts';
+import { type PlainRules, removesTombstones, withoutRecords } from './batch-filter.ts';
 import type { LogToClean } from './log-to-clean.ts';
 import { MarkerFilter } from './marker-filter.ts';
-import { OffsetMap } from './offset-map.ts';
+import { RecordFilter } from './record-filter.ts';
 
 /** The minimum size of a read, in bytes. */
 const readBytesMin = 1024 * 1024;
-/**
- * The number of records to process before yielding, which takes one or two milliseconds. `bytesPerRecord` bytes count
- * as one record.
- */
-const turnRecords = 1_500;
-const bytesPerRecord = 256;
+
+/** A batch whose length, CRC and header are valid, and its position in the segment. */
+interface StoredBatch {
+  readonly batch: Uint8Array;
+  readonly header: BatchHeader;
+  readonly position: number;
+}
 
 export interface PassOptions {
   /** `log.cleaner.dedupe.buffer.size`. */
@@ -26,8 +28,9 @@ export interface PassOptions {
   readonly nowMs: number;
   /** All replicas are in the ISR. */
   readonly isFullyReplicated: boolean;
-  /** Called after every short piece of work to yield to other tasks. Throws to abort the pass. */
-  readonly turn: () => Promise<void>;
+  readonly workers: Workers;
+  /** Aborts the pass without waiting for its worker thread. */
+  readonly signal: AbortSignal;
   /** Called after every read to enforce the I/O limit. Throws to abort the pass. */
   readonly throttle: (readBytes: number) => Promise<void>;
 }
@@ -58,6 +61,7 @@ export type PassResult =
  *    the records that it deletes.
  *
  * Throws `RecordError` if this broker cannot decode the records of a batch. The log cannot be cleaned in that case.
+ * Throws `WorkerError` if a task is lost. The pass can then be repeated.
  */
 export class CleaningPass {
   readonly #target: LogToClean;
@@ -65,13 +69,12 @@ export class CleaningPass {
   readonly #options: PassOptions;
   readonly #truncationsAtStart: number;
   readonly #lastOfProducer: ReadonlyMap<number, LastBatch>;
+  readonly #records: RecordFilter;
   /** The segments that are being read. */
   #segmentsInUse: readonly Segment[] = [];
   #lastEpoch = -1;
   /** Whether a transaction marker or a tombstone was removed after its delete horizon. */
   #hasRemoved = false;
-  /** The work done since the pass last yielded, in records. */
-  #work = 0;
   #readBytes = 0;
   #bytesBefore = 0;
   #bytesAfter = 0;
@@ -82,22 +85,23 @@ export class CleaningPass {
     this.#options = options;
     this.#truncationsAtStart = target.log.truncationsCount;
     this.#lastOfProducer = lastOffsetsOf(target.log);
+    // There are at most as many keys as offsets.
+    const mapLimits = { bytesMax: options.mapBytesMax, entriesWanted: this.#endOffset - target.firstDirtyOffset };
+    this.#records = new RecordFilter(options.workers, options.signal, mapLimits);
   }
 
   async run(): Promise<PassResult> {
     try {
-      const { map, endOffset } = await this.#buildMap();
+      const endOffset = await this.#buildMap();
       const [first] = this.#target.segments as [Segment];
       const aborted = await this.#log.committed.abortedBetween(first.baseOffset, this.#endOffset);
       const markers = new MarkerFilter(aborted, this.#options.isFullyReplicated);
-      const rules: CleaningRules = {
-        lastOffsetOf: (key) => map.get(key),
+      const rules: PlainRules = {
         latestOffset: endOffset - 1,
         nowMs: this.#options.nowMs,
         deleteRetentionMs: this.#log.config['delete.retention.ms'],
         // A replica that is catching up may have the old value without the tombstone, and would have to start over.
         keepsAllTombstones: !this.#options.isFullyReplicated,
-        onDecompressed: this.#onDecompressed,
       };
       const reached = this.#target.segments.filter((segment) => segment.baseOffset < endOffset);
       for (const group of await groupsOf(reached, this.#log.config)) {
@@ -115,10 +119,6 @@ export class CleaningPass {
     }
   }
 
-  readonly #onDecompressed = (bytes: number): void => {
-    this.#work += bytes / bytesPerRecord;
-  };
-
   get #hasLogChanged(): boolean {
     if (this.#log.state.kind === 'closed' || this.#log.truncationsCount !== this.#truncationsAtStart) return true;
     return this.#segmentsInUse.some((segment) => segment.isGone);
@@ -129,40 +129,36 @@ export class CleaningPass {
     return (this.#target.segments.at(-1) as Segment).nextOffset;
   }
 
-  async #buildMap(): Promise<{ map: OffsetMap; endOffset: number }> {
+  /** Returns the offset at which the map ends. */
+  async #buildMap(): Promise<number> {
     const { firstDirtyOffset, segments } = this.#target;
     const dirty = segments.filter((segment) => segment.nextOffset > firstDirtyOffset);
     const lastOffset = this.#endOffset;
     const committed = new CommittedBatches(await this.#log.committed.abortedBetween(firstDirtyOffset, lastOffset));
-    // There are at most as many keys as offsets.
-    const map = new OffsetMap(this.#options.mapBytesMax, lastOffset - firstDirtyOffset);
     for (const segment of dirty) {
       this.#segmentsInUse = [segment];
-      const fullAt = await withOpenFiles([segment], () => this.#mapSegment(segment, map, committed));
-      if (fullAt !== undefined) return { map, endOffset: fullAt };
+      const fullAt = await withOpenFiles([segment], () => this.#mapSegment(segment, committed));
+      if (fullAt !== undefined) return fullAt;
     }
-    return { map, endOffset: lastOffset };
+    return lastOffset;
   }
 
   /** Returns the offset of the first record for which the map had no room; undefined when all records fit. */
-  async #mapSegment(segment: Segment, map: OffsetMap, committed: CommittedBatches): Promise<number | undefined> {
+  async #mapSegment(segment: Segment, committed: CommittedBatches): Promise<number | undefined> {
     const { firstDirtyOffset } = this.#target;
     const { offsets } = await segment.content();
-    let fullAt: number | undefined;
-    const put = (key: Uint8Array, offset: number): boolean => {
-      if (offset < firstDirtyOffset || map.put(key, offset)) return true;
-      fullAt = offset;
-      return false;
-    };
-    await this.#visitBatches(segment, offsets.positionFor(firstDirtyOffset), (batch, header) => {
-      if (header.lastOffset < firstDirtyOffset || committed.isAborted(header, batch)) return true;
-      return visitKeys(batch, header, put, this.#onDecompressed);
-    });
-    return fullAt;
+    for await (const chunk of this.#readBatches(segment, offsets.positionFor(firstDirtyOffset))) {
+      const batches = chunk
+        .filter(({ batch, header }) => header.lastOffset >= firstDirtyOffset && !committed.isAborted(header, batch))
+        .map(({ batch }) => batch);
+      const fullAt = await this.#records.mapKeys(batches, firstDirtyOffset);
+      if (fullAt !== undefined) return fullAt;
+    }
+    return undefined;
   }
 
   /** Returns false when the log changed in the meantime. */
-  async #cleanGroup(group: readonly Segment[], rules: CleaningRules, markers: MarkerFilter): Promise<boolean> {
+  async #cleanGroup(group: readonly Segment[], rules: PlainRules, markers: MarkerFilter): Promise<boolean> {
     if (this.#hasLogChanged) return false;
     const first = group[0] as Segment;
     // Readers that use one of the segments continue after the swap, so its file and indexes must be open by then.
@@ -201,26 +197,33 @@ export class CleaningPass {
     segment: Segment,
     end: number,
     cleaned: CleanedSegment,
-    rules: CleaningRules,
+    rules: PlainRules,
     markers: MarkerFilter,
   ): Promise<boolean> {
     let isChanged = false;
     const offsets = new OffsetCheck(segment);
-    await this.#visitBatches(segment, 0, (batch, header, position) => {
-      // A corrupt offset would look valid in the cleaned segment.
-      const reason = offsets.visit(header);
-      if (reason !== undefined) throw new FoundDamage(segment, position, reason);
-      const mustStay = this.#mustStay(header) || position + header.sizeBytes === end;
-      const isAborted = markers.isAborted(header, batch);
-      const kept = header.isControl
-        ? markers.filter(batch, header, rules, mustStay)
-        : filterBatch(batch, header, rules, mustStay, isAborted);
-      isChanged ||= kept !== batch;
-      this.#hasRemoved ||= kept !== batch && removesTombstones(header, rules);
-      if (kept === undefined) return true;
-      cleaned.append(kept, kept === batch ? header : readBatchHeader(kept));
-      return true;
-    });
+    for await (const chunk of this.#readBatches(segment, 0)) {
+      const entries = chunk.map(({ batch, header, position }) => {
+        // A corrupt offset would look valid in the cleaned segment.
+        const reason = offsets.visit(header);
+        if (reason !== undefined) throw new FoundDamage(segment, position, reason);
+        const mustStay = this.#mustStay(header) || position + header.sizeBytes === end;
+        const isAborted = markers.isAborted(header, batch);
+        // The fate of markers and aborted batches does not depend on keys.
+        let kept: Uint8Array | undefined;
+        if (header.isControl) kept = markers.filter(batch, header, rules, mustStay);
+        else if (isAborted) kept = withoutRecords(batch, header, mustStay);
+        return { batch, header, mustStay, kept, needsKeys: !header.isControl && !isAborted };
+      });
+      const keyed = entries.filter(({ needsKeys }) => needsKeys);
+      const filtered = await this.#records.filter(keyed, rules);
+      for (const [index, entry] of keyed.entries()) entry.kept = filtered[index];
+      for (const { batch, header, kept } of entries) {
+        isChanged ||= kept !== batch;
+        this.#hasRemoved ||= kept !== batch && removesTombstones(header, rules);
+        if (kept !== undefined) cleaned.append(kept, kept === batch ? header : readBatchHeader(kept));
+      }
+    }
     return isChanged;
   }
 
@@ -239,12 +242,8 @@ export class CleaningPass {
     return header.isControl ? last.lastOffset === undefined : last.lastOffset === header.lastOffset;
   }
 
-  /** Reads and checks complete batches in order, until `visit` returns false. */
-  async #visitBatches(
-    segment: Segment,
-    start: number,
-    visit: (batch: Uint8Array, header: BatchHeader, position: number) => boolean,
-  ): Promise<void> {
+  /** Reads and checks complete batches in order, and yields those of each read. */
+  async *#readBatches(segment: Segment, start: number): AsyncGenerator<StoredBatch[]> {
     const file = await segment.file();
     const end = segment.sizeBytes;
     let neededBytes = readBytesMin;
@@ -253,6 +252,7 @@ export class CleaningPass {
       const length = Math.min(neededBytes, end - position);
       const bytes = await file.read(position, length);
       if (bytes.length < length) throw new FoundDamage(segment, position, `the file has fewer than ${end} bytes`);
+      const chunk: StoredBatch[] = [];
       let at = 0;
       while (at < bytes.length) {
         const size = batchSizeAt(bytes, at);
@@ -260,13 +260,10 @@ export class CleaningPass {
         if (!isLast && (size === undefined || (size <= storedBatchBytesMax && at + size > bytes.length))) break;
         const validation = validateBatch(bytes, at, { maxBatchBytes: storedBatchBytesMax, source: 'log' });
         if (validation.kind === 'invalid') throw new FoundDamage(segment, position + at, validation.message);
-        if (!visit(bytes.subarray(at, validation.end), validation.header, position + at)) return;
+        chunk.push({ batch: bytes.subarray(at, validation.end), header: validation.header, position: position + at });
         at = validation.end;
-        this.#work += validation.header.recordsCount + validation.header.sizeBytes / bytesPerRecord;
-        if (this.#work < turnRecords) continue;
-        this.#work = 0;
-        await this.#options.turn();
       }
+      yield chunk;
       // A batch that does not fit into one read is read alone.
       neededBytes = at > 0 ? readBytesMin : Math.max(readBytesMin, batchSizeAt(bytes, 0) as number);
       position += at;

@@ -1,6 +1,6 @@
 import { type BatchHeader, CommittedBatches } from '@naru/record';
 import type { AbortedTransaction } from '../log-types.ts';
-import { type CleaningRules, withDeleteHorizon } from './batch-filter.ts';
+import { type PlainRules, withDeleteHorizon } from './batch-filter.ts';
 
 /**
  * Tracks the transactions of a log during cleaning, starting at the first batch. Every transaction in the cleaned range
@@ -33,7 +33,7 @@ export class MarkerFilter {
   }
 
   /** Returns the control batch to retain, or undefined if the batch is removed. */
-  filter(batch: Uint8Array, header: BatchHeader, rules: CleaningRules, mustStay: boolean): Uint8Array | undefined {
+  filter(batch: Uint8Array, header: BatchHeader, rules: PlainRules, mustStay: boolean): Uint8Array | undefined {
     const isNeeded = this.#withBatches.delete(header.producerId) || mustStay || header.recordsCount === 0;
     const kept = isNeeded || !this.#isFullyReplicated ? batch : withDeleteHorizon(batch, header, rules);
     if (kept === undefined) this.removed.add(header.baseOffset);

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { TaskMemory } from '@naru/runtime/workers';
 
 /** A slot holds 16 bytes of the key's hash and the offset as a float, which is exact for every safe integer. */
 const slotBytes = 24;
@@ -20,14 +21,18 @@ export class OffsetMap {
   /** The offset plus one, or 0 for a free slot. */
   readonly #offsets: Float64Array;
   readonly #hash = new Uint32Array(4);
-  #size = 0;
+  #size: number;
 
-  /** Sizes the map for `entriesWanted` entries, but uses at most `bytesMax` bytes. */
-  constructor(bytesMax: number, entriesWanted: number) {
+  /**
+   * Sizes the map for `entriesWanted` entries, but uses at most `bytesMax` bytes. `table` is either new, or holds the
+   * `size` entries of a map with the same limits.
+   */
+  constructor(bytesMax: number, entriesWanted: number, table = new TaskMemory(), size = 0) {
+    this.#size = size;
     const slotsMax = Math.max(slotsMin, Math.floor(bytesMax / slotBytes));
     this.#slots = Math.min(slotsMax, Math.max(slotsMin, Math.ceil(entriesWanted / loadFactor) + 1));
     this.capacity = Math.floor(this.#slots * loadFactor);
-    const memory = new ArrayBuffer(this.#slots * slotBytes);
+    const memory = table.reserve(this.#slots * slotBytes).buffer;
     this.#words = new Uint32Array(memory);
     this.#offsets = new Float64Array(memory);
   }

@@ -1,7 +1,7 @@
 import { errorCodes, type KafkaErrorName, kafkaError } from '@naru/kafka-protocol';
 import { type DecodeBudget, isTransactional } from '@naru/record';
 import type { broker } from '@naru/rpc';
-import type { Clock } from '@naru/runtime';
+import { type Clock, WorkerError } from '@naru/runtime';
 import { isInternalTopic } from '../../controller/core/topic-name.ts';
 import type { VerificationGuard } from '../../log/transactions/verifications.ts';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
@@ -12,13 +12,14 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { Append, AppendBatcher } from './append-batcher.ts';
+import type { BatchChecker } from './batch-checker.ts';
 import type { LeadershipQueue } from './leadership-queue.ts';
 import { type PendingProduce, partitionResult } from './pending-produce.ts';
 import { produceDenial } from './produce-authorization.ts';
 import { validateRecords } from './record-validation.ts';
 import type { ProducedTransaction, TransactionalAppend, TransactionVerifier } from './transaction-verifier.ts';
 import type { UnknownProducerAppend, UnknownProducers } from './unknown-producers.ts';
-import type { ValidationQueue } from './validation-queue.ts';
+import type { CheckStep, ValidationQueue } from './validation-queue.ts';
 
 /** The estimated work for each partition of a request with many partitions, in decoded bytes. */
 const partitionWorkBytes = 4_096;
@@ -30,6 +31,7 @@ export interface ProduceServices {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly leadership: LeadershipQueue;
   readonly validations: ValidationQueue;
+  readonly checker: BatchChecker;
   readonly verifier: TransactionVerifier;
   readonly batcher: AppendBatcher;
   readonly unknownProducers: UnknownProducers;
@@ -52,7 +54,7 @@ export interface ProduceContext {
  *
  * 1. Authorize the client.
  * 2. Find the partition. If this broker is about to become its leader, wait for that (`LeadershipQueue`).
- * 3. Validate the records, over several turns of the event loop if that is expensive (`ValidationQueue`).
+ * 3. Validate the records, on a worker thread if that is expensive (`ValidationQueue`, `BatchChecker`).
  * 4. If the records begin a transaction in the partition, wait for its coordinator (`TransactionVerifier`).
  * 5. Append the records, together with those of other requests (`AppendBatcher`).
  * 6. Report the result. A batch of an unknown producer first waits for its predecessors (`UnknownProducers`), and
@@ -121,13 +123,20 @@ export class PartitionProduce implements Append, TransactionalAppend, UnknownPro
     else validations.add(found.partition, this.#validate(found.partition));
   }
 
-  /** Stage 3. Yields the number of bytes that each step has decoded. */
-  *#validate(partition: Partition): Generator<number, void> {
+  /** Stage 3. */
+  *#validate(partition: Partition): Generator<CheckStep, void> {
     const { hasManyPartitions, budget } = this.#context;
     if (hasManyPartitions) yield partitionWorkBytes;
     partition.traffic.produceRequests.add();
     const nowMs = this.#services.clock.wallMs();
-    const invalid = yield* validateRecords(this.#requested, partition.log.config, nowMs, budget);
+    let invalid: broker.PartitionAppended | undefined;
+    try {
+      invalid = yield* validateRecords(this.#requested, partition.log.config, nowMs, budget, this.#services.checker);
+    } catch (error) {
+      if (!(error instanceof WorkerError)) throw error;
+      // Nothing was appended, and producers retry after this error.
+      invalid = partitionResult(this.#requested, errorCodes.REQUEST_TIMED_OUT, error.message);
+    }
     if (invalid !== undefined) this.#respondRejected(invalid, partition);
     else if (!partition.isLeader) this.#reject('not-leader');
     else {

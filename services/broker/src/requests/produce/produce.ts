@@ -1,5 +1,5 @@
 import type { broker } from '@naru/rpc';
-import type { Clock, Deadlines, Timers } from '@naru/runtime';
+import type { Clock, Deadlines, Timers, Workers } from '@naru/runtime';
 import { codeOf } from '../../replication/error-codes.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
@@ -7,6 +7,7 @@ import type { Caller } from '../../security/caller.ts';
 import type { TransactionLinks } from '../../transactions/partitions/transaction-links.ts';
 import type { RequestScheduler } from '../limits/request-scheduler.ts';
 import { AppendBatcher } from './append-batcher.ts';
+import { BatchChecker } from './batch-checker.ts';
 import { LeadershipQueue } from './leadership-queue.ts';
 import { PendingProduce, type Produced, partitionResult } from './pending-produce.ts';
 import { PartitionProduce, type ProduceContext, type ProduceServices } from './produce-stages.ts';
@@ -29,6 +30,7 @@ export interface ProduceHandlerOptions {
   readonly deadlines: Deadlines;
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly timers: Timers;
+  readonly workers: Workers;
   readonly scheduler: RequestScheduler;
   readonly decodeLimits: DecodeLimits;
   readonly transactions: Pick<TransactionLinks, 'join'>;
@@ -73,6 +75,7 @@ export class ProduceHandler {
       clock,
       leadership: new LeadershipQueue(replicas),
       validations: new ValidationQueue(options.scheduler),
+      checker: new BatchChecker(options.workers),
       verifier: new TransactionVerifier(options.transactions),
       batcher: new AppendBatcher(() => clock.monotonicMs(), nextTurn),
       unknownProducers: new UnknownProducers(options.deadlines),

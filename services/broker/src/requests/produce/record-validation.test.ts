@@ -8,8 +8,11 @@ import {
   DecodeBudget,
   writeInt32,
 } from '@naru/record';
+import { workersOf } from '@naru/runtime';
+import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import { defaultLogConfig, type LogConfig } from '../../log/log-config.ts';
+import { BatchChecker } from './batch-checker.ts';
 import { validateRecords } from './record-validation.ts';
 
 const nowMs = 1_800_000_000_000;
@@ -36,11 +39,20 @@ function brokenInside(): Uint8Array {
   return bytes;
 }
 
-function check(config: Partial<LogConfig>, ...batches: readonly Uint8Array[]) {
+function start(config: Partial<LogConfig>, batches: readonly Uint8Array[]) {
+  const simulation = createSimulation({ seed: 1 });
+  const node = simulation.addNode('b1');
   const requested = { topic: 't', topicId: '', partition: 0, records: Buffer.concat(batches) };
-  const steps = validateRecords(requested, { ...defaultLogConfig, ...config }, nowMs, new DecodeBudget(1e9));
+  const checker = new BatchChecker(workersOf(node.runtime));
+  const steps = validateRecords(requested, { ...defaultLogConfig, ...config }, nowMs, new DecodeBudget(1e9), checker);
+  return { simulation, node, steps };
+}
+
+/** Checks batches that must not need a worker thread. */
+function check(config: Partial<LogConfig>, ...batches: readonly Uint8Array[]) {
+  const { steps } = start(config, batches);
   let step = steps.next();
-  while (!step.done) step = steps.next();
+  for (; !step.done; step = steps.next()) expect(step.value).toBeTypeOf('number');
   const answer = step.value;
   return answer && { ...answer, bad: answer.badRecords?.records.map(({ index }) => index) };
 }
@@ -64,13 +76,26 @@ describe('KIP-467: the response names the invalid records of a batch', () => {
   });
 });
 
-test('row 75: the records of a large batch are checked in several steps', () => {
-  const records = batch(Array.from({ length: 35_000 }, (_, i) => (i === 34_999 ? { key: null } : {})));
-  const config: LogConfig = { ...defaultLogConfig, 'cleanup.policy': ['compact'] };
-  const requested = { topic: 't', topicId: '', partition: 0, records };
-  const steps = [...validateRecords(requested, config, nowMs, new DecodeBudget(1e9))];
-  expect(steps.filter((bytes) => bytes > 0)).toHaveLength(3);
-  expect(check(config, records)?.bad).toEqual([34_999]);
+describe.each([
+  ['many records', 'none', 35_000],
+  ['a small batch that decompresses to much', 'gzip', 4_000],
+] as const)('row 75: %s', (_, compression, length) => {
+  async function checkOnThread(deaths: number) {
+    const written = Array.from({ length }, (_, i) => (i === length - 1 ? { key: null } : {}));
+    const { simulation, node, steps } = start({ 'cleanup.policy': ['compact'] }, [batch(written, compression)]);
+    node.workers.deaths = deaths;
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) if (typeof step.value !== 'number') await simulation.complete(step.value);
+    return step.value;
+  }
+
+  test('the invalid record is found', async () => {
+    expect((await checkOnThread(0))?.badRecords?.records).toMatchObject([{ index: length - 1 }]);
+  });
+
+  test('the batch is not accepted if its worker thread dies', async () => {
+    await expect(checkOnThread(1)).rejects.toMatchObject({ name: 'WorkerError', code: 'died' });
+  });
 });
 
 test('check.records: a batch that cannot be decompressed is rejected, and accepted without that setting', () => {

@@ -20,3 +20,18 @@ test('row 75: a long check takes several turns; other partitions go first, later
   await sim.runFor(10);
   expect(done).toEqual(['without decoding', 'short', 'long', 'behind it']);
 });
+
+test('a check that waits for a worker thread is not overtaken within its partition', async () => {
+  const checks = new ValidationQueue(new RequestScheduler(createSimulation({ seed: 1 }).addNode('b1').runtime));
+  const done: string[] = [];
+  function* check(name: string, ...waits: readonly Promise<void>[]): Check {
+    yield* waits;
+    done.push(name);
+  }
+  const [partition, thread] = [{}, Promise.resolve()];
+  checks.add(partition, check('on a thread', thread));
+  checks.add(partition, check('behind it'));
+  checks.add({}, check('elsewhere'));
+  await thread;
+  expect(done).toEqual(['elsewhere', 'on a thread', 'behind it']);
+});

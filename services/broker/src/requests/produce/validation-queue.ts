@@ -5,11 +5,15 @@ import type { RequestScheduler } from '../limits/request-scheduler.ts';
  */
 const decodedBytesPerMs = 256 * 1024;
 
-/** Each step does a part of the validation and yields the number of decoded bytes. */
-export type Check = Iterator<number, void>;
+/** The number of bytes that a step has decoded, or a promise that the next step must wait for. It never rejects. */
+export type CheckStep = number | Promise<void>;
+
+type Pause = 'next-turn' | Promise<void>;
+
+export type Check = Iterator<CheckStep, void>;
 
 /**
- * Spreads the validation of produced records over several turns of the event loop when it decodes a lot of data. The
+ * Runs the validation of produced records, which may need several turns of the event loop or a worker thread. The
  * checks of one partition complete in the order of their arrival, and partitions are served round-robin.
  */
 export class ValidationQueue {
@@ -26,26 +30,35 @@ export class ValidationQueue {
   add(partition: object, check: Check): void {
     const earlier = this.#waiting.get(partition);
     if (earlier !== undefined) earlier.push(check);
-    else if (!this.#run(check)) this.#wait(partition, [check]);
-  }
-
-  #wait(partition: object, checks: Check[]): void {
-    this.#waiting.set(partition, checks);
-    this.#scheduler.later(() => {
-      let done = 0;
-      while (done < checks.length && this.#run(checks[done] as Check)) done++;
-      checks.splice(0, done);
-      if (checks.length > 0) this.#wait(partition, checks);
-      else this.#waiting.delete(partition);
-    });
-  }
-
-  /** Returns false when the check must continue in another turn. */
-  #run(check: Check): boolean {
-    for (let step = check.next(); !step.done; step = check.next()) {
-      this.#scheduler.spend(step.value / decodedBytesPerMs);
-      if (this.#scheduler.isSpent) return false;
+    else {
+      const pause = this.#run(check);
+      if (pause !== undefined) this.#wait(partition, [check], pause);
     }
-    return true;
+  }
+
+  #wait(partition: object, checks: Check[], pause: Pause): void {
+    this.#waiting.set(partition, checks);
+    const resume = (): void => {
+      for (let done = 0; done < checks.length; done++) {
+        const next = this.#run(checks[done] as Check);
+        if (next === undefined) continue;
+        checks.splice(0, done);
+        this.#wait(partition, checks, next);
+        return;
+      }
+      this.#waiting.delete(partition);
+    };
+    if (pause === 'next-turn') this.#scheduler.later(resume);
+    else void pause.then(resume);
+  }
+
+  /** Returns undefined when the check is complete. */
+  #run(check: Check): Pause | undefined {
+    for (let step = check.next(); !step.done; step = check.next()) {
+      if (typeof step.value !== 'number') return step.value;
+      this.#scheduler.spend(step.value / decodedBytesPerMs);
+      if (this.#scheduler.isSpent) return 'next-turn';
+    }
+    return undefined;
   }
 }

@@ -1,0 +1,2 @@
+export { workersOf } from './lanes.ts';
+export * from './task.ts';

@@ -1,0 +1,6 @@
+/** The entry file of the broker's worker threads. Each thread loads its imports anew, so they are kept small. */
+import { serveTasks } from '@naru/runtime/serve-tasks';
+import { filterBatchesTask, mapKeysTask } from './log/compaction/cleaning-tasks.ts';
+import { checkBatchTask } from './requests/produce/record-check.ts';
+
+serveTasks([mapKeysTask, filterBatchesTask, checkBatchTask]);
