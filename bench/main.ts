@@ -1,24 +1,24 @@
 /**
- * `npm run bench [-- --json FILE] [--only NAME]`: starts its own clusters and prints measured figures next to the
- * limits of the machine.
+ * `npm run bench [-- --only NAME,... | --all] [--scale FACTOR] [--without-kafka] [--json FILE]`: starts its own
+ * clusters, prints each figure beside its references, and ends with a summary of the figures that have an aim.
  */
 import { writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
+import { release } from './kafka/apache-cluster.ts';
 import { limitFigures, type MachineLimits, measureMachine } from './limits/machine.ts';
-import { type Figure, formatTable } from './report.ts';
+import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
-import { benchBesideKafka } from './workloads/beside-kafka.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafka } from './workloads/kafka.ts';
 import { benchLatency } from './workloads/latency.ts';
-import { benchFloor } from './workloads/load.ts';
+import { benchFloor, benchLoad } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
-import { benchPartitions } from './workloads/partitions.ts';
+import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchRestart } from './workloads/restart.ts';
@@ -36,12 +36,16 @@ const { values } = parseArgs({
   options: {
     json: { type: 'string' },
     only: { type: 'string' },
+    all: { type: 'boolean' },
+    /** Skips Kafka in `load` and `partitions`. */
+    'without-kafka': { type: 'boolean' },
     /** Multiplies the sizes of the comparisons with the floor and with Kafka. Published figures use 1. */
     scale: { type: 'string', default: '1' },
     /** The duration of the `memory` benchmark. Published figures use 10. */
     minutes: { type: 'string', default: '1' },
   },
 });
+const scale = Number(values.scale);
 const figures: Figure[] = [];
 let limits: MachineLimits | undefined;
 /** Measures the machine's limits before the first benchmark that needs them. */
@@ -52,7 +56,9 @@ const withLimits = (bench: (limits: MachineLimits) => Promise<Figure[]>) => asyn
 };
 
 const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
-  floor: () => benchFloor(Number(values.scale)),
+  load: () => (values['without-kafka'] ? benchFloor(scale) : benchLoad(scale)),
+  floor: () => benchFloor(scale),
+  'beside-kafka': () => benchLoad(scale),
   start: benchStart,
   restart: benchRestart,
   throughput: withLimits(benchThroughput),
@@ -62,8 +68,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   failover: benchFailover,
   groups: benchGroups,
   kafka: withLimits(benchKafka),
-  'beside-kafka': benchBesideKafka,
-  partitions: benchPartitions,
+  partitions: () => benchManyPartitions(scale, !values['without-kafka']),
   metrics: benchMetrics,
   scrub: benchScrub,
   access: benchAccess,
@@ -71,30 +76,45 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   tls: benchTls,
   quotas: benchQuotas,
   requests: benchRequests,
-  transactions: async () => [...(await benchTransactions()), ...(await benchTransactionsBesideKafka())],
+  transactions: benchTransactions,
+  'transactions-beside-kafka': benchTransactionsBesideKafka,
   streams: () => benchStreams(),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   memory: () => benchMemory(Number(values.minutes)),
 };
 
-if (values.only !== undefined && benches[values.only] === undefined) {
-  console.error(`unknown benchmark '${values.only}'; available: ${Object.keys(benches).join(', ')}`);
+const standard = ['load', 'partitions', 'start', 'sdk', 'transactions'];
+/** These repeat `load`, or a part of it. */
+const repetitions = ['floor', 'beside-kafka'];
+const all = Object.keys(benches).filter((name) => !repetitions.includes(name));
+const selected = values.only?.split(',') ?? (values.all ? all : standard);
+
+const unknown = selected.find((name) => !Object.hasOwn(benches, name));
+if (unknown !== undefined) {
+  console.error(`unknown benchmark '${unknown}'; available: ${Object.keys(benches).join(', ')}`);
+  process.exit(1);
+}
+if (!(scale > 0 && Number.isFinite(scale))) {
+  console.error(`--scale must be a positive number, not '${values.scale}'`);
   process.exit(1);
 }
 
-const progress = (text: string): void => {
-  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
-};
-
-for (const [name, bench] of Object.entries(benches)) {
-  if (values.only !== undefined && values.only !== name) continue;
-  progress(`${name} …`);
-  figures.push(...(await bench()));
+const machine = { cpu: cpus()[0]?.model, cores: cpus().length, memoryBytes: totalmem(), node: process.version };
+const run: Run = { machine, kafka: `Kafka ${release.version}`, scale, figures };
+for (const name of selected) {
+  const startedAtMs = performance.now();
+  // A benchmark that fails must not discard the figures of the others.
+  try {
+    const measured = (await benches[name]?.()) ?? [];
+    figures.push(...measured);
+    const seconds = Math.round((performance.now() - startedAtMs) / 1_000);
+    console.log(`${name} (${seconds} s)\n\n${formatTable(measured, run.kafka)}\n`);
+  } catch (error) {
+    console.error(`${name} failed:`, error);
+    process.exitCode = 1;
+  }
+  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(run, null, 2)}\n`);
 }
-progress('');
-console.log(formatTable(figures));
-if (values.json !== undefined) {
-  const machine = { cpu: cpus()[0]?.model, cores: cpus().length, memoryBytes: totalmem(), node: process.version };
-  writeFileSync(values.json, `${JSON.stringify({ machine, figures }, null, 2)}\n`);
-}
+const summary = figures.filter((figure) => aimsOf(figure).length > 0);
+if (selected.length > 1 && summary.length > 0) console.log(`Summary\n\n${formatTable(summary, run.kafka)}`);

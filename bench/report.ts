@@ -27,6 +27,20 @@ export interface Figure {
   readonly headline?: string;
 }
 
+/** What `npm run bench -- --json FILE` saves. */
+export interface Run {
+  readonly machine: {
+    readonly cpu: string | undefined;
+    readonly cores: number;
+    readonly memoryBytes: number;
+    readonly node: string;
+  };
+  /** The name and release of the Kafka that the figures are compared with. */
+  readonly kafka: string;
+  readonly scale: number;
+  readonly figures: readonly Figure[];
+}
+
 export const atMost = (value: number, of?: Aim['of']): Aim => ({ value, bound: 'at most', ...(of && { of }) });
 export const atLeast = (value: number, of?: Aim['of']): Aim => ({ value, bound: 'at least', ...(of && { of }) });
 

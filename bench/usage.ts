@@ -27,6 +27,10 @@ export function openFilesOf(pid: number): number {
   }
 }
 
+export function openFilesLimitOf(pid: number): number {
+  return Number(/^Max open files\s+(\d+)/m.exec(read(pid, 'limits'))?.[1]);
+}
+
 export interface Cost {
   readonly seconds: number;
   readonly cpuSeconds: number;
