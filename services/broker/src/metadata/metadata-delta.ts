@@ -98,7 +98,7 @@ function diffTopics(before: MetadataImage, after: MetadataImage): TopicDelta {
     if (same === undefined) created.push(topic);
     else if (!sameConfig(same.config, topic.config)) configs.push(topic);
     if (topic.markedForDeletion && !same?.markedForDeletion) marked.push(topic);
-    partitions.push(...diffPartitions(same, topic));
+    collectChanges(same, topic, partitions);
   }
   return {
     topicsCreated: created,
@@ -110,11 +110,13 @@ function diffTopics(before: MetadataImage, after: MetadataImage): TopicDelta {
   };
 }
 
-function* diffPartitions(before: TopicImage | undefined, after: TopicImage): Iterable<PartitionChange> {
+function collectChanges(before: TopicImage | undefined, after: TopicImage, changes: PartitionChange[]): void {
   if (before?.partitions === after.partitions) return;
-  for (const [partition, next] of after.partitions.entries()) {
+  for (let partition = 0; partition < after.partitions.length; partition++) {
+    const next = after.partitions[partition] as PartitionImage;
     const old = before?.partitions[partition];
-    if (old === undefined || !samePartition(old, next)) yield { topic: after, partition, before: old, after: next };
+    if (old !== undefined && samePartition(old, next)) continue;
+    changes.push({ topic: after, partition, before: old, after: next });
   }
 }
 

@@ -128,3 +128,34 @@ describe('an ISR change', () => {
     expect(await writer.changeIsr(change)).toEqual({ ok: false, reason: 'unknown-outcome' });
   });
 });
+
+describe('ISR changes of one event', () => {
+  async function setUpTwo() {
+    const one = await setUp();
+    const { cluster, writer, change, before } = one;
+    await cluster.createTopic('u', [[1, 2]]);
+    await cluster.setState('u', 0, before);
+    const other = { ...change, topic: 'u', topicId: cluster.image.topics.get('u')?.id as string };
+    return { ...one, writeBoth: () => Promise.all([writer.changeIsr(change), writer.changeIsr(other)]) };
+  }
+
+  it('share one multi', async () => {
+    const { cluster, writeBoth } = await setUpTwo();
+    const zxid = cluster.coordinator.zxid + 1;
+    const written = { ok: true, version: 1, zxid };
+    expect(await writeBoth()).toEqual([written, written]);
+  });
+
+  it('are not rejected by the conflict of another partition', async () => {
+    const { cluster, before, writeBoth } = await setUpTwo();
+    await cluster.setState('t', 0, { ...before, leader: -1 });
+    expect(await writeBoth()).toMatchObject([{ reason: 'conflict' }, { ok: true }]);
+  });
+
+  it.each(['lose-answer', 'lose-request'] as const)('row 6: each learns its outcome after %s', async (fault) => {
+    const { session, writeBoth } = await setUpTwo();
+    session.faults.push(fault);
+    const written = { ok: true, version: 1 };
+    expect(await writeBoth()).toMatchObject([written, written]);
+  });
+});

@@ -37,15 +37,29 @@ export interface IsrWriter {
   changeIsr(change: IsrChange): Promise<IsrChangeResult>;
 }
 
+/** Changes per multi. Thousands of partitions need only a few commits, and a rejected multi is still cheap. */
+const changesPerWriteMax = 500;
+
+interface QueuedChange {
+  readonly change: IsrChange;
+  readonly operations: readonly WriteOperation[];
+  readonly resolve: (result: IsrChangeResult | Promise<IsrChangeResult>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
 /**
  * Writes ISR changes as a compare-and-set on the version of the state. After a lost connection, the outcome is unknown,
  * and a read cannot determine it because the write may still be in flight to the same coordinator. The same
  * compare-and-set is therefore retried. If the retry succeeds, the first attempt can no longer succeed. If the version
  * has changed, the current state shows which write changed it.
+ *
+ * Changes that one event causes, such as the first fetch of a restarted broker, share a multi. If that multi fails or
+ * its response is lost, each change is written separately and gets its own result.
  */
 export class PartitionStateWriter implements IsrWriter {
   readonly #session: () => CoordinatorSession | undefined;
   readonly #topic: (name: string) => Pick<TopicImage, 'id' | 'czxid'> | undefined;
+  readonly #queues = new Map<CoordinatorSession, QueuedChange[]>();
 
   /**
    * `session` returns the current session, undefined while there is none. `topic` returns a topic of the current
@@ -65,7 +79,47 @@ export class PartitionStateWriter implements IsrWriter {
     const topic = this.#topic(change.topic);
     if (topic?.id !== change.topicId) return { ok: false, reason: 'topic-gone' };
     const operations = operationsOf(change, topic.czxid);
+    return new Promise((resolve, reject) => {
+      this.#queueOf(session).push({ change, operations, resolve, reject });
+    });
+  }
+
+  #queueOf(session: CoordinatorSession): QueuedChange[] {
+    const existing = this.#queues.get(session);
+    if (existing !== undefined) return existing;
+    const queue: QueuedChange[] = [];
+    this.#queues.set(session, queue);
+    void Promise.resolve().then(() => {
+      this.#queues.delete(session);
+      while (queue.length > 0) void this.#writeTogether(session, queue.splice(0, changesPerWriteMax));
+    });
+    return queue;
+  }
+
+  async #writeTogether(session: CoordinatorSession, batch: readonly QueuedChange[]): Promise<void> {
     let wasLost = false;
+    if (batch.length > 1) {
+      try {
+        const { zxid } = await session.write(withoutRepeatedChecks(batch.flatMap(({ operations }) => operations)));
+        for (const { change, resolve } of batch) resolve({ ok: true, version: change.expectedVersion + 1, zxid });
+        return;
+      } catch (error) {
+        if (!isCoordinatorError(error)) {
+          for (const { reject } of batch) reject(error);
+          return;
+        }
+        wasLost = error.code === 'connection-loss';
+      }
+    }
+    for (const queued of batch) queued.resolve(this.#writeAlone(session, queued, wasLost));
+  }
+
+  async #writeAlone(
+    session: CoordinatorSession,
+    { change, operations }: QueuedChange,
+    isRepeat: boolean,
+  ): Promise<IsrChangeResult> {
+    let wasLost = isRepeat;
     for (;;) {
       try {
         const { zxid } = await session.write(operations);
@@ -119,6 +173,17 @@ export class PartitionStateWriter implements IsrWriter {
       throw error;
     }
   }
+}
+
+function withoutRepeatedChecks(operations: readonly WriteOperation[]): readonly WriteOperation[] {
+  const seen = new Set<string>();
+  return operations.filter((operation) => {
+    if (operation.kind !== 'check') return true;
+    const key = `${operation.czxid} ${operation.path}`;
+    if (seen.has(key)) return false;
+    seen.add(key);
+    return true;
+  });
 }
 
 /**
