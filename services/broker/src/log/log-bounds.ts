@@ -9,6 +9,8 @@
  */
 export interface LogBounds {
   logStartOffset: number;
+  /** Called when `LogCleanup` has advanced `logStartOffset`. */
+  onStartAdvanced?: () => void;
   logEndOffset: number;
   /** Everything below this offset is durable. */
   flushedOffset: number;

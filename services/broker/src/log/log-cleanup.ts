@@ -42,6 +42,7 @@ export class LogCleanup {
     if (target <= bounds.logStartOffset) return;
     await this.#tryToSaveLogStart(target);
     bounds.logStartOffset = target;
+    bounds.onStartAdvanced?.();
     tail.dropBelow(target);
     leaderEpochs.truncateFromStart(target);
     // The epoch checkpoint confirms the log start offset if its marker is lost (`logStartOf`).

@@ -170,6 +170,11 @@ export class PartitionLog {
     return this.#bounds.logStartOffset;
   }
 
+  /** Sets the function that is called when a deletion of records advances the log start offset. */
+  onStartAdvanced(listener: () => void): void {
+    this.#bounds.onStartAdvanced = listener;
+  }
+
   get logEndOffset(): number {
     return this.#bounds.logEndOffset;
   }

@@ -100,8 +100,10 @@ export class BrokerHealth {
 
   watchReplicas(replicas: ReplicaManager, publisher: MetadataPublisher): void {
     this.conditions.watch('leader-unreachable', { trouble: () => unreachableLeaders(replicas) });
-    this.conditions.watch('log-damaged', { trouble: () => damagedLogs(replicas) });
-    this.conditions.watch('under-min-isr', { trouble: () => underMinIsr(replicas, publisher.image) });
+    const damaged = lastOf<number>(() => damagedLogs(replicas));
+    const under = lastOf<number>(() => underMinIsr(replicas, publisher.image));
+    this.conditions.watch('log-damaged', { trouble: () => damaged(replicas.revision) });
+    this.conditions.watch('under-min-isr', { trouble: () => under(replicas.revision) });
   }
 
   watchTruncations(guard: TruncationGuard): void {
@@ -208,13 +210,13 @@ function shown(names: readonly string[]): string {
   return names.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
-/** Caches the result for the last image, which is valid because images are immutable. */
-function lastOf(look: (image: MetadataImage) => string | undefined): (image: MetadataImage) => string | undefined {
-  let seen: MetadataImage | undefined;
+/** Caches the result for the last key, which must change whenever the result may change. */
+function lastOf<Key>(look: (key: Key) => string | undefined): (key: Key) => string | undefined {
+  let seen: Key | undefined;
   let answer: string | undefined;
-  return (image) => {
-    if (image !== seen) answer = look(image);
-    seen = image;
+  return (key) => {
+    if (key !== seen) answer = look(key);
+    seen = key;
     return answer;
   };
 }

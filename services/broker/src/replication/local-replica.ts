@@ -28,6 +28,8 @@ export interface LocalReplicaOptions {
   readonly traffic: ReplicaTraffic;
   /** Called on a follower when its flushed offset or log start offset has increased. */
   readonly onFollowerProgress: () => void;
+  /** Called when the replica needs ticks, until it is dormant again. */
+  readonly onWake?: (replica: LocalReplica) => void;
 }
 
 /** The state machine as other classes see it. Only `LocalReplica` passes events to it. */
@@ -37,12 +39,17 @@ export type ReplicaState = Omit<PartitionStateMachine, 'lead' | 'follow' | 'beco
  * Runs the state machine of one replica: passes events to it and carries out the effects that it returns. All events
  * are handled synchronously. A slow operation (a sync, a write to the coordinators, a truncation) reports its result as
  * another event. `HostedPartition` makes role changes one at a time.
+ *
+ * A tick that finds nothing to wait for makes the replica *dormant*. A dormant replica needs no ticks, and fetch
+ * sessions skip it. Every event wakes it before the event is applied.
  */
 export class LocalReplica {
   /** Notified when consumers can read more records, or can no longer read from this replica. */
   readonly highWatermarkWatchers = new Watchers();
   /** Notified when followers can fetch more records, or can no longer fetch from this replica. */
   readonly logEndWatchers = new Watchers();
+  /** Notified when the replica stops being dormant, while its state is still unchanged. */
+  readonly wakeWatchers = new Watchers();
   /** Holds only offsets that were reported in the current leader epoch. */
   readonly followerLogStarts = new FollowerLogStarts();
   readonly logView: LogView;
@@ -64,6 +71,8 @@ export class LocalReplica {
    * differ from the offsets of the log, nothing is appended, and the replica does not become leader.
    */
   #truncation: Promise<unknown> | undefined;
+  #isDormant = false;
+  #isStopped = false;
 
   constructor(options: LocalReplicaOptions) {
     const { log } = options;
@@ -78,9 +87,19 @@ export class LocalReplica {
     this.#sync = new LogSync({
       log,
       turnEnd: options.turnEnd,
-      isNeeded: () => this.#rules.flushBeforeAck && log.logEndOffset > this.#machine.flushedOffset,
+      isNeeded: () => this.#needsSync,
       onFlushed: () => this.#flushed(),
     });
+    log.onStartAdvanced(() => this.#wake());
+    options.onWake?.(this);
+  }
+
+  get isDormant(): boolean {
+    return this.#isDormant;
+  }
+
+  get #needsSync(): boolean {
+    return this.#rules.flushBeforeAck && this.#log.logEndOffset > this.#machine.flushedOffset;
   }
 
   get state(): ReplicaState {
@@ -103,6 +122,7 @@ export class LocalReplica {
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
     this.#controllerEpoch = Math.max(this.#controllerEpoch, leadership.state.controllerEpoch);
+    this.#wake();
     this.#log.producers.forgetVerifications();
     this.#apply(this.#machine.lead({ ...leadership, epochStartOffset }, this.#options.clock.monotonicMs()));
     this.#inSyncCount = leadership.state.isr.length;
@@ -114,6 +134,7 @@ export class LocalReplica {
   }
 
   follow(followed: FollowedLeader): void {
+    this.#wake();
     this.#failWaiters('leadership-lost');
     this.#machine.follow(followed);
     this.#sync.request();
@@ -121,17 +142,20 @@ export class LocalReplica {
   }
 
   becomeIdle(reason: 'leadership-lost' | 'storage-failed' = 'leadership-lost'): void {
+    this.#wake();
     this.#machine.becomeIdle();
     this.#failWaiters(reason);
   }
 
   /** Becomes idle, and waits for a truncation in progress. The log stays open: the log manager closes it. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     this.becomeIdle();
     await this.#truncation;
   }
 
   stateObserved(state: PartitionState, version: number, replicas: readonly number[]): void {
+    this.#wake();
     const nowMs = this.#options.clock.monotonicMs();
     this.#controllerEpoch = Math.max(this.#controllerEpoch, state.controllerEpoch);
     this.#apply(this.#machine.stateObserved(state, version, nowMs));
@@ -139,26 +163,47 @@ export class LocalReplica {
   }
 
   registrationsChanged(registrations: Registrations): void {
+    this.#wake();
     this.#apply(this.#machine.registrationsChanged(registrations, this.#options.clock.monotonicMs()));
   }
 
   rulesChanged(rules: ReplicationRules): void {
+    this.#wake();
     this.#rules = rules;
     this.#apply(this.#machine.rulesChanged(rules, this.#options.clock.monotonicMs()));
     this.#sync.request();
   }
 
   tick(): void {
+    if (this.#isStopped) {
+      this.#isDormant = true;
+      return;
+    }
     this.logStartMoved();
     // On a follower, nothing else computes the last stable offset, and completed transactions would accumulate in
     // memory.
     this.#log.committed.lastStableOffset(this.#machine.highWatermark);
     // Retries a sync that failed because the disk was full.
     this.#sync.request();
-    this.#apply(this.#machine.tick(this.#options.clock.monotonicMs()));
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#apply(this.#machine.tick(nowMs));
+    if (this.#isSettled(nowMs)) this.#isDormant = true;
+  }
+
+  #isSettled(nowMs: number): boolean {
+    if (this.#needsSync || this.isTruncating) return false;
+    return this.#machine.leader?.isSettled(this.#machine, nowMs) ?? true;
+  }
+
+  #wake(): void {
+    if (!this.#isDormant) return;
+    this.#isDormant = false;
+    this.wakeWatchers.wakeAll();
+    this.#options.onWake?.(this);
   }
 
   appendedAsLeader(): void {
+    this.#wake();
     this.#apply(this.#machine.appended(this.#log.logEndOffset));
     this.logEndWatchers.wakeAll();
     this.#sync.request();
@@ -176,20 +221,32 @@ export class LocalReplica {
 
   /** The caller has checked the leader epoch of the request, and that the follower's log is a prefix of this log. */
   followerFetched(request: FollowerRequest): void {
-    this.#apply(this.#machine.followerFetched(request, this.#options.clock.monotonicMs()));
+    const nowMs = this.#options.clock.monotonicMs();
+    const effects = this.#machine.followerFetched(request, nowMs);
+    // A fetch that repeats a known position is not an event.
+    if (this.#isDormant && (effects.length > 0 || !this.#isSettled(nowMs))) this.#wake();
+    this.#apply(effects);
+  }
+
+  /** Records the time of the last fetch that skipped this replica. The follower's position is already known. */
+  followerFetchedWhileDormant(request: FollowerRequest, atMs: number): void {
+    this.#machine.leader?.followerFetched(request, this.#machine, atMs);
   }
 
   appendedAsFollower(): void {
+    this.#wake();
     this.#apply(this.#machine.appended(this.#log.logEndOffset));
     this.#sync.request();
   }
 
   leaderResponded(highWatermark: number): void {
+    this.#wake();
     this.#apply(this.#machine.leaderResponded(highWatermark));
   }
 
   /** Tracks a truncation that has just started, and updates the state machine when it ends, even if it fails. */
   trackTruncation(truncation: Promise<boolean>): Promise<boolean> {
+    this.#wake();
     const tracked = truncation.finally(() => {
       this.#truncation = undefined;
       this.#machine.truncated(this.#log);
@@ -208,6 +265,7 @@ export class LocalReplica {
   }
 
   #flushed(): void {
+    this.#wake();
     const synced = this.#log.flushedOffset - this.#machine.flushedOffset;
     if (synced > 0) this.#options.traffic.syncedRecords.observe(synced);
     this.#apply(this.#machine.flushed(this.#log.flushedOffset));
@@ -257,6 +315,7 @@ export class LocalReplica {
       { ...this.label, topicId: this.#log.topicId, leadership, proposal, controllerEpoch: this.#controllerEpoch },
       this.#options.logger,
     );
+    this.#wake();
     this.#apply(this.#machine.proposalCompleted(leadership, proposal, outcome, this.#options.clock.monotonicMs()));
   }
 }

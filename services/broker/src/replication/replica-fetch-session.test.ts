@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { batch, topicId } from '../log/testing/log-world.ts';
 import type { Partition } from './partition.ts';
 import { ReplicaFetchSession } from './replica-fetch-session.ts';
@@ -286,6 +286,61 @@ describe('a fetch counts for all partitions in the session', () => {
     expect(leader.partitions[0]?.state.leader?.inSync.maximal).toHaveLength(2);
     const isLagging = leader.partitions[0]?.state.leader?.progressOf(2)?.isLagging(1, 0, 60_000, 10_000);
     expect(isLagging).toBe(false);
+  });
+});
+
+describe('a dormant partition', () => {
+  /** Ticks and fetches for a minute without records. */
+  async function dormant(): Promise<{ leader: Leader; partition: Partition }> {
+    const leader = await Leader.start(1);
+    const partition = leader.partitions[0] as Partition;
+    leader.request(all(1));
+    partition.replica.tick();
+    for (let round = 0; round < 100; round++) {
+      await leader.run(600);
+      leader.request([]);
+    }
+    expect(partition.replica.isDormant).toBe(true);
+    return { leader, partition };
+  }
+
+  function isLaggingAfterAppend(leader: Leader, partition: Partition): boolean | undefined {
+    leader.append(0);
+    expect(partition.replica.isDormant).toBe(false);
+    const nowMs = leader.world.node.runtime.clock.monotonicMs();
+    return partition.state.leader?.progressOf(2)?.isLagging(1, 0, nowMs, 10_000);
+  }
+
+  test('is not visited by fetches, which still count when a record arrives', async () => {
+    const { leader, partition } = await dormant();
+    const visit = vi.spyOn(partition, 'followerFetched');
+    await leader.run(600);
+    leader.request([]);
+    expect(visit).not.toHaveBeenCalled();
+    expect(isLaggingAfterAppend(leader, partition)).toBe(false);
+  });
+
+  test('keeps the time of the last fetch when the stream ends', async () => {
+    const { leader, partition } = await dormant();
+    leader.session.close();
+    expect(isLaggingAfterAppend(leader, partition)).toBe(false);
+  });
+
+  test('measures the lag of a silent follower from its last fetch', async () => {
+    const { leader, partition } = await dormant();
+    await leader.run(11_000);
+    expect(isLaggingAfterAppend(leader, partition)).toBe(true);
+  });
+
+  test('wakes when retention advances the log start offset', async () => {
+    const { leader, partition } = await dormant();
+    leader.append(0, 5);
+    await leader.run(100);
+    leader.request([{ partition: 0, fetchOffset: 5 }]);
+    partition.replica.tick();
+    expect(partition.replica.isDormant).toBe(true);
+    await leader.world.complete(partition.log.lifecycle.deleteRecordsBefore(3));
+    expect(partition.replica.isDormant).toBe(false);
   });
 });
 

@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
 import type { Clock, Deadlines, Expiring, TurnEnd } from '@naru/runtime';
+import { includesMember } from '../metadata/partition-state.ts';
 import type { EpochEnd } from './core/log-reconciliation.ts';
 import { codeOf } from './error-codes.ts';
 import type { Partition } from './partition.ts';
@@ -47,6 +48,8 @@ class FollowedPartition implements Watcher {
   sentHighWatermark = -1;
   sentLogStartOffset = -1;
   readonly highWatermarkWatcher: Watcher;
+  /** Set while fetches skip this partition, because its replica is dormant. */
+  wakeWatcher: Watcher | undefined;
   readonly #onWake: (followed: FollowedPartition) => void;
 
   constructor(
@@ -73,6 +76,13 @@ class FollowedPartition implements Watcher {
   get hasUnsentOffsets(): boolean {
     const { highWatermark, logStartOffset } = this.partition;
     return highWatermark !== this.sentHighWatermark || logStartOffset !== this.sentLogStartOffset;
+  }
+
+  /** Whether another fetch from the same position would only show that the follower is alive. */
+  get canBeSkipped(): boolean {
+    const { replica, state } = this.partition;
+    if (!replica.isDormant || this.hasUnsentOffsets) return false;
+    return includesMember(state.leader?.inSync.committed ?? [], this.position);
   }
 
   release(): void {
@@ -116,6 +126,8 @@ class FollowedPartition implements Watcher {
 export class ReplicaFetchSession implements Expiring {
   readonly #options: ReplicaFetchSessionOptions;
   readonly #followed = new Map<Partition, FollowedPartition>();
+  /** The partitions that a fetch visits. For the others, the last fetch is counted when their replica wakes. */
+  readonly #active = new Set<FollowedPartition>();
   /**
    * Partitions that may have new records or may have lost their leadership, ordered from least to most recently served.
    */
@@ -162,7 +174,7 @@ export class ReplicaFetchSession implements Expiring {
     this.#slot = undefined;
     if (this.#pending === undefined) return;
     // A change of the log start offset wakes no watcher.
-    for (const followed of this.#followed.values()) if (followed.hasUnsentOffsets) this.#moved.add(followed);
+    for (const followed of this.#active) if (followed.hasUnsentOffsets) this.#moved.add(followed);
     this.#respond(this.#pending);
   }
 
@@ -170,10 +182,7 @@ export class ReplicaFetchSession implements Expiring {
     this.#isClosed = true;
     this.#pending = undefined;
     this.#stopWaiting();
-    for (const followed of this.#followed.values()) followed.release();
-    this.#followed.clear();
-    this.#ready.clear();
-    this.#moved.clear();
+    for (const followed of this.#followed.values()) this.#drop(followed);
   }
 
   #updatePosition(asked: replication.ReplicaPartitionFetch, { replicaId: brokerId, brokerEpoch }: Request): void {
@@ -189,6 +198,7 @@ export class ReplicaFetchSession implements Expiring {
       this.#followed.set(partition, followed);
       this.#moved.add(followed);
     }
+    this.#activate(followed);
     followed.position = position;
     followed.isServed = false;
     this.#count(followed);
@@ -209,10 +219,28 @@ export class ReplicaFetchSession implements Expiring {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#countedAtMs < countIntervalMs) return;
     this.#countedAtMs = nowMs;
-    for (const followed of this.#followed.values()) {
+    for (const followed of this.#active) {
       this.#count(followed);
       if (followed.hasUnsentOffsets) this.#moved.add(followed);
+      if (followed.canBeSkipped) this.#skip(followed);
     }
+  }
+
+  #skip(followed: FollowedPartition): void {
+    // The count may have removed the partition from the session.
+    if (!this.#active.delete(followed)) return;
+    followed.wakeWatcher = { wake: () => this.#activate(followed) };
+    followed.partition.replica.wakeWatchers.add(followed.wakeWatcher);
+  }
+
+  /** Counts the last fetch that skipped the partition, so that the lag of the follower is measured from that fetch. */
+  #activate(followed: FollowedPartition): void {
+    this.#active.add(followed);
+    if (followed.wakeWatcher === undefined) return;
+    const { replica } = followed.partition;
+    replica.wakeWatchers.delete(followed.wakeWatcher);
+    followed.wakeWatcher = undefined;
+    replica.followerFetchedWhileDormant(followed.position, this.#countedAtMs);
   }
 
   #count(followed: FollowedPartition): void {
@@ -234,6 +262,8 @@ export class ReplicaFetchSession implements Expiring {
 
   #drop(followed: FollowedPartition | undefined): void {
     if (followed === undefined) return;
+    this.#activate(followed);
+    this.#active.delete(followed);
     followed.release();
     this.#followed.delete(followed.partition);
     this.#ready.delete(followed);

@@ -21,6 +21,7 @@ import type { Registrations } from './core/leader-state.ts';
 import type { FollowedLeader } from './core/partition-state-machine.ts';
 import { HostedPartition, type HostingEvents, type Target } from './hosted-partition.ts';
 import { LeadershipWait } from './leadership-wait.ts';
+import type { LocalReplica } from './local-replica.ts';
 import type { LogIdentity, LogStore } from './log-store.ts';
 import type { Partition, PartitionOptions } from './partition.ts';
 import type { ReplicaSource } from './replica-fetch-server.ts';
@@ -68,6 +69,9 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   readonly #byTopicId = new Map<string, Map<number, HostedPartition>>();
   /** A cached list of all replicas. Cleared on every change and rebuilt on demand. */
   #list: readonly HostedPartition[] | undefined;
+  /** The replicas that are not dormant. Only they receive ticks. */
+  readonly #awake = new Set<LocalReplica>();
+  #revision = 0;
   readonly #fetchers = new Map<number, ReplicaFetcher>();
   readonly #ledListeners: ((partition: Partition) => void)[] = [];
   readonly #stateListeners: ((topic: string, partition: number) => void)[] = [];
@@ -98,6 +102,11 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   get registrations(): Registrations {
     return this.#registrations;
+  }
+
+  /** Increases within one tick of any change to a replica, so that a summary of all replicas can be cached. */
+  get revision(): number {
+    return this.#revision;
   }
 
   get hosted(): readonly HostedPartition[] {
@@ -188,6 +197,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   apply(image: MetadataImage, delta: MetadataDelta): void {
     this.#image = image;
+    this.#revision++;
     const haveBrokersChanged = this.#brokers !== image.brokers;
     if (haveBrokersChanged) this.#brokersChanged(image.brokers);
     for (const { id } of delta.topicsDeleted) {
@@ -351,12 +361,19 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       truncationGuard,
       logger,
       traffic: this.traffic,
-      onFollowerProgress: (partition) => {
-        const leader = partition.state.following?.leader;
-        if (leader !== undefined) this.#fetchers.get(leader)?.reportProgress(partition);
-      },
+      onWake: this.#onWake,
+      onFollowerProgress: this.#onFollowerProgress,
     };
   }
+
+  readonly #onWake = (replica: LocalReplica): void => {
+    this.#awake.add(replica);
+  };
+
+  readonly #onFollowerProgress = (partition: Partition): void => {
+    const leader = partition.state.following?.leader;
+    if (leader !== undefined) this.#fetchers.get(leader)?.reportProgress(partition);
+  };
 
   readonly #events: HostingEvents = {
     led: (partition) => {
@@ -414,7 +431,11 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   #tickLater(): void {
     this.#tickTimer = this.#options.timers.after(tickMs, () => {
-      for (const hosted of this.hosted) hosted.partition?.replica.tick();
+      if (this.#awake.size > 0) this.#revision++;
+      for (const replica of this.#awake) {
+        replica.tick();
+        if (replica.isDormant) this.#awake.delete(replica);
+      }
       this.#tickLater();
     });
   }

@@ -100,6 +100,17 @@ export class LeaderState {
     return this.#inSync.committed.length < this.minInSync;
   }
 
+  /** Whether the passing of time alone cannot change the ISR: no member is behind, and no proposal is open. */
+  isSettled(log: LogPosition, nowMs: number): boolean {
+    const { mayPropose, isUncertain, committed } = this.#inSync;
+    if (!mayPropose || isUncertain || nowMs < this.#proposeNotBeforeMs) return false;
+    return committed.every(
+      (member) =>
+        sameMember(member, this.leadership.self) ||
+        (this.#progressOf(member)?.replicatedOffset ?? -1) >= log.logEndOffset,
+    );
+  }
+
   progressOf(brokerId: number): FollowerProgress | undefined {
     return this.#followers.get(brokerId);
   }
