@@ -8,14 +8,21 @@ import type { ConfigOverrides } from '../metadata/metadata-image.ts';
  */
 export function logConfigReader(defaults: () => LogConfig, logger: Logger): (overrides: ConfigOverrides) => LogConfig {
   const warned = new Set<string>();
+  // All partitions of a topic share one object.
+  const cache = new WeakMap<ConfigOverrides, { readonly base: LogConfig; readonly config: LogConfig }>();
   return (overrides) => {
+    const base = defaults();
+    const cached = cache.get(overrides);
+    if (cached?.base === base) return cached.config;
     for (const name of overrides.keys()) {
       const reason = logConfigDefinition.settingOf(name)?.withoutEffect;
       if (reason === undefined || warned.has(name)) continue;
       warned.add(name);
       logger.warn({ setting: name, reason }, 'a topic setting has no effect');
     }
-    return logConfigOf(defaults(), overrides, logger);
+    const config = logConfigOf(base, overrides, logger);
+    cache.set(overrides, { base, config });
+    return config;
   };
 }
 
