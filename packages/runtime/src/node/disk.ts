@@ -1,5 +1,5 @@
-import { constants, open as openCallback, openSync } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
+import { closeSync, constants, fsync, open as openCallback, openSync, readFile, writeFile } from 'node:fs';
+import { mkdir, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type Disk, type DiskFile, isDiskError } from '../disk.ts';
@@ -8,6 +8,10 @@ import { toDiskError } from './disk-error.ts';
 import { NodeDiskFile } from './disk-file.ts';
 
 const openDescriptor = promisify(openCallback);
+// Plain descriptors cost much less than the file handles of `node:fs/promises`, which matters for many small files.
+const syncDescriptor = promisify(fsync);
+const readWhole = promisify(readFile);
+const writeWhole = promisify(writeFile);
 
 /** Opens without truncating or appending: callers pass positions. */
 function openFlags(options: { readonly create?: boolean } | undefined): number {
@@ -25,11 +29,11 @@ async function attempt<T>(action: string, path: string, call: () => Promise<T>):
 
 async function syncDirectory(path: string): Promise<void> {
   await attempt('sync', path, async () => {
-    const directory = await open(path, 'r');
+    const directory = await openDescriptor(path, 'r');
     try {
-      await directory.sync();
+      await syncDescriptor(directory);
     } finally {
-      await directory.close();
+      closeSync(directory);
     }
   });
 }
@@ -63,12 +67,12 @@ async function exists(path: string): Promise<boolean> {
 }
 
 async function writeAndSync(path: string, content: Uint8Array): Promise<void> {
-  const file = await open(path, 'w');
+  const file = await openDescriptor(path, 'w');
   try {
-    await file.writeFile(content);
-    await file.sync();
+    await writeWhole(file, content);
+    await syncDescriptor(file);
   } finally {
-    await file.close();
+    closeSync(file);
   }
 }
 
@@ -102,7 +106,7 @@ export const nodeDisk: Disk = {
     }
   },
 
-  readFile: (path) => attempt('read', path, async () => new Uint8Array(await readFile(path))),
+  readFile: (path) => attempt('read', path, async () => new Uint8Array(await readWhole(path))),
 
   replaceFile: (path, content) =>
     attempt('replace', path, async () => {

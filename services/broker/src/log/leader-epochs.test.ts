@@ -6,7 +6,7 @@ async function vector(entries: readonly (readonly [number, number])[]) {
   const simulation = createSimulation({ seed: 'epochs' });
   const { disk } = simulation.addNode('broker').runtime;
   await simulation.complete(disk.makeDirectory('/log'));
-  const { epochs } = await simulation.complete(LeaderEpochs.load(disk, '/log'));
+  const { epochs } = await simulation.complete(LeaderEpochs.load(disk, '/log', ['leader-epoch-checkpoint']));
   for (const [epoch, startOffset] of entries) epochs.learn(epoch, startOffset);
   return { simulation, disk, epochs };
 }
@@ -77,7 +77,7 @@ test.each(['', '0\n1\n', '0\n1\n1 x\n', '1\n1\n1 0\n', '0\n2\n2 0\n1 5\n', '0\n2
   async (text) => {
     const { simulation, disk } = await vector([]);
     await simulation.complete(disk.replaceFile('/log/leader-epoch-checkpoint', Buffer.from(text)));
-    const loaded = await simulation.complete(LeaderEpochs.load(disk, '/log'));
+    const loaded = await simulation.complete(LeaderEpochs.load(disk, '/log', ['leader-epoch-checkpoint']));
     expect([loaded.found, loaded.epochs.entries]).toEqual([false, []]);
   },
 );

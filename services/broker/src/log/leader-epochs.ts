@@ -48,11 +48,12 @@ export class LeaderEpochs {
   static async load(
     disk: Disk,
     directory: string,
+    names: readonly string[],
   ): Promise<{ readonly epochs: LeaderEpochs; readonly found: boolean }> {
     const path = `${directory}/${leaderEpochFile}`;
-    const bytes = await readIfExists(disk, path);
+    const bytes = names.includes(leaderEpochFile) ? await readIfExists(disk, path) : undefined;
     const entries = bytes === undefined ? undefined : parseEpochs(bytes);
-    const checksum = await ChecksumMark.find(disk, directory, checksumSuffix);
+    const checksum = ChecksumMark.among(names, disk, directory, checksumSuffix);
     return { epochs: new LeaderEpochs(disk, directory, entries ?? [], checksum), found: entries !== undefined };
   }
 

@@ -57,17 +57,17 @@ export class LogDurability {
       compactionMark.fitTo(segments.snapshot(), bounds.logEndOffset);
       await ignoreFullDisk(this.#parts.leaderEpochs.restoreChecksum());
     }
-    // Appends are synchronous, so the active segment must be open.
-    await segments.active.file();
     await aborted.open();
     // On a full disk the records do not count as flushed until a later sync has written the leader epochs.
     await ignoreShortage(this.sync());
+    // A log without traffic needs no descriptor. The first append or read opens the file again.
+    if (!segments.active.isDirty) await segments.active.close();
   }
 
   /** Writes the indexes and snapshots, so that the next startup does not have to scan the last segment. */
   async beforeCleanStop(): Promise<void> {
     const { bounds, segments, producers, aborted } = this.#parts;
-    await segments.active.writeIndexes();
+    if (segments.active.hasUnsavedIndexes) await segments.active.writeIndexes();
     if (!segments.active.isEmpty) producers.take(bounds.logEndOffset);
     await producers.persist();
     aborted.sealActive();

@@ -1,4 +1,5 @@
 import type { Disk } from '@naru/runtime';
+import { forEachConcurrently } from './concurrently.ts';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import { classifyName } from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
@@ -6,9 +7,6 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
 import { ignoreShortage } from './shortage.ts';
-
-/** The number of logs that are recovered concurrently. */
-const recoveriesMax = 4;
 
 /**
  * Opens all logs of a data directory at startup. Completes interrupted deletions, removes interrupted creations, and
@@ -23,13 +21,17 @@ export async function loadLogs(
   const names = await disk.list(directory.path);
   const pending: NewLog[] = [];
   const unidentified: string[] = [];
+  const topicIds = new Map<string, string | undefined>();
+  await forEachConcurrently(names, async (name) => {
+    const path = `${directory.path}/${name}`;
+    if (classifyName(name).kind !== 'partition' || (await disk.stat(path))?.kind !== 'directory') return;
+    topicIds.set(name, await findTopicId(disk, path, directory.expected.entryOf(name)?.topicId, options.logger));
+  });
   for (const name of names) {
     const kind = classifyName(name);
     if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
-    if (kind.kind !== 'partition') continue;
-    if ((await disk.stat(`${directory.path}/${name}`))?.kind !== 'directory') continue;
-    const listed = directory.expected.entryOf(name)?.topicId;
-    const topicId = await findTopicId(disk, `${directory.path}/${name}`, listed, options.logger);
+    if (kind.kind !== 'partition' || !topicIds.has(name)) continue;
+    const topicId = topicIds.get(name);
     if (topicId === undefined && (await isUnfinishedCreation(disk, `${directory.path}/${name}`))) {
       // The creation was interrupted before the topic id was written, so the directory has no records.
       await disk.remove(`${directory.path}/${name}`);
@@ -44,12 +46,9 @@ export async function loadLogs(
     const { topic, partition } = kind;
     pending.push({ topic, partition, topicId, config: options.defaultConfig });
   }
-  const openNext = async (): Promise<void> => {
-    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-      await registry.open(directory, next, { isNew: false });
-    }
-  };
-  await Promise.all(Array.from({ length: recoveriesMax }, openNext));
+  await forEachConcurrently(pending, async (wanted) => {
+    await registry.open(directory, wanted, { isNew: false });
+  });
   await ignoreShortage(directory.correctLogStarts());
   await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);
 }

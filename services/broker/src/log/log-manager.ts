@@ -1,5 +1,6 @@
 import { assert, isDiskError, type Timer } from '@naru/runtime';
 import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
+import { forEachConcurrently } from './concurrently.ts';
 import type { MissingLog } from './expected-logs.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { isCorruptCopy } from './files/topic-identity.ts';
@@ -249,13 +250,15 @@ export class LogManager {
     await this.#stop();
     for (const directory of this.#directories) {
       const isFlushed = await succeeds(async () => {
-        for (const log of directory.logs) await log.flush();
+        await forEachConcurrently(directory.logs, (log) => log.flush());
         await directory.checkpointRecoveryPoints();
         await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
       });
       const isIntact = [...directory.logs].every((log) => log.state.kind === 'open');
       let isClosed = true;
-      for (const log of directory.logs) isClosed = (await succeeds(() => log.close())) && isClosed;
+      await forEachConcurrently(directory.logs, async (log) => {
+        if (!(await succeeds(() => log.close()))) isClosed = false;
+      });
       await directory.close(isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
     }
   }

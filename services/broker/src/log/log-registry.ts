@@ -13,6 +13,8 @@ export class LogRegistry {
   readonly #tailBudget: TailBudget;
   /** Keyed by `keyOf`. */
   readonly #logs = new Map<string, PartitionLog>();
+  /** Keyed by the name of the partition directory. */
+  readonly #byName = new Map<string, PartitionLog>();
   readonly #dataDirectoryOf = new Map<PartitionLog, LogDirectory>();
 
   constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
@@ -30,7 +32,7 @@ export class LogRegistry {
   }
 
   findByName({ topic, partition }: PartitionName): PartitionLog | undefined {
-    return [...this.#logs.values()].find((log) => log.topic === topic && log.partition === partition);
+    return this.#byName.get(partitionDirectoryName(topic, partition));
   }
 
   /** Returns undefined if the log is no longer registered. */
@@ -47,7 +49,10 @@ export class LogRegistry {
     // Until the log is open, the caller finds its damage in `log.damage`.
     let isOpen = false;
     const log: PartitionLog = await PartitionLog.open({
-      ...wanted,
+      topic,
+      partition,
+      topicId: wanted.topicId,
+      config: wanted.config,
       disk: runtime.disk,
       clock: runtime.clock,
       timers: runtime.timers,
@@ -69,6 +74,7 @@ export class LogRegistry {
     });
     isOpen = true;
     this.#logs.set(keyOf(wanted.topicId, partition), log);
+    this.#byName.set(name, log);
     this.#dataDirectoryOf.set(log, dataDirectory);
     dataDirectory.logs.add(log);
     dataDirectory.compareLogStart(log);
@@ -78,6 +84,7 @@ export class LogRegistry {
   /** Unregisters the log without closing it. */
   remove(log: PartitionLog): void {
     this.#logs.delete(keyOf(log.topicId, log.partition));
+    if (this.findByName(log) === log) this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
     this.#dataDirectoryOf.get(log)?.logs.delete(log);
     this.#dataDirectoryOf.delete(log);
   }

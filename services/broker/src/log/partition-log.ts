@@ -138,6 +138,9 @@ export class PartitionLog {
       },
     });
     if (this.#segments.count === 0) this.lifecycle.roll(recovered.logEndOffset);
+    else if (options.wasCleanShutdown && options.listed !== undefined && recovered.damage === undefined) {
+      this.#segments.assumeSyncedDirectory();
+    }
   }
 
   /**

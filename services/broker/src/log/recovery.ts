@@ -4,6 +4,7 @@ import { assert, type Clock, type Disk } from '@naru/runtime';
 import { EpochRecovery } from './epoch-recovery.ts';
 import {
   type DamageMark,
+  damageMarkFile,
   readDamageMark,
   readMarkedDamage,
   removeDamageMark,
@@ -20,8 +21,16 @@ import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer
 import { type BadBatch, discontinuity, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
 import { findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
-import { type BatchVisitor, baseOffsetOf, deletedSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
-import { finishSwaps } from './segment/segment-swap.ts';
+import {
+  type BatchVisitor,
+  baseOffsetOf,
+  deletedSuffix,
+  indexSuffix,
+  logSuffix,
+  Segment,
+  segmentName,
+} from './segment/segment.ts';
+import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
 import { AbortMark } from './transactions/abort-mark.ts';
 
 export interface RecoveryOptions {
@@ -91,13 +100,15 @@ export interface RecoveredLog {
 export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
   const { disk, directory, clock } = options;
   const producers = new ProducerStateStore(options);
-  await producers.load();
-  const recovered = await recoverSegments(options, producers);
+  // One listing serves all steps, so that none of them looks for a file that does not exist.
+  const names = await disk.list(directory);
+  await producers.load(names);
+  const recovered = await recoverSegments(options, producers, names);
   const damageInBatches = await producers.open(recovered.segments, recovered.logEndOffset, clock);
   const damage = recovered.damage ?? damageInBatches;
   restoreAbortMark(options.listed, recovered, producers);
-  if (damage === undefined) await removeDamageMark(disk, directory);
-  else await writeDamageMark(disk, directory, damage);
+  if (damage !== undefined) await writeDamageMark(disk, directory, damage);
+  else if (names.includes(damageMarkFile) || names.some(belongsToSwap)) await removeDamageMark(disk, directory);
   return { ...recovered, producers, damage };
 }
 
@@ -120,16 +131,17 @@ function restoreAbortMark(
 async function recoverSegments(
   options: RecoveryOptions,
   producers: ProducerStateStore,
+  namesAtStart: readonly string[],
 ): Promise<Omit<RecoveredLog, 'producers'>> {
   const { disk, directory, logger, listed, committedOffset = 0 } = options;
-  const damageMark = await readDamageMark(disk, directory);
-  const isSwapDamaged = await finishSwaps(disk, directory, logger);
-  const { epochs, found } = await LeaderEpochs.load(disk, directory);
-  const compactionMark = await CompactionMark.load(disk, directory, {
+  const damageMark = namesAtStart.includes(damageMarkFile) ? await readDamageMark(disk, directory) : 'none';
+  const isSwapDamaged = await finishSwaps(disk, directory, namesAtStart, logger);
+  const names = namesAtStart.some(belongsToSwap) ? await disk.list(directory) : namesAtStart;
+  const { epochs, found } = await LeaderEpochs.load(disk, directory, names);
+  const compactionMark = await CompactionMark.load(disk, directory, names, {
     removedBelow: listed?.removedBelow,
     committedOffset,
   });
-  const names = await disk.list(directory);
   const logStartMark = LogStartMark.among(names, disk, directory);
   const abortMark = AbortMark.among(names, disk, directory);
   const marks = { compactionMark, logStartMark, abortMark };
@@ -151,7 +163,11 @@ async function recoverSegments(
     isLogStartMarked: logStartMark.offset !== undefined,
     startsAt: lostStart?.offset ?? logStartOf(startSources),
   };
-  const segments = await findSegments(input, compactionMark);
+  const segments = await findSegments(
+    input,
+    compactionMark,
+    lostStart === undefined ? names : await disk.list(directory),
+  );
   const mustBuildEpochs = !found && segments.some((segment) => !segment.isEmpty);
   const recovered = await new Recovery(input, segments, epochs, mustBuildEpochs).run();
   if (recovered !== 'epochs-disagree') return { ...recovered, ...marks };
@@ -162,7 +178,8 @@ async function recoverSegments(
     'leader epoch checkpoint does not match the batches; rebuilding it',
   );
   for (const segment of segments) await segment.close();
-  const rebuilt = await new Recovery(input, await findSegments(input, compactionMark), epochs, true).run();
+  const remaining = await findSegments(input, compactionMark, await disk.list(directory));
+  const rebuilt = await new Recovery(input, remaining, epochs, true).run();
   assert(rebuilt !== 'epochs-disagree', 'rebuilt epochs match the batches');
   return { ...rebuilt, ...marks };
 }
@@ -435,9 +452,12 @@ class Recovery {
 }
 
 /** Finds the segments, in the order of their offsets, and removes leftovers. */
-async function findSegments(options: RecoveryInput, mark: CompactionMark): Promise<Segment[]> {
+async function findSegments(
+  options: RecoveryInput,
+  mark: CompactionMark,
+  names: readonly string[],
+): Promise<Segment[]> {
   const { disk, directory } = options;
-  const names = await disk.list(directory);
   for (const name of names) {
     if (name.endsWith(deletedSuffix) || name.endsWith('.tmp')) await disk.remove(`${directory}/${name}`);
   }
@@ -446,11 +466,12 @@ async function findSegments(options: RecoveryInput, mark: CompactionMark): Promi
   for (const [i, baseOffset] of baseOffsets.entries()) {
     const next = baseOffsets[i + 1];
     const place = { disk, directory, mark, baseOffset, indexIntervalBytes: options.config['index.interval.bytes'] };
-    const stat = await disk.stat(`${directory}/${names.find((name) => baseOffsetOf(name) === baseOffset)}`);
+    const stat = await disk.stat(`${directory}/${segmentName(baseOffset)}${logSuffix}`);
     const state = {
       nextOffset: next ?? baseOffset,
       sizeBytes: stat?.size ?? 0,
       createdMs: stat?.modifiedMs ?? options.clock.wallMs(),
+      hasIndexFile: names.includes(segmentName(baseOffset) + indexSuffix),
     };
     const segment = new Segment(place, state);
     const isDeleted = options.isLogStartMarked && next !== undefined && next <= options.startsAt;

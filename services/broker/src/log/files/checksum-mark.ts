@@ -19,8 +19,8 @@ export class ChecksumMark {
     this.#names = names;
   }
 
-  static async find(disk: Disk, directory: string, suffix: string): Promise<ChecksumMark> {
-    const names = (await disk.list(directory)).filter((name) => name.endsWith(suffix));
+  static among(all: readonly string[], disk: Disk, directory: string, suffix: string): ChecksumMark {
+    const names = all.filter((name) => name.endsWith(suffix));
     return new ChecksumMark(disk, directory, suffix, names);
   }
 

@@ -3,7 +3,7 @@ import type { LogDamage } from '../log-types.ts';
 import { readIfExists } from './checkpoint-file.ts';
 
 /** A marker file, specific to Naru, which records that the partition directory has unrepaired damage. */
-const damageMarkFile = 'damaged';
+export const damageMarkFile = 'damaged';
 
 /** The kind of damage. An unreadable marker counts as the worse kind. */
 export type DamageMark = 'none' | 'beyond-recovery-point' | 'synced-part';

@@ -44,8 +44,7 @@ export class ProducerStateStore {
    * Finds the snapshot files and loads the newest one. Called before the log is recovered. Throws `DiskError`,
    * `StorageError`.
    */
-  async load(): Promise<void> {
-    const names = await this.#options.disk.list(this.#options.directory);
+  async load(names: readonly string[]): Promise<void> {
     this.#offsets = names.map(offsetOf).filter((offset) => offset !== undefined);
     this.#position = await this.#loadNewest(this.state);
   }

@@ -64,8 +64,13 @@ export class CompactionMark {
     this.#content = content;
   }
 
-  static async load(disk: Disk, directory: string, evidence: CompactionEvidence): Promise<CompactionMark> {
-    const bytes = await readIfExists(disk, pathIn(directory));
+  static async load(
+    disk: Disk,
+    directory: string,
+    names: readonly string[],
+    evidence: CompactionEvidence,
+  ): Promise<CompactionMark> {
+    const bytes = names.includes(compactionMarkFile) ? await readIfExists(disk, pathIn(directory)) : undefined;
     const stored = bytes && decodeCheckedJson<Content>(bytes, 1);
     const content: Content = stored ?? { version: 1, removedBelow: 0, copiedAt: 0, gapsBelow: 0, segments: [] };
     const mark = new CompactionMark(disk, directory, content);

@@ -1,7 +1,8 @@
 /** Kafka's `.index`: entries of relative offset (i32) and file position (i32), big endian, both strictly increasing. */
 export const offsetIndexEntryBytes = 8;
 
-const entriesAtFirst = 64;
+/** Small enough for V8 to store the array on its heap, so that the index of an idle log needs no buffer. */
+const entriesAtFirst = 4;
 
 /**
  * Maps offsets to positions in the segment file. As in Kafka, there is one entry per `index.interval.bytes`, which

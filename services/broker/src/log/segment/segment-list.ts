@@ -79,6 +79,11 @@ export class SegmentList {
     this.#isDirectoryDirty = true;
   }
 
+  /** Called after recovery if an earlier process has made the file names durable. */
+  assumeSyncedDirectory(): void {
+    this.#isDirectoryDirty = false;
+  }
+
   /** Makes all batches and file names durable. Older segments come first, so that there is never a gap on disk. */
   async sync(): Promise<void> {
     for (const segment of this.#unsynced()) await segment.sync();
@@ -126,6 +131,7 @@ export class SegmentList {
 
   async releaseIdle(): Promise<void> {
     for (const segment of this.#segments.slice(0, -1)) await segment.releaseIfIdle();
+    await this.#segments.at(-1)?.closeIfIdle();
   }
 
   async close(): Promise<void> {

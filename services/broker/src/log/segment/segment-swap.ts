@@ -145,8 +145,12 @@ export class CleanedSegment {
  * files. It can itself be interrupted at any point. Returns true if records were lost, in which case the log has a
  * damage marker file. Throws `DiskError`.
  */
-export async function finishSwaps(disk: Disk, directory: string, logger: Logger): Promise<boolean> {
-  const names = await disk.list(directory);
+export async function finishSwaps(
+  disk: Disk,
+  directory: string,
+  names: readonly string[],
+  logger: Logger,
+): Promise<boolean> {
   for (const name of names) {
     if (name.endsWith(cleanedSuffix)) await disk.remove(`${directory}/${name}`);
   }
@@ -159,6 +163,11 @@ export async function finishSwaps(disk: Disk, directory: string, logger: Logger)
     if (await finishSwap(disk, { directory, name, logName, baseOffset }, logger)) isDamaged = true;
   }
   return isDamaged;
+}
+
+/** Whether `finishSwaps` has work to do for this file. */
+export function belongsToSwap(name: string): boolean {
+  return name.endsWith(cleanedSuffix) || name.endsWith(swapSuffix);
 }
 
 interface FoundSwap {

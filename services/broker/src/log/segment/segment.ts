@@ -88,22 +88,35 @@ export class Segment {
   #nextOffset: number;
   #readers = 0;
   #wasUsed = true;
+  /** `current`: the files were read when the log was opened, and the segment has not changed since. */
+  #indexFiles: 'none' | 'unknown' | 'current';
 
   /** Represents an existing segment on disk. Its files are opened on demand. */
   constructor(
     place: SegmentPlace,
-    state: { readonly nextOffset: number; readonly sizeBytes: number; readonly createdMs: number },
+    state: {
+      readonly nextOffset: number;
+      readonly sizeBytes: number;
+      readonly createdMs: number;
+      readonly hasIndexFile?: boolean;
+    },
   ) {
     this.place = place;
     this.baseOffset = place.baseOffset;
     this.createdMs = state.createdMs;
     this.#sizeBytes = state.sizeBytes;
     this.#nextOffset = state.nextOffset;
+    this.#indexFiles = state.hasIndexFile === false ? 'none' : 'unknown';
   }
 
   /** Creates an empty segment. Its file name is durable after a sync of the directory. */
   static createNow(place: SegmentPlace, nowMs: number): Segment {
-    const segment = new Segment(place, { nextOffset: place.baseOffset, sizeBytes: 0, createdMs: nowMs });
+    const segment = new Segment(place, {
+      nextOffset: place.baseOffset,
+      sizeBytes: 0,
+      createdMs: nowMs,
+      hasIndexFile: false,
+    });
     segment.#file = place.disk.openNow(segment.path(logSuffix), { create: true });
     assert(segment.#file.size === 0, `${segment.#file.path} exists already`);
     segment.#content = new SegmentContent(place.baseOffset);
@@ -146,17 +159,21 @@ export class Segment {
     });
     const file = await this.#opening;
     this.#file ??= file;
+    // An append has opened the file in the meantime.
+    if (this.#file !== file) file.close().catch(() => {});
     return this.#file;
   }
 
   /** Appends complete batches to the file, in the page cache. Throws `DiskError`, in which case nothing has changed. */
   write(bytes: Uint8Array): void {
+    this.#file ??= this.place.disk.openNow(this.path(logSuffix));
     const file = this.#file;
-    assert(file !== undefined, 'the active segment is open');
     if (file.size !== this.#sizeBytes) {
       throw new DiskError('not-found', file.path, `${file.path} has ${file.size} bytes instead of ${this.#sizeBytes}`);
     }
     file.append([bytes]);
+    this.#wasUsed = true;
+    this.#outdateIndexFiles();
     this.isDirty = true;
   }
 
@@ -208,10 +225,19 @@ export class Segment {
     this.isDirty = true;
   }
 
+  /**
+   * Whether the next start would gain from `writeIndexes`. Without an index entry it reads the whole segment anyway.
+   * Files from an earlier shutdown must be replaced, because it would trust their timestamps.
+   */
+  get hasUnsavedIndexes(): boolean {
+    return this.#indexFiles === 'none' ? !this.active.offsets.isEmpty : this.#indexFiles === 'unknown';
+  }
+
   /** Writes both index files, durably. */
   async writeIndexes(): Promise<void> {
     const content = await this.content();
     content.finish();
+    this.#indexFiles = 'unknown';
     await this.place.disk.replaceFile(this.path(indexSuffix), content.offsets.encode());
     await this.place.disk.replaceFile(this.path(timeIndexSuffix), content.times.encode());
     this.needsSeal = false;
@@ -235,6 +261,7 @@ export class Segment {
       content.resumeAt({ sizeBytes: this.#sizeBytes, nextOffset: this.#nextOffset, bytesSinceEntry });
     }
     this.#content = content;
+    this.#outdateIndexFiles();
   }
 
   /** Keeps file and indexes open while `read` runs. */
@@ -257,8 +284,19 @@ export class Segment {
     await this.close();
   }
 
+  /** Closes the file of the active segment, if it was not used since the last call. No sync may be in progress. */
+  async closeIfIdle(): Promise<void> {
+    const isIdle = !this.#wasUsed && this.#readers === 0 && !this.isDirty;
+    this.#wasUsed = false;
+    if (isIdle && this.#file !== undefined) await this.close();
+  }
+
   /** Reads and checks all batches of the file. The segment then ends after the last valid one. */
   async rescan(visit: BatchVisitor): Promise<BadBatch | undefined> {
+    if (this.#file === undefined && this.isEmpty) {
+      this.#become(new SegmentContent(this.baseOffset));
+      return undefined;
+    }
     const { content, bad } = await this.#scan((await this.file()).size, visit);
     this.#become(content);
     return bad;
@@ -269,9 +307,9 @@ export class Segment {
    * segment. Returns false if the indexes do not match the batches. The caller must then use `rescan`.
    */
   async resume(visit: BatchVisitor): Promise<boolean> {
-    const file = await this.file();
-    const loaded = await this.#readIndexFiles();
+    const loaded = this.#indexFiles === 'none' ? undefined : await this.#readIndexFiles();
     if (loaded === undefined) return false;
+    const file = await this.file();
     const last = loaded.offsets.last;
     const position = last?.position ?? 0;
     const start = await headerAt(file, position);
@@ -293,6 +331,7 @@ export class Segment {
     });
     loaded.firstTimestampMs = (await headerAt(file, 0))?.maxTimestampMs ?? -1;
     this.#become(loaded);
+    this.#indexFiles = 'current';
     return true;
   }
 
@@ -354,7 +393,12 @@ export class Segment {
     await file?.close();
   }
 
+  #outdateIndexFiles(): void {
+    if (this.#indexFiles === 'current') this.#indexFiles = 'unknown';
+  }
+
   #become(content: SegmentContent): void {
+    this.#outdateIndexFiles();
     this.#content = content;
     this.#sizeBytes = content.sizeBytes;
     this.#nextOffset = content.nextOffset;

@@ -13,6 +13,8 @@ async function reopenedLog() {
   const first = await world.open();
   await world.complete(first.leaderEpochs.assign(1, 0));
   append(first, 1_000);
+  // The shutdown alone creates no index files for so small a segment.
+  for (const segment of first.segments) await world.complete(segment.writeIndexes());
   await world.complete(world.manager.close(1));
   world.node.crash();
   const staleBytes = Buffer.from(world.node.disk.contentOf(world.path(timeIndex)));

@@ -3,7 +3,8 @@
  */
 export const timeIndexEntryBytes = 12;
 
-const entriesAtFirst = 64;
+/** Small enough for V8 to store the array on its heap, so that the index of an idle log needs no buffer. */
+const entriesAtFirst = 4;
 
 /**
  * An entry (T, O) means that T is the largest timestamp up to offset O, and that the batch ending at O is the first one

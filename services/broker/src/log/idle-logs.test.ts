@@ -1,0 +1,52 @@
+import type { Disk } from '@naru/runtime';
+import { expect, test } from 'vitest';
+import { LogManager } from './log-manager.ts';
+import { batch, LogWorld, topicId } from './testing/log-world.ts';
+
+/** Starts a log manager, and records the disk calls on partition directories as `call file`. */
+async function start(world: LogWorld): Promise<{ manager: LogManager; calls: string[] }> {
+  const options = world.managerOptions();
+  const calls: string[] = [];
+  const disk = new Proxy(options.runtime.disk, {
+    get:
+      (target, name: keyof Disk) =>
+      (path: string, ...rest: unknown[]): unknown => {
+        if (path.includes('/topic-')) calls.push(`${name} ${path.split('/')[3] ?? '.'}`);
+        return Reflect.apply(target[name], target, [path, ...rest]);
+      },
+  });
+  const manager = await world.complete(LogManager.open({ ...options, runtime: { ...options.runtime, disk } }));
+  return { manager, calls };
+}
+
+test.each([0, 1, 8])('a log with %i batches and no traffic is restarted without a write or sync', async (batches) => {
+  const world = new LogWorld('idle');
+  const log = await world.open();
+  await world.complete(log.assignEpoch(0, 0));
+  for (let i = 0; i < batches; i++) log.appendAsLeader(batch(1), 0, 0);
+  await world.complete(world.manager.close(1));
+  const { manager, calls } = await start(world);
+  expect(manager.get(topicId, 0)?.logEndOffset).toBe(batches);
+  await world.complete(manager.close(2));
+  expect(calls.filter((call) => !/^(list|stat|readFile|open) /.test(call))).toEqual([]);
+  expect(calls.filter((call) => call === 'list .')).toHaveLength(2);
+});
+
+test('the segment file is open only while the log has traffic', async () => {
+  const world = new LogWorld('descriptor');
+  const { manager, calls } = await start(world);
+  const log = await world.complete(
+    manager.getOrCreate({ topic: 'topic', topicId, partition: 0, config: world.config }),
+  );
+  await world.complete(log.assignEpoch(0, 0));
+  const opensForAppend = (): number => {
+    calls.length = 0;
+    log.appendAsLeader(batch(1), 0, 0);
+    return calls.length;
+  };
+  expect([opensForAppend(), opensForAppend()]).toEqual([1, 0]);
+  await world.complete(manager.checkpoint());
+  expect(opensForAppend()).toBe(0);
+  for (let i = 0; i < 2; i++) await world.complete(manager.checkpoint());
+  expect(opensForAppend()).toBe(1);
+});
