@@ -8,6 +8,7 @@ import type { KnownProtocols } from './cluster/transport.ts';
 import {
   type CommonConfigInput,
   type ConsumerConfigInput,
+  hasBatchSize,
   type ProducerConfigInput,
   parseAdminConfig,
   parseCommonConfig,
@@ -125,7 +126,8 @@ export class Client {
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     const keySerializer = having('serialize', key) ?? serdeOf<K>('key.serializer', config['key.serializer']);
     const valueSerializer = having('serialize', value) ?? serdeOf<V>('value.serializer', config['value.serializer']);
-    const producer = new Producer<K, V>(cluster, config, { keySerializer, valueSerializer, partitioner });
+    const parts = { keySerializer, valueSerializer, partitioner, hasBatchSize: hasBatchSize(this.#settings, settings) };
+    const producer = new Producer<K, V>(cluster, config, parts);
     return this.#opened(producer, cluster);
   }
 

@@ -117,7 +117,7 @@ const producerSettings = {
     type: 'int',
     default: 16_384,
     min: 0,
-    doc: 'Size in bytes of a batch of one partition; 0 sends each record in a batch of its own',
+    doc: 'Size in bytes of a batch of one partition; 0 sends each record in a batch of its own; if it is not set, waiting batches grow up to 256 KiB on the Kafka protocol',
   },
   'linger.ms': {
     type: 'long',
@@ -162,7 +162,7 @@ const producerSettings = {
     type: 'int',
     default: 5,
     min: 1,
-    doc: 'Maximum number of requests in flight per broker; a partition is in only one of them at a time, which keeps its records in order',
+    doc: 'Maximum number of requests in flight per broker; the records of a partition stay in order with any value',
   },
   retries: {
     type: 'int',
@@ -369,6 +369,11 @@ export function parseProducerConfig(client: CommonConfigInput, input: ProducerCo
   const lingerMs = config['transactional.id'] === '' || lingers ? config['linger.ms'] : 0;
   const isIdempotent = config['enable.idempotence'] && idempotenceConflict(config) === undefined;
   return { ...config, 'linger.ms': lingerMs, 'enable.idempotence': isIdempotent };
+}
+
+/** Whether the application or its client has chosen a `batch.size`. */
+export function hasBatchSize(client: CommonConfigInput, input: ProducerConfigInput): boolean {
+  return producer.isGiven('batch.size', merged(client, input));
 }
 
 /**

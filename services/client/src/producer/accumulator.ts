@@ -2,6 +2,7 @@ import type { Compression } from '@naru/record';
 import { assert } from '@naru/runtime';
 import type { KafkaError } from '../errors.ts';
 import { partitionKey } from '../topic-partition.ts';
+import { Flights } from './flights.ts';
 import { PartitionSequence } from './partition-sequence.ts';
 import { ProducerBatch } from './producer-batch.ts';
 import type { EncodedRecord } from './record-encoder.ts';
@@ -21,6 +22,8 @@ export interface OutgoingRecord extends EncodedRecord {
 
 export interface AccumulatorSettings {
   readonly batchBytes: number;
+  /** The size up to which a full batch grows until it is sent; 0 if batches do not grow. */
+  readonly grownBytesMax: () => number;
   readonly lingerMs: number;
   readonly bufferBytes: number;
   readonly deliveryTimeoutMs: number;
@@ -45,18 +48,18 @@ export interface AccumulatorEvents {
 }
 
 /**
- * The batches of one partition, oldest first. The last batch may still be open. At most one request per partition is in
- * flight, so no later batch can overtake a retried batch, even without idempotence. A request contains all ready
- * batches, so several requests in flight would gain little, even with idempotence.
+ * The batches of one partition that are waiting to be sent, oldest first. The last batch may still be open.
  */
 export class PartitionQueue {
   readonly topic: string;
   readonly partition: number;
   readonly batches: ProducerBatch[] = [];
-  isInFlight = false;
+  readonly flights = new Flights();
   /** After a failure, nothing is sent before this monotonic time. */
   retryAtMs = 0;
   lastBatchBytes = 0;
+  /** Limits the growth of batches after the broker has rejected one as too large. */
+  grownBytesMax = Number.POSITIVE_INFINITY;
   /** The error of the last attempt; undefined after a success. */
   lastError: KafkaError | undefined;
   /** Set only for idempotent producers. */
@@ -128,20 +131,34 @@ export class Accumulator {
     return queue;
   }
 
-  /** Whether a record of this size would start a new batch. */
-  startsBatch(queue: PartitionQueue, recordBytes: number): boolean {
-    return queue.open?.hasRoomFor(recordBytes) !== true;
+  /** Whether a record of this size would start a new batch, or make the open batch exceed `batch.size`. */
+  isFull({ open }: PartitionQueue, recordBytes: number): boolean {
+    return open === undefined || open.hasGrown || !open.hasRoomFor(recordBytes);
   }
 
   /** Adds the record to the open batch or to a new one. Returns false when there is no memory for a new batch. */
   append(queue: PartitionQueue, record: OutgoingRecord): boolean {
     let batch = queue.open;
-    if (batch === undefined || !batch.hasRoomFor(record.bytesMax)) {
+    if (batch === undefined || !(batch.hasRoomFor(record.bytesMax) || this.#grow(queue, batch, record.bytesMax))) {
       const next = this.#openBatch(queue, record.bytesMax);
       if (next === undefined) return false;
       batch = next;
     }
     batch.append(record.key, record.value, record.timestampMs, record.headers, record.callback);
+    return true;
+  }
+
+  /**
+   * Doubles a full batch that has not been sent yet. Kafka accepts one batch per partition in a request, so the size of
+   * a batch limits the throughput. Returns whether the record fits now.
+   */
+  #grow(queue: PartitionQueue, batch: ProducerBatch, recordBytes: number): boolean {
+    const maxBytes = Math.min(2 * batch.maxBytes, this.#settings.grownBytesMax(), queue.grownBytesMax);
+    const addedBytes = maxBytes - batch.reservedBytes;
+    if (batch.uncompressedBytes + recordBytes > maxBytes || addedBytes > this.#freeBytes) return false;
+    this.#freeBytes -= addedBytes;
+    batch.growTo(maxBytes);
+    this.#events.onReady();
     return true;
   }
 
@@ -180,12 +197,12 @@ export class Accumulator {
 
   /**
    * Returns the monotonic time at which the first batch of the queue can be sent, or 0 if it can be sent now. The queue
-   * must have batches and no request in flight.
+   * must have batches.
    */
   readyAtMs(queue: PartitionQueue): number {
     const head = queue.batches[0] as ProducerBatch;
     if (queue.retryAtMs > 0) return queue.retryAtMs;
-    if (this.#mustHurry || queue.batches.length > 1 || head.isClosed) return 0;
+    if (this.#mustHurry || queue.batches.length > 1 || head.isClosed || head.hasGrown) return 0;
     if (head.sizeBytes >= this.#settings.batchBytes) return 0;
     return head.settings.createdMs + this.#settings.lingerMs;
   }
@@ -207,7 +224,7 @@ export class Accumulator {
       const batch = queue.batches[0] as ProducerBatch;
       const isLast = queue.batches.length === 1;
       const waits = isLast && !batch.isClosed && !this.#mustHurry && batch.sizeBytes < this.#settings.batchBytes;
-      if (waits && nowMs < batch.settings.createdMs + this.#settings.lingerMs) break;
+      if (waits && !batch.hasGrown && nowMs < batch.settings.createdMs + this.#settings.lingerMs) break;
       const isAlone = drained.length > 0 && (batch.mustBeSentAlone || (drained[0] as ProducerBatch).mustBeSentAlone);
       if (isAlone) break;
       const isForced = isFirst && drained.length === 0;
@@ -236,8 +253,7 @@ export class Accumulator {
   }
 
   /**
-   * Removes the batches whose delivery timeout has expired. The caller fails and releases them. The queue must have no
-   * request in flight.
+   * Removes the batches whose delivery timeout has expired. The caller fails and releases them.
    */
   takeExpired(queue: PartitionQueue, nowMs: number): ProducerBatch[] {
     const expired: ProducerBatch[] = [];
@@ -258,7 +274,7 @@ export class Accumulator {
   release(batch: ProducerBatch): void {
     assert(!batch.isReleased, 'a batch is released once');
     batch.isReleased = true;
-    this.#freeBytes += batch.settings.reservedBytes;
+    this.#freeBytes += batch.reservedBytes;
     assert(this.#freeBytes <= this.#settings.bufferBytes, 'more memory was released than reserved');
     this.#events.onReleased();
   }

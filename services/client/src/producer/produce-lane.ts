@@ -5,12 +5,11 @@ import type { PendingRequest } from '../cluster/pending-request.ts';
 import type { KafkaError } from '../errors.ts';
 import type { Throttle } from '../kafka/throttles.ts';
 import type { PartitionQueue } from './accumulator.ts';
-import type { ProducerBatch } from './producer-batch.ts';
+import type { Flight } from './flights.ts';
 
 /** The batches of one partition in a request. */
-export interface RequestPart {
+export interface RequestPart extends Flight {
   readonly queue: PartitionQueue;
-  readonly batches: readonly ProducerBatch[];
 }
 
 export interface OpenRequest {

@@ -46,6 +46,9 @@ export interface BatchSettings {
  */
 export class ProducerBatch {
   readonly settings: BatchSettings;
+  /** The values of `settings`, until the batch grows. */
+  maxBytes: number;
+  reservedBytes: number;
   /** Number of attempts that failed. */
   attempts = 0;
   /** The outcome of an attempt is unknown, so the records may be in the log regardless of later errors (row 55). */
@@ -69,6 +72,8 @@ export class ProducerBatch {
 
   constructor(settings: BatchSettings) {
     this.settings = settings;
+    this.maxBytes = settings.maxBytes;
+    this.reservedBytes = settings.reservedBytes;
     const capacityBytes = Math.min(settings.maxBytes, Math.max(firstCapacityBytes, settings.expectedBytes));
     this.#builder = new BatchBuilder({
       compression: settings.compression,
@@ -121,7 +126,17 @@ export class ProducerBatch {
 
   /** `recordBytes` is the maximum size of the record. An empty batch accepts any record. */
   hasRoomFor(recordBytes: number): boolean {
-    return this.#bytes === undefined && this.#builder.uncompressedBytes + recordBytes <= this.settings.maxBytes;
+    return this.#bytes === undefined && this.#builder.uncompressedBytes + recordBytes <= this.maxBytes;
+  }
+
+  get hasGrown(): boolean {
+    return this.maxBytes > this.settings.maxBytes;
+  }
+
+  /** The caller has reserved the additional memory. */
+  growTo(maxBytes: number): void {
+    this.maxBytes = maxBytes;
+    this.reservedBytes = maxBytes;
   }
 
   append(
@@ -201,13 +216,13 @@ export class ProducerBatch {
   /** Replaces this batch by batches with these numbers of records, which share its reserved memory. */
   #divide(sizes: readonly number[], partOf: (index: number) => number): ProducerBatch[] {
     const reader = new RecordReader(this.close());
-    let bytesLeft = this.settings.reservedBytes;
+    let bytesLeft = this.reservedBytes;
     const parts = sizes.map((size, i) => {
       const share = size / this.#recordsCount;
       const expectedBytes = Math.ceil((this.uncompressedBytes - batchHeaderBytes) * share) + batchHeaderBytes;
-      const reservedBytes = i === sizes.length - 1 ? bytesLeft : Math.floor(this.settings.reservedBytes * share);
+      const reservedBytes = i === sizes.length - 1 ? bytesLeft : Math.floor(this.reservedBytes * share);
       bytesLeft -= reservedBytes;
-      const part = new ProducerBatch({ ...this.settings, reservedBytes, expectedBytes });
+      const part = new ProducerBatch({ ...this.settings, maxBytes: this.maxBytes, reservedBytes, expectedBytes });
       part.attempts = this.attempts;
       part.mayBeAppended = this.mayBeAppended;
       return part;

@@ -28,7 +28,12 @@ export interface ProducerParts<K, V> {
   readonly keySerializer: Serializer<K> | undefined;
   readonly valueSerializer: Serializer<V> | undefined;
   readonly partitioner: PartitionFunction | undefined;
+  /** `batch.size` is set, so batches do not grow beyond it. */
+  readonly hasBatchSize?: boolean;
 }
+
+/** Larger batches gain little, and compressing one would block the event loop for long. */
+const grownBatchBytesMax = 256 * 1024;
 
 /**
  * Sends records to topics. The producer connects on the first send. Records of one partition are written in the order
@@ -55,9 +60,14 @@ export class Producer<K = Uint8Array | string, V = Uint8Array | string> {
     this.#cluster = cluster;
     this.#config = config;
     const { runtime } = cluster;
+    // With acks=0, no response would report that a batch is too large for its topic.
+    const mayGrow = !parts.hasBatchSize && config.acks !== '0';
+    const grownBytesMax = mayGrow ? Math.min(grownBatchBytesMax, config['max.request.size']) : 0;
     this.#accumulator = new Accumulator(
       {
         batchBytes: Math.min(config['batch.size'], config['max.request.size'], config['buffer.memory']),
+        // A gRPC request contains all ready batches of a partition, so it grows without larger batches.
+        grownBytesMax: () => (cluster.connections.protocol === 'kafka' ? grownBytesMax : 0),
         lingerMs: config['linger.ms'],
         bufferBytes: config['buffer.memory'],
         deliveryTimeoutMs: config['delivery.timeout.ms'],

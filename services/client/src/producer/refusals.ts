@@ -7,12 +7,20 @@ import {
   OutOfOrderSequenceError,
   UnknownProducerIdError,
 } from '../errors.ts';
+import { errorFromCode } from '../errors-from-wire.ts';
 import type { PartitionQueue } from './accumulator.ts';
+import type { FlightResult } from './flights.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
 /** A duplicate is in the log, even if the broker no longer knows its offset (row 42). */
 export function isSuccess(errorCode: number): boolean {
   return errorCode === errorCodes.NONE || errorCode === errorCodes.DUPLICATE_SEQUENCE_NUMBER;
+}
+
+export function mayHaveAppended(result: FlightResult): boolean {
+  if (result.error !== undefined) return result.error.outcome === 'indefinite';
+  const { errorCode = -1, appended = false } = result.response ?? {};
+  return appended || isSuccess(errorCode) || errorFromCode(errorCode, '').outcome === 'indefinite';
 }
 
 /**

@@ -14,9 +14,10 @@ import {
 } from '../errors.ts';
 import { errorFromCode } from '../errors-from-wire.ts';
 import type { Accumulator, PartitionQueue } from './accumulator.ts';
+import type { Flight, FlightResult } from './flights.ts';
 import type { OpenRequest, RequestPart } from './produce-lane.ts';
 import type { ProducerBatch } from './producer-batch.ts';
-import { asIndefinite, canRemoveRecords, invalidRecordsOf, isFatal, isSuccess } from './refusals.ts';
+import { asIndefinite, canRemoveRecords, invalidRecordsOf, isFatal, isSuccess, mayHaveAppended } from './refusals.ts';
 
 /** Counters since the producer was created. */
 export interface SenderCounters {
@@ -72,15 +73,50 @@ export class ResponseHandler {
       const isOfPart = (r: broker.PartitionAppended): boolean => r.topic === topic && r.partition === partition;
       const inPlace = response.partitions[i];
       const result = inPlace !== undefined && isOfPart(inPlace) ? inPlace : response.partitions.find(isOfPart);
-      if (result !== undefined && isSuccess(result.errorCode)) this.succeed(part, result);
-      else this.#onRejected(part, result);
+      this.onResult(part, { response: result });
     }
     this.#onSettled();
     this.#wakeups.wake();
   }
 
+  /**
+   * Handles the results of a partition in the order of its requests. A failure waits for the results of all later
+   * requests, so that no batch is in flight while batches are retried, split or renumbered.
+   */
+  onResult(part: RequestPart, result: FlightResult): void {
+    part.result = result;
+    const { queue } = part;
+    const flights = queue.flights.all;
+    for (let [first] = flights; first?.result !== undefined; [first] = flights) {
+      const { error } = first.result;
+      const response = first.result.error === undefined ? first.result.response : undefined;
+      const oldest = { ...first, queue };
+      if (response !== undefined && isSuccess(response.errorCode)) {
+        flights.shift();
+        this.succeed(oldest, response);
+        continue;
+      }
+      if (flights.some((flight) => flight.result === undefined)) return;
+      this.#takeBack(queue, flights.splice(0));
+      if (error === undefined) this.#onRejected(oldest, response);
+      else this.#retryOrFail(oldest, error, false);
+    }
+  }
+
+  /**
+   * Queues the batches that followed a failed request again. Their own errors usually result from that failure, so only
+   * the outcome counts. If a batch may be in the log, so may its predecessors, and all keep their sequence numbers.
+   */
+  #takeBack(queue: PartitionQueue, flights: readonly Flight[]): void {
+    if (flights.length === 1) return;
+    const last = flights.findLastIndex(({ result }) => mayHaveAppended(result as FlightResult));
+    for (const { batches } of flights.slice(0, last + 1)) for (const batch of batches) batch.mayBeAppended = true;
+    const later = flights.slice(1).flatMap(({ batches }) => batches);
+    this.counters.retries += later.length;
+    this.#requeue(queue, later);
+  }
+
   succeed({ queue, batches }: RequestPart, place: Place): void {
-    queue.isInFlight = false;
     queue.retryAtMs = 0;
     queue.lastError = undefined;
     if (!this.#cluster.problems.isEmpty) this.#cluster.problems.clear(problemKey(queue));
@@ -88,7 +124,10 @@ export class ResponseHandler {
     let offset = baseOffset;
     for (const [i, batch] of batches.entries()) {
       const { recordsCount, numbering } = batch;
-      if (numbering !== undefined) queue.sequence?.confirm(numbering);
+      if (numbering !== undefined) {
+        queue.sequence?.confirm(numbering);
+        queue.flights.onAcknowledged(numbering, this.#cluster.nowMs());
+      }
       offset = batchBaseOffsets[i] ?? offset;
       this.#accumulator.incomplete.delete(batch);
       batch.succeed(offset, logAppendTimeMs);
@@ -97,8 +136,7 @@ export class ResponseHandler {
     }
   }
 
-  retryOrFail({ queue, batches }: RequestPart, error: KafkaError, isLeaderKnown: boolean): void {
-    queue.isInFlight = false;
+  #retryOrFail({ queue, batches }: RequestPart, error: KafkaError, isLeaderKnown: boolean): void {
     // A transaction has only one epoch.
     const isGap = error instanceof OutOfOrderSequenceError && !this.#isTransactional;
     const again: ProducerBatch[] = [];
@@ -179,6 +217,10 @@ export class ResponseHandler {
       ...(result?.appended ? { outcome: 'indefinite' } : {}),
     });
     const isTooLarge = error instanceof RecordTooLargeError || error instanceof RecordBatchTooLargeError;
+    if (isTooLarge) {
+      const { queue, batches } = part;
+      queue.grownBytesMax = Math.min(queue.grownBytesMax, (batches[0] as ProducerBatch).uncompressedBytes >> 1);
+    }
     if (isTooLarge || error instanceof InvalidRecordError) {
       this.#onRecordsRejected(part, error, result?.badRecords?.records ?? []);
       return;
@@ -186,7 +228,7 @@ export class ResponseHandler {
     const isLeaderKnown = result !== undefined && this.#cluster.metadata.applyLeaderHint(result);
     if (error instanceof InvalidMetadataError) this.#cluster.metadata.requestRefresh();
     if (!this.#isTransactional && isFatal(error, part.queue)) this.#onFatalError(part, error);
-    else this.retryOrFail(part, error, isLeaderKnown);
+    else this.#retryOrFail(part, error, isLeaderKnown);
   }
 
   /**
@@ -200,7 +242,7 @@ export class ResponseHandler {
       !(error instanceof InvalidRecordError) || part.batches.length > 1 || part.batches.every(canRemoveRecords);
     if (invalid.size > 0) this.#sendWithout(part, invalid);
     else if (mayDivide && this.#sendSmaller(part)) return;
-    else this.retryOrFail(part, error, false);
+    else this.#retryOrFail(part, error, false);
     // The transaction cannot be committed without the record, so all other records fail immediately.
     if (!this.#isTransactional || !isPending) return;
     const message = `the transaction cannot be committed, because another record was rejected: ${error.message}`;
@@ -209,7 +251,6 @@ export class ResponseHandler {
 
   /** Fails the invalid records. The others are sent again, with sequence numbers that leave no gap. */
   #sendWithout({ queue, batches }: RequestPart, invalid: Map<ProducerBatch, Map<number, KafkaError>>): void {
-    queue.isInFlight = false;
     const again: ProducerBatch[] = [];
     const failed: [ProducerBatch, KafkaError][] = [];
     for (const batch of batches) {
@@ -239,7 +280,6 @@ export class ResponseHandler {
   #sendSmaller({ queue, batches }: RequestPart): boolean {
     const [first] = batches;
     if (first === undefined || (batches.length === 1 && (first.recordsCount < 2 || first.isSettled))) return false;
-    queue.isInFlight = false;
     if (batches.length > 1) {
       for (const batch of batches) batch.mustBeSentAlone = true;
       this.#requeue(queue, batches);
@@ -294,7 +334,6 @@ export class ResponseHandler {
   }
 
   #onFatalError(part: RequestPart, error: KafkaError): void {
-    part.queue.isInFlight = false;
     for (const batch of part.batches) {
       this.fail(batch, batch.mayBeAppended ? asIndefinite(batch, error) : error);
       this.#accumulator.release(batch);

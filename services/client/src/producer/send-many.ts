@@ -22,9 +22,17 @@ export async function sendMany<K, V>(
   }
   const sends = new ListSends(producer);
   if (Array.isArray(records)) await sends.awaitTopics(records);
-  for await (const record of records) {
-    const pause = sends.send(record);
-    if (pause !== undefined) await pause;
+  if (Symbol.asyncIterator in Object(records)) {
+    for await (const record of records) {
+      const pause = sends.send(record);
+      if (pause !== undefined) await pause;
+    }
+  } else {
+    // `for await` would cost a promise and a microtask for each record.
+    for (const record of records as Iterable<ProducerRecord<K, V>>) {
+      const pause = sends.send(record);
+      if (pause !== undefined) await pause;
+    }
   }
   return sends.results();
 }
@@ -58,7 +66,7 @@ class ListSends<K, V> {
   /** Returns a promise if the next record must wait. */
   send(record: ProducerRecord<K, V>): Promise<void> | undefined {
     const index = this.#produced.push(undefined) - 1;
-    const known = this.#missing.get(record?.topic);
+    const known = this.#missing.size === 0 ? undefined : this.#missing.get(record?.topic);
     if (known !== undefined && !this.#producer.isTopicKnown(record.topic)) {
       this.#fail(index, known);
       return undefined;

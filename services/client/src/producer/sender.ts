@@ -27,8 +27,9 @@ export interface SenderSettings {
  * Sends ready batches to the leaders. One pass (`#runPass`) checks every partition that has batches and fills requests.
  * A full batch, a response, a timer or fresh metadata schedules a pass, and several events in one turn share one pass.
  *
- * To preserve order (C5), a partition has at most one request in flight, which contains all of its ready batches.
- * Retried batches are placed before later batches. Requests for different partitions overlap freely.
+ * To preserve order (C5), a partition has one request in flight, which contains all of its ready batches. Kafka accepts
+ * only one batch in it, so there further requests of an idempotent producer can follow (`#mayFollow`). Retried batches
+ * are placed before later batches. Requests for different partitions overlap freely.
  *
  * `ResponseHandler` handles responses and failures.
  */
@@ -111,7 +112,7 @@ export class Sender {
     const inFlight = new Set<ProducerBatch>();
     for (const lane of this.#lanes.values()) {
       for (const request of lane.openRequests)
-        for (const part of request.parts) for (const b of part.batches) inFlight.add(b);
+        for (const { queue } of request.parts) for (const b of batchesInFlight(queue)) inFlight.add(b);
       lane.reset();
     }
     for (const batch of [...this.#accumulator.incomplete]) {
@@ -129,7 +130,7 @@ export class Sender {
       const head = queue.batches[0];
       if (head === undefined) continue;
       nextMs = Math.min(nextMs, head.settings.deadlineMs);
-      if (queue.isInFlight || !this.#isIdentified(queue)) continue;
+      if (!(queue.flights.isEmpty || this.#mayFollow(queue, nowMs)) || !this.#isIdentified(queue)) continue;
       const readyAtMs = this.#accumulator.readyAtMs(queue);
       if (readyAtMs > nowMs) {
         nextMs = Math.min(nextMs, readyAtMs);
@@ -141,6 +142,18 @@ export class Sender {
     }
     for (const [leaderId, queues] of readyByLeader) this.#sendTo(leaderId, queues, nowMs);
     this.wakeAt(nextMs);
+  }
+
+  /**
+   * Whether the partition's next batch is sent behind its requests in flight. Only a full batch is, because Kafka
+   * handles the requests of a connection one at a time, and never a retry. The requests share a connection, whose limit
+   * keeps them within the five batches that Kafka remembers.
+   */
+  #mayFollow({ topic, partition, batches, sequence, flights, lastError }: PartitionQueue, nowMs: number): boolean {
+    if (sequence === undefined || this.#cluster.connections.protocol !== 'kafka') return false;
+    if (batches.length < 2 || batches[0]?.numbering !== undefined || lastError !== undefined) return false;
+    const leaderId = this.#cluster.metadata.partition(topic, partition)?.leaderId ?? -1;
+    return flights.canBeFollowed(sequence, this.#lanes.get(leaderId), nowMs);
   }
 
   #onNoLeader(queue: PartitionQueue): void {
@@ -212,8 +225,8 @@ export class Sender {
   /** Returns the next time at which one of the request's batches reaches its delivery timeout. */
   #expireOpen(request: OpenRequest, nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const { queue, batches } of request.parts) {
-      for (const batch of batches) {
+    for (const { queue } of request.parts) {
+      for (const batch of batchesInFlight(queue)) {
         if (batch.isSettled) continue;
         if (batch.settings.deadlineMs <= nowMs)
           this.#responses.fail(batch, this.#lateError(queue, batch, 'indefinite'));
@@ -283,7 +296,7 @@ export class Sender {
       if (batches.length === 0) break;
       const records = joined(batches);
       room -= records.length;
-      parts.push({ queue, batches });
+      parts.push({ queue, batches, lane });
       const topicId = this.#cluster.metadata.image.topics.get(queue.topic)?.topicId ?? '';
       partitions.push({ topic: queue.topic, topicId, partition: queue.partition, records });
     }
@@ -292,7 +305,7 @@ export class Sender {
     const correlationId = this.#nextCorrelationId++;
     this.#responses.counters.requests++;
     this.#responses.counters.bytes += bytesMax - room;
-    for (const part of parts) part.queue.isInFlight = acks !== 0;
+    if (acks !== 0) for (const part of parts) part.queue.flights.all.push(part);
     const open = {
       correlationId,
       deadlineMs: nowMs + requestTimeoutMs,
@@ -305,6 +318,8 @@ export class Sender {
       for (const part of parts) this.#responses.succeed(part, unknownPlace);
       this.#onSettled();
     } else this.wakeAt(open.pending.nextCheckMs);
+    // The remaining batches may not have to wait for a response.
+    if (parts.some(({ queue }) => queue.batches.length > 0)) this.wake();
     return at;
   }
 
@@ -326,7 +341,7 @@ export class Sender {
   #onBroken(lane: ProduceLane, open: readonly OpenRequest[], error: KafkaError): void {
     if (this.#wakeups.isClosed) return;
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'produce stream failed');
-    for (const request of open) for (const part of request.parts) this.#responses.retryOrFail(part, error, false);
+    for (const request of open) for (const part of request.parts) this.#responses.onResult(part, { error });
     for (const queue of this.#accumulator.active) {
       const leaderId = this.#cluster.metadata.partition(queue.topic, queue.partition)?.leaderId;
       if (leaderId === lane.brokerId) this.#responses.onFailedAttempt(queue, error);
@@ -338,6 +353,11 @@ export class Sender {
 }
 
 const unknownPlace: Place = { baseOffset: -1, batchBaseOffsets: [], logAppendTimeMs: -1 };
+
+/** Includes the batches whose failure is waiting for the results of later requests. */
+function batchesInFlight({ flights }: PartitionQueue): readonly ProducerBatch[] {
+  return flights.all.flatMap(({ batches }) => batches);
+}
 
 function joined(batches: readonly ProducerBatch[]): Uint8Array {
   if (batches.length === 1) return (batches[0] as ProducerBatch).close();

@@ -40,7 +40,11 @@ export class TopicRoute implements TopicLoad {
   }
 
   waitingBatches(partition: number): number {
-    return this.#settings.isAdaptive ? (this.#queues[partition]?.batches.length ?? 0) : 0;
+    const batches = this.#queues[partition]?.batches ?? [];
+    const [first] = batches;
+    if (!this.#settings.isAdaptive || first === undefined) return 0;
+    // A backlog consists of grown batches, each of which counts as the batches that it replaces.
+    return batches.length * Math.ceil(first.maxBytes / first.settings.maxBytes);
   }
 
   update(info: TopicInfo): void {
@@ -60,7 +64,7 @@ export class TopicRoute implements TopicLoad {
     if (key !== null && !ignoresKeys) return this.#queues[partitionForKey(key, this.#queues.length)] as PartitionQueue;
     const sticky = this.#sticky;
     let queue = this.#queues[sticky.current(this)] as PartitionQueue;
-    if (this.#accumulator.startsBatch(queue, bytesMax) && sticky.onBatchFull(this)) {
+    if (this.#accumulator.isFull(queue, bytesMax) && sticky.onBatchFull(this)) {
       queue = this.#queues[sticky.current(this)] as PartitionQueue;
     }
     sticky.add(bytesMax);
