@@ -18,6 +18,7 @@ import { benchKafka } from './workloads/kafka.ts';
 import { benchLatency } from './workloads/latency.ts';
 import { benchFloor, benchLoad } from './workloads/load.ts';
 import { benchMetrics } from './workloads/metrics.ts';
+import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
 import { benchRequests } from './workloads/requests.ts';
@@ -81,6 +82,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   streams: () => benchStreams(),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
+  'node-clients': benchNodeClients,
   memory: () => benchMemory(Number(values.minutes)),
 };
 
