@@ -32,6 +32,7 @@ import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
 import { benchTransactions } from './workloads/transactions.ts';
 import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
+import { benchWorkerThreads } from './workloads/worker-threads.ts';
 
 const { values } = parseArgs({
   options: {
@@ -72,6 +73,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   partitions: () => benchManyPartitions(scale, !values['without-kafka']),
   metrics: benchMetrics,
   scrub: benchScrub,
+  'worker-threads': benchWorkerThreads,
   access: benchAccess,
   logins: benchAuthentication,
   tls: benchTls,
