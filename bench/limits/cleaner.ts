@@ -70,9 +70,9 @@ async function measure(compression: Compression): Promise<void> {
   const delays = monitorEventLoopDelay({ resolution: 1 });
   delays.enable();
   const [startMs, cpu] = [performance.now(), process.cpuUsage()];
-  const loop = performance.eventLoopUtilization();
+  const loopBefore = process.threadCpuUsage();
   await manager.compact();
-  const { active } = performance.eventLoopUtilization(loop);
+  const loop = process.threadCpuUsage(loopBefore);
   const { user, system } = process.cpuUsage(cpu);
   const seconds = (performance.now() - startMs) / 1000;
   const cpuSeconds = (user + system) / 1e6;
@@ -82,7 +82,8 @@ async function measure(compression: Compression): Promise<void> {
     `${compression.padEnd(5)} ${records} records, ${megabytes.toFixed(0)} MB to ${(log.sizeBytes / 1e6).toFixed(0)} MB: ` +
       `${(megabytes / seconds).toFixed(0)} MB/s (${(megabytes / cpuSeconds).toFixed(0)} MB per second of CPU, ` +
       `${(records / cpuSeconds / 1000).toFixed(0)},000 records); ` +
-      `event loop busy for ${active.toFixed(0)} ms, delay ${(delays.percentile(99) / 1e6).toFixed(1)} ms (p99), ${(delays.max / 1e6).toFixed(1)} ms (max)`,
+      `event loop: ${((loop.user + loop.system) / 1000).toFixed(0)} ms of CPU, ` +
+      `delay ${(delays.percentile(99) / 1e6).toFixed(1)} ms (p99), ${(delays.max / 1e6).toFixed(1)} ms (max)`,
   );
   await manager.close(1);
 }

@@ -73,8 +73,11 @@ export interface DiskFile {
   append(chunks: readonly Uint8Array[]): void;
   /** Overwrites bytes in place, synchronously. May extend the file. */
   writeAt(position: number, bytes: Uint8Array): void;
-  /** Up to `length` bytes from `position`, fewer only at the end of the file. */
-  read(position: number, length: number): Promise<Uint8Array>;
+  /**
+   * Up to `length` bytes from `position`, fewer only at the end of the file. If `into` is given, it must have room for
+   * `length` bytes, and the result may be a view of it.
+   */
+  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
   /** Like `read`, but synchronous: for data that is known to be in the page cache, and for recovery. */
   readNow(position: number, length: number): Uint8Array;
   /** Truncates the file, or extends it with zeros, to `size` bytes. Durable after `sync`. */

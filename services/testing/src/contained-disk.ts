@@ -75,9 +75,9 @@ export class ContainedDisk {
         assertAlive();
         file.writeAt(position, bytes);
       },
-      read: async (position, length) => {
+      read: async (position, length, into) => {
         if (isDead()) return never;
-        const bytes = await file.read(position, length);
+        const bytes = await file.read(position, length, into);
         return isDead() ? never : bytes;
       },
       readNow: (position, length) => {

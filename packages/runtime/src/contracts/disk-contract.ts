@@ -50,6 +50,15 @@ function contentContract(make: MakeWorld): void {
     }
   });
 
+  test('read fills a given buffer, up to the length or the end of the file', async (world) => {
+    const file = await newFile(world);
+    file.append([text('abcde')]);
+    const into = text('....');
+    expect(string(await world.settle(file.read(0, 3, into)))).toBe('abc');
+    expect(string(await world.settle(file.read(3, 4, into)))).toBe('de');
+    expect(string(into)).toBe('dec.');
+  });
+
   test('a reader may modify the bytes it has read', async (world) => {
     const file = await newFile(world);
     file.append([text('abc')]);

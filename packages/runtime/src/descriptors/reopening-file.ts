@@ -86,8 +86,8 @@ export class ReopeningFile implements DiskFile, Holder {
     this.#change(0, (handle) => handle.truncate(size));
   }
 
-  read(position: number, length: number): Promise<Uint8Array> {
-    return this.#run((handle) => handle.read(position, length));
+  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    return this.#run((handle) => handle.read(position, length, into));
   }
 
   readNow(position: number, length: number): Uint8Array {

@@ -63,9 +63,9 @@ export class NodeDiskFile implements DiskFile {
     if (bytes.length > 0) this.#size = Math.max(this.#size, position + bytes.length);
   }
 
-  async read(position: number, length: number): Promise<Uint8Array> {
+  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     this.#checkOpen('read');
-    const bytes = this.#bufferFor(position, length);
+    const bytes = into?.subarray(0, this.#readable(position, length)) ?? this.#bufferFor(position, length);
     this.#running++;
     try {
       let filled = 0;
@@ -160,7 +160,11 @@ export class NodeDiskFile implements DiskFile {
 
   /** Allocates no more than the file contains. */
   #bufferFor(position: number, length: number): Buffer {
-    return Buffer.allocUnsafeSlow(Math.max(0, Math.min(length, this.#size - position)));
+    return Buffer.allocUnsafeSlow(this.#readable(position, length));
+  }
+
+  #readable(position: number, length: number): number {
+    return Math.max(0, Math.min(length, this.#size - position));
   }
 
   /** The kernel may write only a part, for example on a nearly full disk. The rest is then written again. */

@@ -234,11 +234,13 @@ class SimulatedFile implements DiskFile {
     if (this.#mayWrite('write')) this.#disk.tree.write(this.path, this.#content, position, bytes);
   }
 
-  async read(position: number, length: number): Promise<Uint8Array> {
+  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     this.#checkOpen('read');
     await this.#process.wait(this.#disk.operationMs());
     this.#disk.checkReadable(this.path);
-    return this.#content.cached.read(position, length);
+    const bytes = this.#content.cached.read(position, length);
+    into?.set(bytes);
+    return into?.subarray(0, bytes.length) ?? bytes;
   }
 
   readNow(position: number, length: number): Uint8Array {

@@ -125,7 +125,7 @@ export class WatchedDisk {
       },
       append: (chunks) => this.#detectFull(() => file.append(chunks)),
       writeAt: (position, bytes) => this.#detectFull(() => file.writeAt(position, bytes)),
-      read: (position, length) => file.read(position, length),
+      read: (position, length, into) => file.read(position, length, into),
       readNow: (position, length) => file.readNow(position, length),
       truncate: (size) => file.truncate(size),
       sync: () => {

@@ -5,6 +5,7 @@ import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { storedBatchBytesMax } from '../segment/batch-scan.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
+import { ReadBuffer } from '../segment/read-buffer.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 import { CleanedSegment } from '../segment/segment-swap.ts';
 import { type PlainRules, removesTombstones, withoutRecords } from './batch-filter.ts';
@@ -70,6 +71,7 @@ export class CleaningPass {
   readonly #truncationsAtStart: number;
   readonly #lastOfProducer: ReadonlyMap<number, LastBatch>;
   readonly #records: RecordFilter;
+  readonly #buffer = new ReadBuffer();
   /** The segments that are being read. */
   #segmentsInUse: readonly Segment[] = [];
   #lastEpoch = -1;
@@ -223,6 +225,7 @@ export class CleaningPass {
         this.#hasRemoved ||= kept !== batch && removesTombstones(header, rules);
         if (kept !== undefined) cleaned.append(kept, kept === batch ? header : readBatchHeader(kept));
       }
+      cleaned.write();
     }
     return isChanged;
   }
@@ -242,7 +245,7 @@ export class CleaningPass {
     return header.isControl ? last.lastOffset === undefined : last.lastOffset === header.lastOffset;
   }
 
-  /** Reads and checks complete batches in order, and yields those of each read. */
+  /** Reads and checks complete batches in order, and yields those of each read. The next read overwrites them. */
   async *#readBatches(segment: Segment, start: number): AsyncGenerator<StoredBatch[]> {
     const file = await segment.file();
     const end = segment.sizeBytes;
@@ -250,7 +253,7 @@ export class CleaningPass {
     for (let position = start; position < end; ) {
       if (this.#hasLogChanged) throw new Error('the log changed while it was cleaned');
       const length = Math.min(neededBytes, end - position);
-      const bytes = await file.read(position, length);
+      const bytes = await this.#buffer.read(file, position, length);
       if (bytes.length < length) throw new FoundDamage(segment, position, `the file has fewer than ${end} bytes`);
       const chunk: StoredBatch[] = [];
       let at = 0;

@@ -45,7 +45,7 @@ export class RecordFilter {
       let at = 0;
       for (const [index, result] of results.entries()) {
         if (typeof result === 'number') {
-          // The cleaned segment buffers the batch beyond the next task, which overwrites the memory.
+          // The next task overwrites the memory.
           kept.push(Buffer.from(this.#memory[2].bytes.subarray(at, at + result)));
           at += result;
         } else kept.push(result === 'unchanged' ? batches[index] : undefined);

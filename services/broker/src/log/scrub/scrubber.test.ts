@@ -2,6 +2,7 @@ import { silentLogger } from '@naru/observability';
 import { BatchBuilder } from '@naru/record';
 import { describe, expect, test } from 'vitest';
 import type { PartitionLog } from '../partition-log.ts';
+import { ReadBuffer } from '../segment/read-buffer.ts';
 import type { Segment } from '../segment/segment.ts';
 import { batch, dataDirectory, LogWorld, smallConfig } from '../testing/log-world.ts';
 import { scrubCheckpointFile } from './scrub-position.ts';
@@ -49,7 +50,11 @@ const fileOf = (log: PartitionLog, index: number): string => (log.segments.at(in
 describe('corruption that the scrubber finds (row 72)', () => {
   test('a flipped bit in any byte of any segment, with the offset of its batch', async () => {
     const { world, log, disk } = await filled();
-    const options = { epochOf: (offset: number) => log.leaderEpochs.epochOf(offset), pace: async () => {} };
+    const options = {
+      buffer: new ReadBuffer(),
+      epochOf: (offset: number) => log.leaderEpochs.epochOf(offset),
+      pace: async () => {},
+    };
     for (const segment of log.segments) {
       expect(await world.complete(checkSegment(segment, options))).toBeUndefined();
       const batchBytes = segment.sizeBytes / ((segment.nextOffset - segment.baseOffset) / 3);

@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import { isDiskError, type Runtime, sleep } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import type { PartitionLog } from '../partition-log.ts';
+import { ReadBuffer } from '../segment/read-buffer.ts';
 import type { Segment } from '../segment/segment.ts';
 import { nameOf, ScrubPosition } from './scrub-position.ts';
 import { checkSegment } from './segment-check.ts';
@@ -72,6 +73,7 @@ export class Scrubber {
   readonly counts: ScrubCounts = { passes: 0, readBytes: 0, corruptSegments: 0, lastPassEndMs: undefined };
   readonly #options: ScrubberOptions;
   readonly #position: ScrubPosition;
+  readonly #buffer = new ReadBuffer();
   readonly #findings = new Map<PartitionLog, Finding>();
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>;
@@ -144,6 +146,7 @@ export class Scrubber {
     if (!isCurrent()) return undefined;
     try {
       const damage = await checkSegment(segment, {
+        buffer: this.#buffer,
         epochOf: (offset) => log.leaderEpochs.epochOf(offset),
         pace: async (bytes, batches) => {
           this.counts.readBytes += bytes;

@@ -2,12 +2,14 @@ import { batchHeaderBytes, batchLayout, batchSizeAt, crc32c, currentMagic, readI
 import { type DiskFile, isDiskError } from '@naru/runtime';
 import type { LogDamage } from '../log-types.ts';
 import { OffsetCheck } from '../segment/offset-check.ts';
+import type { ReadBuffer } from '../segment/read-buffer.ts';
 import { logSuffix, type Segment } from '../segment/segment.ts';
 
 /** The size of one read. It limits the memory of a check, and the work done in one turn of the event loop. */
 const chunkBytes = 256 * 1024;
 
 export interface SegmentCheckOptions {
+  readonly buffer: ReadBuffer;
   /** Returns the leader epoch of an offset, or -1 if it is unknown. */
   readonly epochOf: (offset: number) => number;
   /**
@@ -39,6 +41,8 @@ class SegmentCheck {
   /** The position and the expected offset of the batch that is being checked. */
   #position = 0;
   #offset: number;
+  /** A copy, because reading the rest of a batch overwrites the chunk. */
+  readonly #header = new Uint8Array(batchHeaderBytes);
   #chunk: Uint8Array = new Uint8Array(0);
   #chunkPosition = 0;
   #unpacedBatches = 0;
@@ -81,8 +85,10 @@ class SegmentCheck {
 
   /** Advances past the next batch, or returns the reason why the batch is invalid. */
   async #checkBatch(file: DiskFile): Promise<string | undefined> {
-    const header = await this.#bytesAt(file, this.#position, batchHeaderBytes);
-    if (header.length < batchHeaderBytes) return this.#endsEarly(file);
+    const start = await this.#bytesAt(file, this.#position, batchHeaderBytes);
+    if (start.length < batchHeaderBytes) return this.#endsEarly(file);
+    const header = this.#header;
+    header.set(start.subarray(0, batchHeaderBytes));
     const size = batchSizeAt(header, 0) as number;
     const end = this.#position + size;
     if (size < batchHeaderBytes || end > this.#sizeBytes) return `invalid batch size ${size}`;
@@ -113,7 +119,8 @@ class SegmentCheck {
   /** The rest of the current chunk from `position` on. It has at least `bytesMin` bytes, unless the file ends. */
   async #bytesAt(file: DiskFile, position: number, bytesMin: number): Promise<Uint8Array> {
     if (position + bytesMin > this.#chunkPosition + this.#chunk.length) {
-      const read = (): Promise<Uint8Array> => file.read(position, Math.min(chunkBytes, this.#sizeBytes - position));
+      const read = (): Promise<Uint8Array> =>
+        this.#options.buffer.read(file, position, Math.min(chunkBytes, this.#sizeBytes - position));
       // One failed read may be transient. A second failure is treated as a bad sector.
       this.#chunk = await read().catch(read);
       this.#chunkPosition = position;

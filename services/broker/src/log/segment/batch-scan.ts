@@ -1,5 +1,6 @@
 import { type BatchHeader, batchHeaderBytes, batchSizeAt, readBatchHeader, validateBatch } from '@naru/record';
 import type { DiskFile } from '@naru/runtime';
+import { ReadBuffer } from './read-buffer.ts';
 
 /** The size of one read during a scan. */
 const chunkBytes = 1024 * 1024;
@@ -27,6 +28,7 @@ export interface ScanResult {
 class FileWindow {
   readonly #file: DiskFile;
   readonly end: number;
+  readonly #buffer = new ReadBuffer();
   #bytes: Uint8Array = new Uint8Array(0);
   #start = 0;
 
@@ -35,21 +37,26 @@ class FileWindow {
     this.end = end;
   }
 
-  /** Returns `length` bytes at `position`, fewer at the end of the file. */
-  async at(position: number, length: number): Promise<Uint8Array> {
-    const wanted = Math.max(0, Math.min(length, this.end - position));
-    if (position < this.#start || position + wanted > this.#start + this.#bytes.length) {
-      this.#bytes = await this.#file.read(position, Math.min(Math.max(wanted, chunkBytes), this.end - position));
-      this.#start = position;
-    }
-    return this.#bytes.subarray(position - this.#start, position - this.#start + wanted);
+  /** Returns `length` bytes at `position`, fewer at the end of the file, or undefined if they must be read first. */
+  at(position: number, length: number): Uint8Array | undefined {
+    const from = position - this.#start;
+    const to = from + Math.max(0, Math.min(length, this.end - position));
+    return from < 0 || to > this.#bytes.length ? undefined : this.#bytes.subarray(from, to);
+  }
+
+  /** Like `at`, but moves the window to `position`, which invalidates all earlier results. */
+  async read(position: number, length: number): Promise<Uint8Array> {
+    const readBytes = Math.min(Math.max(length, chunkBytes), this.end - position);
+    this.#bytes = await this.#buffer.read(this.#file, position, readBytes);
+    this.#start = position;
+    return this.#bytes.subarray(0, length);
   }
 }
 
 /**
  * Reads the batches of a file from `position` onwards, none of which may start below `offset`. Checks the length and
  * CRC of each batch, and that offsets are consecutive, except where compaction may have left gaps (L1, L4). Stops at
- * the first invalid batch, or when `visit` returns a reason.
+ * the first invalid batch, or when `visit` returns a reason. The bytes of a batch are valid only during its visit.
  */
 export async function scanBatches(
   file: DiskFile,
@@ -65,9 +72,11 @@ export async function scanBatches(
   let { position, offset } = from;
   while (position < window.end) {
     const stop = (reason: string): ScanResult => ({ position, nextOffset: offset, bad: { position, offset, reason } });
-    const size = batchSizeAt(await window.at(position, batchHeaderBytes), 0) ?? 0;
+    const size =
+      batchSizeAt(window.at(position, batchHeaderBytes) ?? (await window.read(position, batchHeaderBytes)), 0) ?? 0;
     if (size > storedBatchBytesMax) return stop(`invalid batch size ${size}`);
-    const batch = await window.at(position, Math.max(size, batchHeaderBytes));
+    const length = Math.max(size, batchHeaderBytes);
+    const batch = window.at(position, length) ?? (await window.read(position, length));
     const validation = validateBatch(batch, 0, anyStoredBatch);
     if (validation.kind === 'invalid') return stop(validation.message);
     const { header } = validation;
@@ -99,7 +108,7 @@ const anyStoredBatch = { maxBatchBytes: storedBatchBytesMax, source: 'log' } as 
 export async function hasValidBatchAfter(file: DiskFile, position: number, offset: number): Promise<boolean> {
   const window = new FileWindow(file, file.size);
   for (let at = position; at + batchHeaderBytes <= window.end; ) {
-    const bytes = await window.at(at, chunkBytes);
+    const bytes = window.at(at, chunkBytes) ?? (await window.read(at, chunkBytes));
     const last = bytes.length - batchHeaderBytes;
     for (let i = 0; i <= last; i++) {
       // Cheap checks first: the magic byte, and the highest byte of a plausible length.

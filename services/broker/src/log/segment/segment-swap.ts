@@ -75,18 +75,18 @@ export class CleanedSegment {
     return this.#recordsCount;
   }
 
-  /** The bytes are buffered, so they must not change before `finish` resolves. Throws `DiskError`. */
+  /** The bytes are buffered, so they must not change before `write` or `finish` is called. Throws `DiskError`. */
   append(bytes: Uint8Array, batch: IndexedBatch): void {
     this.#content.add(batch, this.#place.indexIntervalBytes);
     this.#recordsCount += batch.recordsCount;
     this.#pending.push(bytes);
     this.#pendingBytes += bytes.length;
-    if (this.#pendingBytes >= writeBytes) this.#write();
+    if (this.#pendingBytes >= writeBytes) this.write();
   }
 
   /** Makes the segment durable, under the names of step 1. Throws `DiskError`. */
   async finish(): Promise<void> {
-    this.#write();
+    this.write();
     await this.#file.sync();
     await this.#file.close();
     this.#isOpen = false;
@@ -121,7 +121,8 @@ export class CleanedSegment {
     for (const suffix of segmentSuffixes) await this.#place.disk.remove(pathOf(this.#place, suffix + cleanedSuffix));
   }
 
-  #write(): void {
+  /** Writes the buffered batches. Throws `DiskError`. */
+  write(): void {
     if (this.#pending.length > 0) this.#file.append(this.#pending);
     this.#pending = [];
     this.#pendingBytes = 0;
