@@ -30,7 +30,7 @@ import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
 import { benchTls } from './workloads/tls.ts';
-import { benchTransactions } from './workloads/transactions.ts';
+import { benchCommitRate, benchTransactions } from './workloads/transactions.ts';
 import { benchTransactionsBesideKafka } from './workloads/transactions-beside-kafka.ts';
 import { benchWorkerThreads } from './workloads/worker-threads.ts';
 
@@ -79,6 +79,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   tls: benchTls,
   quotas: benchQuotas,
   requests: benchRequests,
+  'commit-rate': benchCommitRate,
   transactions: benchTransactions,
   'transactions-beside-kafka': benchTransactionsBesideKafka,
   streams: () => benchStreams(),
@@ -88,7 +89,7 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   memory: () => benchMemory(Number(values.minutes)),
 };
 
-const standard = ['load', 'partitions', 'start', 'sdk', 'transactions'];
+const standard = ['load', 'partitions', 'start', 'node-clients', 'commit-rate'];
 /** These repeat `load`, or a part of it. */
 const repetitions = ['floor', 'beside-kafka'];
 const all = Object.keys(benches).filter((name) => !repetitions.includes(name));
