@@ -7,6 +7,7 @@ const tests = {
   cluster: 'tests/simulation/requests/request-limits.test.ts',
   fronts: `${listeners}limits/client-limits.test.ts`,
   checks: `${requests}produce/validation-queue.test.ts`,
+  checker: `${requests}produce/batch-checker.test.ts`,
   budget: 'packages/record/src/decode-budget.test.ts',
   polls: 'services/client/src/consumer/fetched-data.test.ts',
 };
@@ -18,10 +19,18 @@ export const requestMutants: readonly Mutant[] = [
   {
     name: 'decode-a-request-without-a-budget',
     file: `${requests}produce/batch-checker.ts`,
+    line: 'if (budget.isSpent) return requestTooLarge(budget);',
+    wrong: '',
+    guard,
+    test: tests.checker,
+  },
+  {
+    name: 'decode-on-a-thread-without-a-budget',
+    file: `${requests}produce/batch-checker.ts`,
     line: 'if (budget.isSpent) return;',
     wrong: '',
     guard,
-    test: tests.cluster,
+    test: tests.checker,
   },
   {
     name: 'decode-any-number-of-records',
