@@ -38,6 +38,28 @@ async function syncDirectory(path: string): Promise<void> {
   });
 }
 
+/** For each directory, the last sync that `syncParent` has queued, and whether later calls can still join it. */
+const parentSyncs = new Map<string, { readonly done: Promise<void>; isWaiting: boolean }>();
+
+/** Directories that are created concurrently share a sync of their parent, which starts after all of them exist. */
+function syncParent(path: string): Promise<void> {
+  const parent = dirname(path);
+  const last = parentSyncs.get(parent);
+  if (last?.isWaiting) return last.done;
+  const run = async (): Promise<void> => {
+    await last?.done.catch(() => {});
+    next.isWaiting = false;
+    try {
+      await syncDirectory(parent);
+    } finally {
+      if (parentSyncs.get(parent) === next) parentSyncs.delete(parent);
+    }
+  };
+  const next = { done: run(), isWaiting: true };
+  parentSyncs.set(parent, next);
+  return next.done;
+}
+
 /**
  * Creates missing parents level by level. (`mkdir` with `recursive` never returns if a parent exists but cannot contain
  * anything, for example below /proc.)
@@ -54,7 +76,7 @@ async function makeDirectory(path: string): Promise<void> {
     await mkdir(path);
   }
   try {
-    await syncDirectory(dirname(path));
+    await syncParent(path);
   } catch (error) {
     // Otherwise a retry would find the directory and assume that its name is durable.
     await rmdir(path).catch(() => {});

@@ -13,7 +13,7 @@ export interface FollowerAppenderOptions {
   readonly commit: GroupCommit;
   /** Writes validated batches to the active segment, and advances the log end offset to `nextOffset`. */
   readonly write: (records: Uint8Array, nextOffset: number) => void;
-  readonly onCheckpointDue?: () => void;
+  readonly onCheckpointDue?: (() => void) | undefined;
 }
 
 /**

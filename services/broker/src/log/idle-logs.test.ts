@@ -50,3 +50,19 @@ test('the segment file is open only while the log has traffic', async () => {
   for (let i = 0; i < 2; i++) await world.complete(manager.checkpoint());
   expect(opensForAppend()).toBe(1);
 });
+
+test('a checkpoint checks a bounded number of idle logs, and the next one finds a loss among the others', async () => {
+  const world = new LogWorld('turns');
+  const { manager, calls } = await start(world);
+  const wanted = { topic: 'topic', topicId, config: world.config };
+  await world.complete(
+    Promise.all(Array.from({ length: 520 }, (_, partition) => manager.getOrCreate({ ...wanted, partition }))),
+  );
+  const last = [...manager.logs].at(-1);
+  world.node.disk.loseFile(`${last?.directory}/${'0'.repeat(20)}.log`);
+  calls.length = 0;
+  await world.complete(manager.checkpoint());
+  expect(calls).toEqual(Array(500).fill(`stat ${'0'.repeat(20)}.log`));
+  await world.complete(manager.checkpoint());
+  expect([...manager.damaged.keys()]).toEqual([`${topicId}:${last?.partition}`]);
+});

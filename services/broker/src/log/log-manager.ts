@@ -16,6 +16,8 @@ import { ignoreShortage, isShortage } from './shortage.ts';
 
 /** The delay between rolling a segment and writing the recovery points. It lets many logs share one write. */
 const earlyCheckpointDelayMs = 1_000;
+/** The number of idle logs whose files one checkpoint checks. Such logs take turns. */
+const idleChecksMax = 500;
 const producerIdExpirationDefaultMs = 86_400_000;
 
 const noIntactPart: IntactPart = { endOffset: 0, leaderEpoch: -1, beyondRecoveryPoint: false };
@@ -42,6 +44,8 @@ export class LogManager {
   #earlyTimer: Timer | undefined;
   /** The last write that `#earlyTimer` started. */
   #earlyCheckpoint: Promise<unknown> = Promise.resolve();
+  /** The position in the registry of the next log whose turn it is. See `idleChecksMax`. */
+  #nextIdleCheck = 0;
   #isClosed = false;
 
   private constructor(options: LogManagerOptions, directories: readonly LogDirectory[]) {
@@ -214,7 +218,12 @@ export class LogManager {
 
   /** Flushes all logs and writes recovery points and high watermarks. Failures are reported through `onFailure`. */
   async checkpoint(): Promise<void> {
-    for (const log of [...this.#registry.logs]) {
+    const logs = [...this.#registry.logs];
+    const first = this.#nextIdleCheck < logs.length ? this.#nextIdleCheck : 0;
+    this.#nextIdleCheck = first + idleChecksMax;
+    for (const [i, log] of logs.entries()) {
+      const hasTurn = i >= first && i < first + idleChecksMax;
+      if (!hasTurn && log.isIdle) continue;
       await log.lifecycle.releaseIdle().catch(() => {});
       await log.lifecycle.checkFiles().catch(() => {});
       if (log.state.kind === 'open' && log.flushedOffset < log.logEndOffset) await log.flush().catch(() => {});
@@ -252,7 +261,7 @@ export class LogManager {
       const isFlushed = await succeeds(async () => {
         await forEachConcurrently(directory.logs, (log) => log.flush());
         await directory.checkpointRecoveryPoints();
-        await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
+        await directory.checkpointHighWatermarks(this.#options.highWatermarkOf, { isLast: true });
       });
       const isIntact = [...directory.logs].every((log) => log.state.kind === 'open');
       let isClosed = true;

@@ -102,11 +102,24 @@ export class PartitionLog {
     this.leaderEpochs = recovered.epochs;
     this.#compactionMark = recovered.compactionMark;
     this.#abortMark = recovered.abortMark;
-    this.#segments = new SegmentList({ ...options, mark: recovered.compactionMark }, recovered.segments);
+    // The parts get only the fields that they need, because a broker can have tens of thousands of logs.
+    const { disk, timers, logger, directory, onCheckpointDue } = options;
+    this.#segments = new SegmentList(
+      { disk, timers, logger, directory, mark: recovered.compactionMark },
+      recovered.segments,
+    );
     const health = new LogHealth(options, recovered.damage);
     this.#health = health;
     this.#producers = recovered.producers;
-    this.#aborted = new AbortedTransactions({ ...options, ...recovered, segments: this.#segments, health });
+    this.#aborted = new AbortedTransactions({
+      disk,
+      logger,
+      directory,
+      abortMark: recovered.abortMark,
+      producers: recovered.producers,
+      segments: this.#segments,
+      health,
+    });
     const { logStartOffset, logEndOffset } = recovered;
     this.#bounds = { logStartOffset, logEndOffset, flushedOffset: 0, truncations: 0 };
     this.#tail = new LogTail(options.tailBudget);
@@ -125,22 +138,44 @@ export class PartitionLog {
     };
     this.#durability = new LogDurability(parts);
     this.#reader = new LogReader({ ...parts, logger: options.logger });
-    this.committed = new CommittedReader({ ...parts, reader: this.#reader, undecided: this.producers.transactions });
-    const shared = { ...options, config: () => this.#config, commit: this.#commit };
-    this.followerAppender = new FollowerAppender(parts, { ...shared, write: this.#append.bind(this) });
-    this.lifecycle = new SegmentLifecycle(parts, {
-      ...shared,
+    this.committed = new CommittedReader({
+      bounds: this.#bounds,
+      aborted: this.#aborted,
       reader: this.#reader,
-      checkpoints: {
-        recoveryPointLowered: (offset) => options.checkpoints.recoveryPointLowered(this, offset),
-        logStartMoved: (offset) => options.checkpoints.logStartMoved(this, offset),
-        marksChanged: async () => options.checkpoints.marksChanged?.(this),
-      },
+      undecided: this.producers.transactions,
     });
+    const config = (): LogConfig => this.#config;
+    const commit = this.#commit;
+    this.followerAppender = new FollowerAppender(parts, {
+      directory,
+      config,
+      commit,
+      onCheckpointDue,
+      write: this.#append.bind(this),
+    });
+    this.lifecycle = this.#createLifecycle(parts, config);
     if (this.#segments.count === 0) this.lifecycle.roll(recovered.logEndOffset);
     else if (options.wasCleanShutdown && options.listed !== undefined && recovered.damage === undefined) {
       this.#segments.assumeSyncedDirectory();
     }
+  }
+
+  #createLifecycle(parts: LogParts, config: () => LogConfig): SegmentLifecycle {
+    const { disk, clock, directory, checkpoints, onCheckpointDue } = this.#options;
+    return new SegmentLifecycle(parts, {
+      disk,
+      clock,
+      directory,
+      config,
+      commit: this.#commit,
+      onCheckpointDue,
+      reader: this.#reader,
+      checkpoints: {
+        recoveryPointLowered: (offset) => checkpoints.recoveryPointLowered(this, offset),
+        logStartMoved: (offset) => checkpoints.logStartMoved(this, offset),
+        marksChanged: async () => checkpoints.marksChanged?.(this),
+      },
+    });
   }
 
   /**
@@ -207,6 +242,11 @@ export class PartitionLog {
 
   get sizeBytes(): number {
     return this.#segments.sizeBytes;
+  }
+
+  /** Whether all records are durable and no segment file is open. The next use opens the file by name. */
+  get isIdle(): boolean {
+    return this.#bounds.flushedOffset === this.#bounds.logEndOffset && !this.#segments.hasOpenFile;
   }
 
   get segmentsCount(): number {

@@ -23,7 +23,7 @@ export interface SegmentLifecycleOptions {
   readonly commit: GroupCommit;
   readonly reader: LogReader;
   readonly checkpoints: CleanupCheckpoints & { recoveryPointLowered(offset: number): Promise<void> };
-  readonly onCheckpointDue?: () => void;
+  readonly onCheckpointDue?: (() => void) | undefined;
 }
 
 /**
@@ -36,8 +36,6 @@ export class SegmentLifecycle {
   readonly #bounds: Readonly<LogBounds>;
   readonly #segments: SegmentList;
   readonly #health: LogHealth;
-  readonly #truncation: LogTruncation;
-  readonly #cleanup: LogCleanup;
   #isTruncating = false;
 
   constructor(parts: LogParts, options: SegmentLifecycleOptions) {
@@ -46,12 +44,21 @@ export class SegmentLifecycle {
     this.#bounds = parts.bounds;
     this.#segments = parts.segments;
     this.#health = parts.health;
-    this.#cleanup = new LogCleanup(parts, options.checkpoints);
-    this.#truncation = new LogTruncation({
-      ...parts,
-      clock: options.clock,
+  }
+
+  /** Built for each use, because it has no state and most logs rarely need it. */
+  get #cleanup(): LogCleanup {
+    return new LogCleanup(this.#parts, this.#options.checkpoints);
+  }
+
+  /** Built for each use, like `#cleanup`. */
+  get #truncation(): LogTruncation {
+    const { clock, checkpoints } = this.#options;
+    return new LogTruncation({
+      ...this.#parts,
+      clock,
       checkpoints: {
-        recoveryPointLowered: options.checkpoints.recoveryPointLowered,
+        recoveryPointLowered: checkpoints.recoveryPointLowered,
         logStartMoved: (offset) => this.#cleanup.saveLogStart(offset),
       },
       addSegment: (baseOffset) => this.roll(baseOffset),

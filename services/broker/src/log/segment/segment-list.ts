@@ -38,6 +38,10 @@ export class SegmentList {
     return this.#segments.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   }
 
+  get hasOpenFile(): boolean {
+    return this.#segments.some((segment) => segment.isOpen);
+  }
+
   get active(): Segment {
     return this.#segments.at(-1) as Segment;
   }

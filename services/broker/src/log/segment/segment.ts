@@ -142,6 +142,10 @@ export class Segment {
     return this.place.mark.isSet;
   }
 
+  get isOpen(): boolean {
+    return this.#file !== undefined;
+  }
+
   get isEmpty(): boolean {
     return this.#sizeBytes === 0;
   }
