@@ -267,6 +267,7 @@ export const ambientCalls =
 /** The edges. */
 export const ambientAllowed = [
   'packages/runtime/',
+  'packages/rpc/src/http2/',
   'packages/rpc/src/wire/',
   'services/cli/',
   'services/console/src/page/',

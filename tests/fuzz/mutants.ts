@@ -10,9 +10,9 @@ export const fuzzMutants: readonly FuzzMutant[] = [
   {
     name: 'announced-memory',
     target: 'grpc-messages',
-    file: 'packages/rpc/src/wire/message-framing.ts',
-    line: 'this.#message = Buffer.allocUnsafeSlow(Math.min(length, preallocatedBytesMax));',
-    wrong: 'this.#message = Buffer.allocUnsafeSlow(length);',
+    file: 'packages/runtime/src/frame-buffer.ts',
+    line: 'this.#bytes = this.#allocate(Math.min(length, preallocatedBytesMax));',
+    wrong: 'this.#bytes = this.#allocate(length);',
   },
   {
     name: 'negative-frame',

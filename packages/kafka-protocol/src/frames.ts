@@ -69,13 +69,17 @@ export class FrameSplitter {
 
   #frameLength(): number {
     const first = this.#pieces[0] as Uint8Array;
-    const head = first.length >= lengthBytes ? first : Buffer.concat(this.#pieces);
-    const length =
-      ((head[0] as number) << 24) | ((head[1] as number) << 16) | ((head[2] as number) << 8) | (head[3] as number);
-    if (length < 0) throw new ProtocolError('malformed', `a frame has the negative length ${length}`);
-    if (length > this.#frameBytesMax) {
-      throw new ProtocolError('too-large', `a frame of ${length} bytes; at most ${this.#frameBytesMax} are allowed`);
-    }
-    return length;
+    return frameLengthOf(first.length >= lengthBytes ? first : Buffer.concat(this.#pieces), this.#frameBytesMax);
   }
+}
+
+/** Reads the length prefix of a frame. Throws `ProtocolError` `too-large` or `malformed`. */
+export function frameLengthOf(head: Uint8Array, frameBytesMax: number): number {
+  const length =
+    ((head[0] as number) << 24) | ((head[1] as number) << 16) | ((head[2] as number) << 8) | (head[3] as number);
+  if (length < 0) throw new ProtocolError('malformed', `a frame has the negative length ${length}`);
+  if (length > frameBytesMax) {
+    throw new ProtocolError('too-large', `a frame of ${length} bytes; at most ${frameBytesMax} are allowed`);
+  }
+  return length;
 }

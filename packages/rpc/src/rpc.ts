@@ -158,6 +158,11 @@ export interface RpcStream<Out, In> {
 }
 
 export interface StreamEvents<In> {
+  /**
+   * If true, the `bytes` fields of a message are valid only during `onMessage`, unless the handler retains them. Their
+   * buffers are then reused.
+   */
+  readonly borrowsMessages?: boolean;
   onMessage(message: In): void;
   onDrain?(): void;
   /** The other side has ended its messages. A server then normally calls `end()`. */

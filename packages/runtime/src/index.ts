@@ -1,4 +1,5 @@
 export * from './assert.ts';
+export * from './buffer-pool.ts';
 export * from './clock.ts';
 export * from './descriptors/connection-share.ts';
 export * from './descriptors/descriptor-budget.ts';
@@ -6,6 +7,7 @@ export * from './descriptors/with-descriptor-budget.ts';
 export * from './disk.ts';
 export * from './encrypted-runtime.ts';
 export * from './fifo.ts';
+export * from './frame-buffer.ts';
 export * from './group-by.ts';
 export * from './network.ts';
 export * from './random.ts';

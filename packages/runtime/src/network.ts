@@ -84,8 +84,8 @@ export interface Connection {
    */
   handle(handler: ConnectionHandler): void;
   /**
-   * Sends the chunks in order without copying them; the caller must not modify them afterwards. Returns false when the
-   * unsent bytes exceed the high-water mark: continue after `onDrain`.
+   * Sends the chunks in order without copying them, and retains them until they are sent. The caller must not modify
+   * them afterwards. Returns false when the unsent bytes exceed the high-water mark: continue after `onDrain`.
    */
   write(chunks: readonly Uint8Array[]): boolean;
   /** Bytes accepted by `write` that are not sent yet. */
@@ -106,6 +106,8 @@ export interface Connection {
 }
 
 export interface ConnectionHandler {
+  /** If true, the bytes of `onData` are valid only during the call. This saves an allocation for every read. */
+  readonly borrowsData?: boolean;
   onData(bytes: Uint8Array): void;
   onDrain?(): void;
   /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { RpcError } from '@naru/rpc';
-import { MessageFramer, MessageUnframer } from '../../../packages/rpc/src/wire/message-framing.ts';
+import { MessageUnframer, messagePrefix } from '../../../packages/rpc/src/wire/message-framing.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
 const messageBytesMax = 104_857_600;
@@ -30,7 +30,5 @@ function messagesOf(pieces: readonly Buffer[]): { readonly messages: readonly Bu
 }
 
 function framed(messages: readonly Buffer[]): Buffer {
-  const framer = new MessageFramer();
-  for (const message of messages) framer.add([message], message.length);
-  return Buffer.concat(framer.take());
+  return Buffer.concat(messages.flatMap((message) => [messagePrefix(message.length), message]));
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert';
 import { apis, encodeRequest, FrameSplitter, ProtocolError } from '@naru/kafka-protocol';
+import { RequestFrames } from '../../../services/broker/src/listeners/kafka/request-frames.ts';
 import { decoded, type FuzzTarget } from '../target.ts';
 
 const frameBytesMax = 1_000;
@@ -17,12 +18,15 @@ export const target: FuzzTarget = {
     const pieces: Buffer[] = [];
     for (let at = 0; at < stream.length; at += step + 1) pieces.push(stream.subarray(at, at + step + 1));
     assert.deepStrictEqual(framesOf(pieces), whole);
+    assert.deepStrictEqual(framesOf(pieces, new RequestFrames(frameBytesMax)), whole);
     return whole.length > 0 && whole.at(-1) !== 'refused';
   },
 };
 
-function framesOf(pieces: readonly Buffer[]): (string | undefined)[] {
-  const splitter = new FrameSplitter(frameBytesMax);
+function framesOf(
+  pieces: readonly Buffer[],
+  splitter: FrameSplitter | RequestFrames = new FrameSplitter(frameBytesMax),
+): (string | undefined)[] {
   const frames: (string | undefined)[] = [];
   for (const piece of pieces) {
     splitter.push(piece);

@@ -110,7 +110,7 @@ export class CrashPoints {
       },
       append: (chunks) => this.#now(host, 'append', () => file.append(chunks)),
       writeAt: (position, bytes) => this.#now(host, 'append', () => file.writeAt(position, bytes)),
-      read: (position, length) => file.read(position, length),
+      read: (position, length, into) => file.read(position, length, into),
       readNow: (position, length) => file.readNow(position, length),
       truncate: (size) => this.#now(host, 'truncate', () => file.truncate(size)),
       sync: () => this.#later(host, 'sync', () => file.sync()),

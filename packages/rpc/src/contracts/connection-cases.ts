@@ -157,7 +157,7 @@ function waitingCallCases(make: () => Promise<TransportWorld>): void {
         asked.push(topics.join());
         return new Promise((resolve) => respond.push(() => resolve(metadata(topics.join()))));
       };
-      const channel = await pair.start({ concurrentStreamsMax: 2 });
+      const channel = await pair.start({}, { concurrentStreamsMax: 2 });
       const names = ['a', 'b', 'c', 'd', 'e'];
       const calls = names.map((name) => channel.call(brokerMethods.metadata, metadataRequest(name)));
       for (const [i, name] of names.entries()) {
@@ -178,7 +178,7 @@ function waitingCallCases(make: () => Promise<TransportWorld>): void {
         asked += 1;
         return new Promise(() => {});
       };
-      const channel = await pair.start({ concurrentStreamsMax: 1 });
+      const channel = await pair.start({}, { concurrentStreamsMax: 1 });
       const call = (options?: { timeoutMs?: number; signal?: AbortSignal }): Promise<unknown> =>
         channel.call(brokerMethods.metadata, metadataRequest(), options).catch((error: unknown) => error);
       const first = call();
@@ -198,7 +198,7 @@ function waitingCallCases(make: () => Promise<TransportWorld>): void {
     'the time that a call waits for a stream counts towards its deadline',
     within(make, async (pair) => {
       pair.onCall = () => new Promise(() => {});
-      const channel = await pair.start({ concurrentStreamsMax: 1 });
+      const channel = await pair.start({}, { concurrentStreamsMax: 1 });
       const { clock } = pair.world.client;
       const sinceMs = clock.monotonicMs();
       const call = (timeoutMs: number): Promise<unknown> =>

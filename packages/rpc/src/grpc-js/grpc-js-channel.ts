@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { formatAddress, type Timer } from '@naru/runtime';
+import { streamWindowBytes } from '../http2/protocol.ts';
 import type { Method } from '../method.ts';
 import type { RpcStream } from '../rpc.ts';
 import type { Dialed, Handshake } from '../socket/handshake.ts';
-import { streamWindowBytes } from '../socket/session-options.ts';
 import { closeLingerMs, SocketChannel } from '../socket/socket-channel.ts';
 import { GrpcJsClientStream, unchanged } from './grpc-js-stream.ts';
 import { type Grpc, socketOption } from './library.ts';
@@ -75,7 +75,8 @@ class GrpcJsChannel extends SocketChannel {
 }
 
 export function connectGrpcJs(grpc: typeof Grpc, dialed: Dialed, handshake: Handshake): Promise<SocketChannel> {
-  const { socket } = dialed;
+  const { socket } = dialed.connection;
+  if (!socket.destroyed) dialed.connection.detach();
   // The runtime has already completed the TLS handshake, if there is one.
   const client = new grpc.Client(unusedTarget, grpc.credentials.createInsecure(), channelOptions(dialed));
   const channel = client.getChannel();
@@ -101,7 +102,7 @@ export function connectGrpcJs(grpc: typeof Grpc, dialed: Dialed, handshake: Hand
   });
 }
 
-function channelOptions({ socket, address, limits }: Dialed): Grpc.ChannelOptions {
+function channelOptions({ connection: { socket }, address, limits }: Dialed): Grpc.ChannelOptions {
   let isUsed = false;
   const takeSocket = async (): Promise<Socket> => {
     if (isUsed) throw new Error('the connection closed');

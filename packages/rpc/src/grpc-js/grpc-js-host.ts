@@ -1,14 +1,15 @@
-import type { ServerHttp2Session } from 'node:http2';
 import type { Binding } from '../binding.ts';
+import { sessionWindowBytes } from '../http2/protocol.ts';
 import type { RpcLimits } from '../rpc.ts';
-import { sessionOptions } from '../socket/session-options.ts';
-import { type ServerConnection, SocketHost } from '../socket/socket-host.ts';
+import type { SocketConnection } from '../socket/socket-connection.ts';
+import { type ServerConnection, type ServerSession, SocketHost } from '../socket/socket-host.ts';
 import { clientIdHeader, clientIdOf } from '../socket/status-headers.ts';
 import type { RpcError } from '../status.ts';
 import type { MessageStream } from '../stream/message-stream.ts';
 import { failByHandler, type ServeOptions, serveStream } from '../stream/serve.ts';
 import { failCall, GrpcJsServerStream, unchanged } from './grpc-js-stream.ts';
 import { type Grpc, injectConnection } from './library.ts';
+import { sessionOptions } from './session-options.ts';
 
 type Call = Grpc.ServerDuplexStream<Buffer, Buffer>;
 
@@ -22,7 +23,12 @@ export class GrpcJsHost extends SocketHost {
   }
 
   /** Each connection has its own `Server`, because grpc-js does not report the connection of a call to its handler. */
-  protected openSession(connection: ServerConnection): ServerHttp2Session {
+  protected openSession(
+    accepted: SocketConnection,
+    head: readonly Uint8Array[],
+    connection: ServerConnection,
+    onClose: () => void,
+  ): ServerSession {
     const server = new this.#grpc.Server({
       'grpc.enable_channelz': 0,
       'grpc.max_receive_message_length': this.limits.messageBytesMax,
@@ -31,9 +37,26 @@ export class GrpcJsHost extends SocketHost {
       const handler = (call: Call): void => this.#serve(binding, call, connection);
       server.register(binding.path, handler, unchanged, unchanged, 'bidi');
     }
-    const session = injectConnection(server, connection.socket, sessionOptions(this.limits));
-    session.once('close', () => server.forceShutdown());
-    return session;
+    // The session's 'close' event follows every error. Without a listener, 'error' would terminate the process.
+    const socket = accepted.detach().on('error', () => {});
+    for (const chunk of head.toReversed()) if (chunk.length > 0) socket.unshift(chunk);
+    const session = injectConnection(server, socket, sessionOptions(this.limits));
+    // The session takes over the handle unchanged, and a socket that was accepted paused is not reading yet. `resume()`
+    // would discard the bytes of `head` before the session consumes them.
+    socket.read(0);
+    session.on('error', () => {});
+    session.once('close', () => {
+      server.forceShutdown();
+      onClose();
+    });
+    session.setLocalWindowSize(sessionWindowBytes);
+    return {
+      get isClosed() {
+        return session.destroyed;
+      },
+      ping: () => session.ping(() => {}),
+      close: () => session.close(),
+    };
   }
 
   /** A stream that its handler has ended is completed, because a grpc-js client discards messages before an error. */

@@ -1,4 +1,4 @@
-import type { Connection, NetworkError, Timer, Timers } from '@naru/runtime';
+import { type Connection, type NetworkError, releaseAll, type Timer, type Timers } from '@naru/runtime';
 import type { RpcLimits } from '../rpc.ts';
 import { RpcError } from '../status.ts';
 import { IdleTimeout } from '../stream/idle-timeout.ts';
@@ -129,6 +129,7 @@ export class SimulatedConnection implements StreamLink {
     const chunks = this.#outbox;
     this.#outbox = [];
     this.#connection.write(chunks);
+    releaseAll(chunks);
   }
 
   #received(bytes: Uint8Array): void {

@@ -1,3 +1,4 @@
+import { joinBytes, retainAll } from '@naru/runtime';
 import { RpcError, type StatusCode, statusNumber } from '../status.ts';
 import { MessageStream, type StreamCodecs } from '../stream/message-stream.ts';
 import { type FrameKind, frameKinds } from './frames.ts';
@@ -11,6 +12,7 @@ const statusTextBytesMax = 1_024;
 export interface StreamLink {
   readonly role: 'client' | 'server';
   readonly messageBytesMax: number;
+  /** Releases the payload when it is written. */
   sendFrame(kind: FrameKind, stream: number, payload: readonly Uint8Array[]): void;
   /** Removes a stream that needs no more frames. */
   forget(stream: number): void;
@@ -49,7 +51,7 @@ export class SimulatedStream<Out, In> extends MessageStream<Out, In> {
     switch (kind) {
       case frameKinds.message:
         this.#consumedBytes += payload.length;
-        this.receivedMessage(payload);
+        this.receivedMessage(this.lendsMessages ? joinBytes([payload]) : payload);
         this.#giveCredit();
         return;
       case frameKinds.end:
@@ -82,6 +84,7 @@ export class SimulatedStream<Out, In> extends MessageStream<Out, In> {
   }
 
   protected transmitMessage(chunks: readonly Uint8Array[], length: number): void {
+    retainAll(chunks);
     this.#queue.push({ chunks, length });
     this.#queuedBytes += length;
     this.#transmitQueued();

@@ -4,6 +4,7 @@ import { type Address, formatAddress, formatMs, NetworkError, type Timer, tlsCau
 import type { RpcLimits } from '../rpc.ts';
 import { RpcError } from '../status.ts';
 import type { Time } from '../stream/waiting-calls.ts';
+import type { SocketConnection } from './socket-connection.ts';
 
 const closedBeforeHttp2 =
   'the connection closed before the server responded with HTTP/2, possibly because it expects TLS';
@@ -11,9 +12,9 @@ const notHttp2 = 'the server does not speak HTTP/2, possibly because it expects 
 const closedAfterHandshake =
   'the server closed the connection after the TLS handshake, possibly because it does not accept the client certificate';
 
-/** A connected, paused socket and the settings of its channel. */
+/** A connection that has not been read yet, and the settings of its channel. */
 export interface Dialed {
-  readonly socket: Socket;
+  readonly connection: SocketConnection;
   readonly address: Address;
   readonly limits: RpcLimits;
   readonly time: Time;
@@ -23,8 +24,6 @@ export interface Dialed {
 
 /** Limits the wait for the server's first HTTP/2 frame, and determines the cause if the frame does not arrive. */
 export class Handshake {
-  /** Called when the attempt has timed out or the server has sent a TLS alert, just before the socket is destroyed. */
-  onAbandon: () => void = () => {};
   readonly #socket: Socket;
   readonly #address: Address;
   readonly #isTls: boolean;
@@ -32,13 +31,13 @@ export class Handshake {
   #cause: string | undefined;
   #tlsError: NetworkError | undefined;
 
-  constructor({ socket, address, time }: Dialed, timeoutMs: number, leftMs: number) {
+  constructor({ connection: { socket }, address, time }: Dialed, timeoutMs: number, leftMs: number) {
     this.#socket = socket;
     this.#address = address;
     this.#isTls = socket instanceof TLSSocket;
     this.#timer = time.timers.after(leftMs, () => {
       this.#cause = `no response within ${formatMs(timeoutMs)}`;
-      this.#abandon();
+      this.#socket.destroy();
     });
     // After the handshake, this listener only prevents 'error' from terminating the process.
     socket.on('error', (error) => this.record(error));
@@ -52,7 +51,7 @@ export class Handshake {
     }
     this.#cause ??= this.#isTls ? tlsCauseOf(error) : error.message;
     // The HTTP/2 session does not detect an alert.
-    if (this.#tlsError !== undefined) this.#abandon();
+    if (this.#tlsError !== undefined) this.#socket.destroy();
   }
 
   /** The `unavailable` error of a connection that closed during the handshake. */
@@ -69,10 +68,5 @@ export class Handshake {
 
   end(): void {
     this.#timer.cancel();
-  }
-
-  #abandon(): void {
-    this.onAbandon();
-    this.#socket.destroy();
   }
 }

@@ -1,6 +1,10 @@
-import type { Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Timer, Timers } from '@naru/runtime';
+
+interface Pinged {
+  readonly isClosed: boolean;
+  ping(): void;
+}
 
 /**
  * Detects a peer that disappeared without closing the connection, for example after a power loss or a network
@@ -8,7 +12,7 @@ import type { Timer, Timers } from '@naru/runtime';
  * another interval.
  */
 export class Keepalive {
-  readonly #session: Http2Session;
+  readonly #session: Pinged;
   readonly #socket: Socket;
   readonly #timers: Timers;
   readonly #intervalMs: number;
@@ -17,13 +21,7 @@ export class Keepalive {
   #bytesSeen = 0;
   #pinged = false;
 
-  constructor(
-    session: Http2Session,
-    socket: Socket,
-    timers: Timers,
-    intervalMs: number,
-    onTick: () => void = () => {},
-  ) {
+  constructor(session: Pinged, socket: Socket, timers: Timers, intervalMs: number, onTick: () => void = () => {}) {
     this.#session = session;
     this.#socket = socket;
     this.#timers = timers;
@@ -41,7 +39,7 @@ export class Keepalive {
   }
 
   #check(): void {
-    if (this.#session.destroyed) return;
+    if (this.#session.isClosed) return;
     const bytes = this.#socket.bytesRead;
     if (bytes !== this.#bytesSeen) {
       this.#bytesSeen = bytes;
@@ -51,8 +49,8 @@ export class Keepalive {
       return;
     } else {
       this.#pinged = true;
-      // The next check detects the response by the number of bytes read, but `ping` requires a callback.
-      this.#session.ping(() => {});
+      // The next check detects the response by the number of bytes read.
+      this.#session.ping();
     }
     this.#arm();
     this.#onTick();

@@ -38,7 +38,7 @@ export abstract class SocketChannel implements RpcChannel {
   #closeReason: RpcError | undefined;
   #closed = false;
 
-  constructor({ socket, address, limits, time, clientId }: Dialed) {
+  constructor({ connection: { socket }, address, limits, time, clientId }: Dialed) {
     this.remote = address;
     this.limits = limits;
     this.timers = time.timers;

@@ -1,4 +1,3 @@
-import type { ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Binding } from '../binding.ts';
 import type { ServedCalls } from '../calls/serve-calls.ts';
@@ -8,11 +7,19 @@ import { IdleTimeout } from '../stream/idle-timeout.ts';
 import { type MessageStream, pendingBytesOf } from '../stream/message-stream.ts';
 import type { ServeOptions } from '../stream/serve.ts';
 import { Keepalive } from './keepalive.ts';
-import { openWindow } from './session-options.ts';
 import { closeLingerMs, type StreamConnection } from './socket-channel.ts';
+import type { SocketConnection } from './socket-connection.ts';
 
 interface Client extends StreamContext {
   readonly admit?: Admit | undefined;
+}
+
+/** The HTTP/2 session of a connection. */
+export interface ServerSession {
+  readonly isClosed: boolean;
+  ping(): void;
+  /** Refuses new streams, and closes the connection after the last open stream. */
+  close(): void;
 }
 
 export interface ServerConnection extends StreamConnection {
@@ -32,7 +39,7 @@ export abstract class SocketHost {
   protected readonly bindings: ReadonlyMap<string, Binding>;
   protected readonly limits: RpcLimits;
   protected readonly options: ServeOptions;
-  readonly #sessions = new Map<ServerHttp2Session, ServerConnection>();
+  readonly #sessions = new Map<ServerSession, ServerConnection>();
   #closing = false;
 
   constructor(bindings: ReadonlyMap<string, Binding>, limits: RpcLimits, options: ServeOptions) {
@@ -41,43 +48,46 @@ export abstract class SocketHost {
     this.options = options;
   }
 
-  /** Starts HTTP/2 on the socket of the connection. */
-  protected abstract openSession(connection: ServerConnection): ServerHttp2Session;
+  /** Starts HTTP/2 on the connection. It must serve no stream and must not call `onClose` before it has returned. */
+  protected abstract openSession(
+    accepted: SocketConnection,
+    head: readonly Uint8Array[],
+    connection: ServerConnection,
+    onClose: () => void,
+  ): ServerSession;
 
   /** Serves a connection. `head` contains the bytes that were already read from it. */
-  accept(socket: Socket, client: Omit<Client, 'connection' | 'clientId'>, head: readonly Uint8Array[]): void {
-    // The session's 'close' event follows every error. Without a listener, 'error' would terminate the process.
-    socket.on('error', () => {});
+  accept(
+    accepted: SocketConnection,
+    client: Omit<Client, 'connection' | 'clientId'>,
+    head: readonly Uint8Array[],
+  ): void {
+    const { socket } = accepted;
     if (this.#closing || this.#sessions.size >= this.limits.connectionsMax) socket.destroy();
     if (socket.destroyed) return;
-    socket.setNoDelay(true);
-    for (const chunk of head.toReversed()) if (chunk.length > 0) socket.unshift(chunk);
     const streams = new Set<MessageStream<unknown, unknown>>();
-    const served = { pendingBytes: () => pendingBytesOf(streams), destroy: () => void socket.destroy() };
+    const served = {
+      pendingBytes: () => pendingBytesOf(streams) + socket.writableLength,
+      destroy: () => void socket.destroy(),
+    };
     const connection: ServerConnection = {
       limits: this.limits,
       timers: this.options.timers,
-      isGone: () => session.destroyed || socket.destroyed,
+      isGone: () => session.isClosed || socket.destroyed,
       client: { ...client, clientId: '', connection: served },
       socket,
       streams,
       shared: new Map(),
       idleTimeout: new IdleTimeout(this.limits),
     };
-    const session = this.openSession(connection);
-    // The session takes over the handle unchanged, and a socket that was accepted paused is not reading yet. `resume()`
-    // would discard the bytes of `head` before the session consumes them.
-    socket.read(0);
-    session.on('error', () => {});
+    const session = this.openSession(accepted, head, connection, () => {
+      keepalive.stop();
+      this.#sessions.delete(session);
+    });
     this.#sessions.set(session, connection);
     const keepalive = new Keepalive(session, socket, this.options.timers, this.limits.keepaliveMs, () => {
       if (connection.idleTimeout.tick(busyStreams(connection))) void this.#closeSession(session, connection);
     });
-    session.once('close', () => {
-      keepalive.stop();
-      this.#sessions.delete(session);
-    });
-    openWindow(session);
   }
 
   /** Ends open streams with `unavailable`. Resolves when every connection is closed. */
@@ -98,13 +108,15 @@ export abstract class SocketHost {
     stream.fail(new RpcError('unavailable', 'the server is closing'));
   }
 
-  #closeSession(session: ServerHttp2Session, connection: ServerConnection): Promise<void> {
+  #closeSession(session: ServerSession, connection: ServerConnection): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.options.timers.after(closeLingerMs, () => connection.socket.destroy());
-      session.once('close', () => {
+      const closed = (): void => {
         timer.cancel();
         resolve();
-      });
+      };
+      if (connection.socket.closed) closed();
+      else connection.socket.once('close', closed);
       for (const stream of [...connection.streams]) this.abort(stream);
       session.close();
     });

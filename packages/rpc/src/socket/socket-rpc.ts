@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { type Address, type Connection, NetworkError, type Runtime } from '@naru/runtime';
 import { type Binding, bindingsByPath } from '../binding.ts';
 import {
@@ -18,6 +17,7 @@ import { RpcError } from '../status.ts';
 import type { ServeOptions } from '../stream/serve.ts';
 import { type Dialed, Handshake } from './handshake.ts';
 import type { SocketChannel } from './socket-channel.ts';
+import { asSocketConnection } from './socket-connection.ts';
 import type { SocketHost } from './socket-host.ts';
 import { clientIdText } from './status-headers.ts';
 
@@ -64,9 +64,9 @@ export class SocketRpc implements Rpc {
     const host = this.#transport.host(bindingsByPath(services), { ...defaultRpcLimits, ...limits }, options);
     return {
       accept: (connection, head, { onClose, session, admit } = {}) => {
-        const socket = detachSocket(connection);
-        if (onClose !== undefined) socket.once('close', onClose);
-        host.accept(socket, { remote: connection.remote, peer: connection.peer, session, admit }, head);
+        const accepted = asSocketConnection(connection);
+        if (onClose !== undefined) accepted.socket.once('close', onClose);
+        host.accept(accepted, { remote: connection.remote, peer: connection.peer, session, admit }, head);
       },
       close: () => host.close(),
     };
@@ -84,8 +84,13 @@ export class SocketRpc implements Rpc {
       if (!(error instanceof NetworkError)) throw error;
       throw new RpcError('unavailable', error.message, { cause: error });
     }
-    const socket = detachSocket(connection);
-    const dialed = { socket, address, limits, time: this.#runtime, clientId: this.#clientId };
+    const dialed = {
+      connection: asSocketConnection(connection),
+      address,
+      limits,
+      time: this.#runtime,
+      clientId: this.#clientId,
+    };
     const handshake = new Handshake(dialed, timeoutMs, deadlineMs - clock.monotonicMs());
     try {
       return await this.#transport.connect(dialed, handshake);
@@ -93,17 +98,4 @@ export class SocketRpc implements Rpc {
       handshake.end();
     }
   }
-}
-
-/** A connection of a real network, whose socket can be handed over. */
-interface SocketConnection extends Connection {
-  readonly socket: Socket;
-  detach(): Socket;
-}
-
-/** Hands the socket over to HTTP/2. */
-function detachSocket(connection: Connection): Socket {
-  const { socket } = connection as SocketConnection;
-  if (socket === undefined) throw new TypeError('not a connection of a real network');
-  return socket.destroyed ? socket : (connection as SocketConnection).detach();
 }

@@ -1,4 +1,4 @@
-import { constants, type IncomingHttpHeaders, type IncomingHttpStatusHeader } from 'node:http2';
+import { type Headers, resetCodes } from '../http2/protocol.ts';
 import { codeOfStatus, RpcError, type StatusCode, statusNumber } from '../status.ts';
 
 const messageCharactersMax = 1_024;
@@ -8,13 +8,13 @@ export function statusMessage(text: string): string {
   return text.slice(0, messageCharactersMax).toWellFormed();
 }
 
-export function statusHeaders(error: RpcError | undefined): { 'grpc-status': string; 'grpc-message'?: string } {
+export function statusHeaders(error: RpcError | undefined): Record<string, string> {
   if (error === undefined) return { 'grpc-status': '0' };
   return { 'grpc-status': String(statusNumber[error.code]), 'grpc-message': percentEncode(error.message) };
 }
 
 /** Reads the status from the trailers of a response. Returns undefined for success. */
-export function statusOf(headers: IncomingHttpHeaders): RpcError | undefined {
+export function statusOf(headers: Headers): RpcError | undefined {
   const status = headers['grpc-status'];
   // An empty status must not count as success, although Number('') is 0.
   const number = typeof status === 'string' && /^\d+$/.test(status) ? Number(status) : Number.NaN;
@@ -24,7 +24,7 @@ export function statusOf(headers: IncomingHttpHeaders): RpcError | undefined {
 }
 
 /** Maps a response without a gRPC status, from a proxy or another kind of server (doc/http-grpc-status-mapping.md). */
-export function statusOfHttp(headers: IncomingHttpHeaders & IncomingHttpStatusHeader): RpcError {
+export function statusOfHttp(headers: Headers): RpcError {
   const status = headers[':status'];
   const codes: { readonly [status: number]: StatusCode } = {
     400: 'internal',
@@ -36,17 +36,17 @@ export function statusOfHttp(headers: IncomingHttpHeaders & IncomingHttpStatusHe
     503: 'unavailable',
     504: 'unavailable',
   };
-  const code = (status === undefined ? undefined : codes[status]) ?? 'unknown';
+  const code = codes[Number(status)] ?? 'unknown';
   return new RpcError(code, `the response has no gRPC status (HTTP status ${status ?? 'missing'})`);
 }
 
 /** Maps the code of a stream that the other side reset (doc/PROTOCOL-HTTP2.md, "Errors"). */
 export function statusOfReset(resetCode: number): RpcError {
   const codes: { readonly [code: number]: StatusCode } = {
-    [constants.NGHTTP2_REFUSED_STREAM]: 'unavailable',
-    [constants.NGHTTP2_CANCEL]: 'cancelled',
-    [constants.NGHTTP2_ENHANCE_YOUR_CALM]: 'resource-exhausted',
-    [constants.NGHTTP2_INADEQUATE_SECURITY]: 'permission-denied',
+    [resetCodes.refusedStream]: 'unavailable',
+    [resetCodes.cancel]: 'cancelled',
+    [resetCodes.enhanceYourCalm]: 'resource-exhausted',
+    [resetCodes.inadequateSecurity]: 'permission-denied',
   };
   return new RpcError(codes[resetCode] ?? 'internal', `the other side reset the stream (HTTP/2 code ${resetCode})`);
 }

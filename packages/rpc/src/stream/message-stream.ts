@@ -1,3 +1,4 @@
+import { releaseBytes } from '@naru/runtime';
 import type { Codec } from '../method.ts';
 import type { RpcStream, StreamEvents } from '../rpc.ts';
 import { RpcError } from '../status.ts';
@@ -47,7 +48,7 @@ export abstract class MessageStream<Out, In> implements RpcStream<Out, In> {
   }
 
   abstract get pendingBytes(): number;
-  /** Queues one message of `length` bytes in total. */
+  /** Queues one message of `length` bytes in total. The chunks are borrowed. */
   protected abstract transmitMessage(chunks: readonly Uint8Array[], length: number): void;
   /** Ends the messages of this side: half-closes the stream on a client, ends it normally on a server. */
   protected abstract transmitEnd(): void;
@@ -115,6 +116,12 @@ export abstract class MessageStream<Out, In> implements RpcStream<Out, In> {
     else if (!this.#closed) this.resumeSource();
   }
 
+  /** Whether the transport may receive the next message into a pooled buffer. */
+  protected get lendsMessages(): boolean {
+    return this.#events?.borrowsMessages === true;
+  }
+
+  /** Releases the bytes after they are delivered. */
   protected receivedMessage(bytes: Uint8Array): void {
     if (this.#mustHold()) this.#held.push({ kind: 'message', bytes });
     else this.#deliver(bytes);
@@ -168,6 +175,7 @@ export abstract class MessageStream<Out, In> implements RpcStream<Out, In> {
     }
     try {
       this.#events?.onMessage(message);
+      releaseBytes(bytes);
     } catch (error) {
       this.#options.onHandlerError(error);
     }

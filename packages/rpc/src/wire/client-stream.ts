@@ -1,80 +1,62 @@
-import { type ClientHttp2Stream, constants, type IncomingHttpHeaders, type IncomingHttpStatusHeader } from 'node:http2';
-import { lostConnection, type StreamConnection } from '../socket/socket-channel.ts';
+import { type Headers, resetCodes } from '../http2/protocol.ts';
+import type { Http2Stream } from '../http2/stream.ts';
+import { lostConnection } from '../socket/socket-channel.ts';
 import { statusOf, statusOfHttp, statusOfReset } from '../socket/status-headers.ts';
 import { RpcError } from '../status.ts';
-import type { StreamCodecs } from '../stream/message-stream.ts';
-import { resetQuietly, WireStream } from './wire-stream.ts';
+import { WireStream, type WireStreamOptions } from './wire-stream.ts';
 
 /**
  * The client side of a stream. The status arrives in the trailers, or in the headers if the response has no messages.
  */
 export class ClientWireStream<Out, In> extends WireStream<Out, In> {
-  #statusHeaders: IncomingHttpHeaders | undefined;
-  #httpFailure: RpcError | undefined;
-  #ended: { readonly complete: boolean } | undefined;
+  #hasResponse = false;
+  #statusHeaders: Headers | undefined;
+  #isComplete = false;
 
-  constructor(http: ClientHttp2Stream, codecs: StreamCodecs<Out, In>, connection: StreamConnection) {
-    super(http, codecs, connection, 'internal', (error) => {
+  constructor(http: Http2Stream, options: WireStreamOptions<Out, In>) {
+    super(http, options, 'internal', (error) => {
       throw error;
     });
-    http.on('response', (headers) => this.#onHeaders(headers));
-    http.on('trailers', (headers) => {
-      this.#statusHeaders = headers;
-      this.#closeIfComplete();
-    });
   }
 
-  protected beforeWrite(): void {}
+  protected transmitEnd(): void {
+    this.http.end();
+  }
 
   protected transmitFailure(_error: RpcError): void {
-    this.dropPending();
-    resetQuietly(this.http);
+    this.http.reset(resetCodes.cancel);
   }
 
-  #onHeaders(headers: IncomingHttpHeaders & IncomingHttpStatusHeader): void {
-    if (headers['grpc-status'] !== undefined) {
-      this.#statusHeaders = headers;
-      return;
-    }
-    const isGrpc = headers['content-type']?.startsWith('application/grpc') === true;
-    if (headers[':status'] === 200 && isGrpc) return;
-    this.#httpFailure = statusOfHttp(headers);
-    this.fail(this.#httpFailure);
+  protected onHttpHeaders(headers: Headers): void {
+    const isInformational = headers[':status']?.startsWith('1') === true;
+    if (isInformational) return;
+    const isGrpc = headers[':status'] === '200' && headers['content-type']?.startsWith('application/grpc') === true;
+    if (this.#hasResponse || headers['grpc-status'] !== undefined) this.#statusHeaders = headers;
+    else if (!isGrpc) this.fail(statusOfHttp(headers));
+    this.#hasResponse = true;
   }
 
   protected onHttpEnd(complete: boolean): void {
-    this.#ended = { complete };
-    this.#closeIfComplete();
-  }
-
-  /** The stream ends when both the last byte and the status have arrived, in either order. */
-  #closeIfComplete(): void {
-    if (this.#ended === undefined || this.#statusHeaders === undefined) return;
-    const error = statusOf(this.#statusHeaders);
+    this.#isComplete = true;
+    const error = this.#statusHeaders === undefined ? missingStatus() : statusOf(this.#statusHeaders);
     if (error !== undefined) this.receivedClose(error);
-    else if (!this.#ended.complete) this.receivedClose(this.truncated());
+    else if (!complete) this.receivedClose(this.truncated());
     else {
       this.receivedEnd();
       this.receivedClose(undefined);
     }
-    this.#endRequest();
+    // The server no longer reads. An end is better than a reset, because servers limit the rate of resets.
+    if (this.http.pendingBytes > 0) this.http.reset(resetCodes.noError);
+    else this.http.end();
   }
 
-  /**
-   * Unsent messages are dropped: the server no longer reads them. Ends the stream rather than resetting it where
-   * possible, because servers limit the rate of resets.
-   */
-  #endRequest(): void {
-    this.dropPending();
-    if (this.writing) resetQuietly(this.http, constants.NGHTTP2_NO_ERROR);
-    else if (!this.http.writableEnded) this.http.end();
+  protected onHttpClose(resetCode: number | undefined): void {
+    if (this.#isComplete) return;
+    if (resetCode === undefined) this.receivedFailure(lostConnection());
+    else this.receivedFailure(resetCode === resetCodes.noError ? missingStatus() : statusOfReset(resetCode));
   }
+}
 
-  protected onHttpClose(): void {
-    if (this.#ended !== undefined && this.#statusHeaders !== undefined) return;
-    if (this.connection.isGone()) this.receivedFailure(lostConnection());
-    else if (this.http.rstCode !== constants.NGHTTP2_NO_ERROR)
-      this.receivedFailure(statusOfReset(this.http.rstCode ?? 0));
-    else this.receivedFailure(new RpcError('unknown', 'the stream ended without a status'));
-  }
+function missingStatus(): RpcError {
+  return new RpcError('unknown', 'the stream ended without a status');
 }

@@ -1,14 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { copyBytesMax, MessageFramer, MessageUnframer } from './message-framing.ts';
+import { MessageUnframer, messagePrefix } from './message-framing.ts';
 
-const sizes = fc.array(
-  fc.oneof(fc.integer({ min: 0, max: 300 }), fc.constantFrom(copyBytesMax - 1, copyBytesMax, 70_000)),
-  { maxLength: 12 },
-);
+const sizes = fc.array(fc.oneof(fc.integer({ min: 0, max: 300 }), fc.constantFrom(4_095, 4_096, 70_000)), {
+  maxLength: 12,
+});
 
 function message(size: number): Buffer {
   return Buffer.alloc(size, size & 0xff);
+}
+
+function framed(sizes: readonly number[]): Buffer {
+  return Buffer.concat(sizes.flatMap((size) => [messagePrefix(size), message(size)]));
 }
 
 describe('gRPC message framing', () => {
@@ -18,12 +21,7 @@ describe('gRPC message framing', () => {
         sizes,
         fc.array(fc.integer({ min: 1, max: 40_000 }), { minLength: 1, maxLength: 20 }),
         (all, lengths) => {
-          const framer = new MessageFramer();
-          for (const size of all)
-            framer.add([message(size).subarray(0, size >> 1), message(size).subarray(size >> 1)], size);
-          const { bytes } = framer;
-          const wire = Buffer.concat(framer.take());
-          expect([wire.length, framer.bytes]).toEqual([bytes, 0]);
+          const wire = framed(all);
           const received: Uint8Array[] = [];
           const unframer = new MessageUnframer(100_000, 'internal', (each) => received.push(each));
           let position = 0;
@@ -42,23 +40,21 @@ describe('gRPC message framing', () => {
   });
 
   test('byte by byte', () => {
-    const framer = new MessageFramer();
-    for (const size of [0, 1, 0, 300]) framer.add([message(size)], size);
     const received: number[] = [];
     const unframer = new MessageUnframer(300, 'internal', (each) => received.push(each.length));
-    for (const byte of Buffer.concat(framer.take())) {
+    for (const byte of framed([0, 1, 0, 300])) {
       unframer.push(Uint8Array.of(byte));
     }
     expect(received).toEqual([0, 1, 0, 300]);
   });
 
-  test('a large chunk is not copied when sent, and a complete message is a view of the received bytes', () => {
-    const large = message(copyBytesMax);
-    const framer = new MessageFramer();
-    framer.add([large], large.length);
-    expect(framer.take()[1]).toBe(large);
-    const wire = Buffer.concat([Buffer.from([0, 0, 0, 0, 3]), Buffer.from('abc')]);
-    new MessageUnframer(10, 'internal', (each) => expect(each.buffer).toBe(wire.buffer)).push(wire);
+  test('a message does not share memory with the borrowed bytes, even if its buffer has to grow', () => {
+    const wire = framed([3, 5_000_001]);
+    const received: Uint8Array[] = [];
+    const unframer = new MessageUnframer(6_000_000, 'internal', (each) => received.push(each));
+    for (let at = 0; at < wire.length; at += 300_000) unframer.push(wire.subarray(at, at + 300_000));
+    wire.fill(0);
+    expect(received.map((each) => message(each.length).equals(each))).toEqual([true, true]);
   });
 
   test('a compressed message or one above the limit is rejected when its prefix has arrived', () => {

@@ -1,36 +1,45 @@
-import { type ClientHttp2Session, connect } from 'node:http2';
 import { TLSSocket } from 'node:tls';
 import { formatAddress } from '@naru/runtime';
+import { Http2Session } from '../http2/session.ts';
 import type { Method } from '../method.ts';
 import type { RpcStream } from '../rpc.ts';
 import type { Dialed, Handshake } from '../socket/handshake.ts';
 import { Keepalive } from '../socket/keepalive.ts';
-import { openWindow, sessionOptions } from '../socket/session-options.ts';
 import { SocketChannel, type StreamConnection } from '../socket/socket-channel.ts';
 import { ClientWireStream } from './client-stream.ts';
 import { grpcContentType } from './server-stream.ts';
 
 /** One HTTP/2 connection to a server. */
 class WireChannel extends SocketChannel implements StreamConnection {
-  readonly #session: ClientHttp2Session;
+  readonly #session: Http2Session;
+  readonly #keepalive: Keepalive;
 
-  constructor(session: ClientHttp2Session, dialed: Dialed) {
+  constructor(session: Http2Session, dialed: Dialed) {
     super(dialed);
     this.#session = session;
-    const keepalive = new Keepalive(session, this.socket, this.timers, this.limits.keepaliveMs);
-    session.on('goaway', () => this.rejectNewStreams('the server is closing the connection'));
-    session.on('close', () => {
-      keepalive.stop();
-      this.connectionClosed();
-    });
+    this.#keepalive = new Keepalive(session, this.socket, this.timers, this.limits.keepaliveMs);
+  }
+
+  onGoaway(): void {
+    this.rejectNewStreams('the server is closing the connection');
+  }
+
+  onSessionClose(): void {
+    this.#keepalive.stop();
+    this.connectionClosed();
   }
 
   isGone(): boolean {
-    return this.#session.destroyed || this.socket.destroyed;
+    return this.#session.isClosed || this.socket.destroyed;
+  }
+
+  override close(): Promise<void> {
+    this.#session.writePending();
+    return super.close();
   }
 
   protected isUsable(): boolean {
-    return !this.isGone() && !this.#session.closed;
+    return !this.isGone();
   }
 
   protected openStream<Request, Response>(
@@ -39,34 +48,32 @@ class WireChannel extends SocketChannel implements StreamConnection {
   ): RpcStream<Request, Response> {
     const http = this.#session.request({
       ':method': 'POST',
+      ':scheme': this.socket instanceof TLSSocket ? 'https' : 'http',
+      ':authority': formatAddress(this.remote),
       ':path': method.path,
       'content-type': grpcContentType,
       te: 'trailers',
       ...metadata,
     });
-    http.once('close', () => this.streamClosed());
-    return new ClientWireStream<Request, Response>(http, { out: method.request, in: method.response }, this);
+    const codecs = { out: method.request, in: method.response };
+    return new ClientWireStream(http, { codecs, connection: this, onHttpClose: () => this.streamClosed() });
   }
 }
 
 export function connectWire(dialed: Dialed, handshake: Handshake): Promise<SocketChannel> {
-  const { socket, address, limits } = dialed;
+  const { connection, limits } = dialed;
   return new Promise((resolve, reject) => {
-    const session = connect(`${socket instanceof TLSSocket ? 'https' : 'http'}://${formatAddress(address)}`, {
-      ...sessionOptions(limits),
-      peerMaxConcurrentStreams: limits.concurrentStreamsMax,
-      createConnection: () => socket,
-    });
-    // The socket is paused, but the session takes over its handle and expects the handle to be reading.
-    socket.read(0);
-    const failed = (): void => reject(handshake.failure());
-    handshake.onAbandon = () => session.destroy();
-    session.on('error', (error) => handshake.record(error));
-    session.once('close', failed);
-    session.once('connect', () => openWindow(session));
-    session.once('remoteSettings', () => {
-      session.off('close', failed);
-      resolve(new WireChannel(session, dialed));
+    let channel: WireChannel | undefined;
+    const session: Http2Session = new Http2Session('client', connection, limits.concurrentStreamsMax, {
+      onSettings: (settings) => {
+        // A server or a proxy refuses streams above its own limit.
+        const concurrentStreamsMax = Math.min(limits.concurrentStreamsMax, settings.concurrentStreamsMax);
+        channel ??= new WireChannel(session, { ...dialed, limits: { ...limits, concurrentStreamsMax } });
+        resolve(channel);
+      },
+      onGoaway: () => channel?.onGoaway(),
+      onError: (error) => handshake.record(error),
+      onClose: () => (channel === undefined ? reject(handshake.failure()) : channel.onSessionClose()),
     });
   });
 }

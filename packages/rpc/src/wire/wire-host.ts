@@ -1,53 +1,61 @@
-import {
-  type IncomingHttpHeaders,
-  performServerHandshake,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from 'node:http2';
 import { type Binding, stream } from '../binding.ts';
 import { ServedCalls } from '../calls/serve-calls.ts';
 import { shareMethod } from '../calls/share-method.ts';
 import type { CallRequest, CallResponse } from '../generated/naru/rpc/v1/calls.ts';
+import type { Headers } from '../http2/protocol.ts';
+import { Http2Session } from '../http2/session.ts';
+import type { Http2Stream } from '../http2/stream.ts';
 import type { RpcStream } from '../rpc.ts';
-import { sessionOptions } from '../socket/session-options.ts';
-import { type ServerConnection, SocketHost } from '../socket/socket-host.ts';
+import type { SocketConnection } from '../socket/socket-connection.ts';
+import { type ServerConnection, type ServerSession, SocketHost } from '../socket/socket-host.ts';
 import { clientIdHeader, clientIdOf, timeoutOf } from '../socket/status-headers.ts';
 import { RpcError } from '../status.ts';
 import { failByHandler, serveStream } from '../stream/serve.ts';
-import { respondStatus, ServerWireStream } from './server-stream.ts';
+import { refuseRequest, ServerWireStream, statusOnly } from './server-stream.ts';
 
 /** The built-in transport always serves shared calls. */
 const sharing = stream(shareMethod, () => {}) as Binding;
 
-/** Serves connections directly on `node:http2`. */
+/** Serves connections with the built-in implementation of HTTP/2. */
 export class WireHost extends SocketHost {
-  protected openSession(connection: ServerConnection): ServerHttp2Session {
-    const session = performServerHandshake(connection.socket, sessionOptions(this.limits));
-    session.on('stream', (http, headers) => this.#onStream(http, headers, connection));
+  protected openSession(
+    accepted: SocketConnection,
+    head: readonly Uint8Array[],
+    connection: ServerConnection,
+    onClose: () => void,
+  ): ServerSession {
+    const onStream = (http: Http2Stream, headers: Headers): void => this.#onStream(http, headers, connection);
+    const session = new Http2Session('server', accepted, this.limits.concurrentStreamsMax, { onStream, onClose });
+    // The first bytes may already contain requests, which are served once the caller has registered the session.
+    if (head.length > 0) {
+      accepted.pause();
+      process.nextTick(() => {
+        for (const bytes of head) session.onData(bytes);
+        accepted.resume();
+      });
+    }
     return session;
   }
 
-  #onStream(http: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: ServerConnection): void {
-    http.on('error', () => {});
+  #onStream(http: Http2Stream, headers: Headers, connection: ServerConnection): void {
     if (headers[':method'] !== 'POST' || headers['content-type']?.startsWith('application/grpc') !== true) {
-      http.respond({ ':status': headers[':method'] === 'POST' ? 415 : 405 }, { endStream: true });
+      refuseRequest(http, { ':status': headers[':method'] === 'POST' ? '415' : '405' }, connection.timers);
       return;
     }
     const path = headers[':path'] ?? '';
     const binding = path === shareMethod.path ? sharing : this.bindings.get(path);
-    if (binding === undefined)
-      respondStatus(http, new RpcError('unimplemented', `no such method: ${path}`), connection.timers);
-    else this.#serve(binding, http, headers, connection);
+    if (binding !== undefined) this.#serve(binding, http, headers, connection);
+    else refuseRequest(http, statusOnly(new RpcError('unimplemented', `no such method: ${path}`)), connection.timers);
   }
 
-  #serve(binding: Binding, http: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: ServerConnection): void {
+  #serve(binding: Binding, http: Http2Stream, headers: Headers, connection: ServerConnection): void {
     let timeoutMs: number | undefined;
     let messageBytesMax: number;
     try {
       messageBytesMax = this.admit(binding, connection);
       timeoutMs = timeoutOf(headers['grpc-timeout']);
     } catch (error) {
-      respondStatus(http, error as RpcError, connection.timers);
+      refuseRequest(http, statusOnly(error as RpcError), connection.timers);
       return;
     }
     const codecs = { out: binding.method.response, in: binding.method.request };
@@ -55,15 +63,15 @@ export class WireHost extends SocketHost {
       messageBytesMax === connection.limits.messageBytesMax
         ? connection
         : { ...connection, limits: { ...connection.limits, messageBytesMax } };
-    const stream = new ServerWireStream(http, codecs, limited, (error) => {
+    const onHttpClose = (): void => {
+      connection.streams.delete(stream);
+      connection.shared.delete(stream);
+    };
+    const stream = new ServerWireStream(http, { codecs, connection: limited, onHttpClose }, (error) => {
       failByHandler(stream, binding.path, error, this.options);
     });
     connection.streams.add(stream);
     connection.idleTimeout.opened();
-    http.once('close', () => {
-      connection.streams.delete(stream);
-      connection.shared.delete(stream);
-    });
     if (binding.kind === 'stream') stream.open();
     // A connection normally has one client id, so the context is copied only once.
     const clientId = clientIdOf(headers[clientIdHeader]);

@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { assert } from '../assert.ts';
+import { releaseAll, retainAll } from '../buffer-pool.ts';
 import { type Address, type Connection, type ConnectionHandler, NetworkError } from '../network.ts';
 import type { PeerCertificate } from '../tls.ts';
 import { toNetworkError } from './network-error.ts';
+import { borrowReads } from './socket-reads.ts';
 import { peerCertificateOf } from './tls/peer-certificate.ts';
 
 /** Prefix of IPv4 peers on a socket that listens for both address families. */
@@ -39,6 +41,7 @@ export class NodeConnection implements Connection {
   handle(handler: ConnectionHandler): void {
     const isFirst = this.#handler === undefined;
     this.#handler = handler;
+    borrowReads(this.#socket, handler.borrowsData ? this.#onData : undefined);
     if (this.#closed) process.nextTick(() => this.#notifyClosed());
     else if (isFirst) {
       this.#socket.on('data', this.#onData);
@@ -55,6 +58,7 @@ export class NodeConnection implements Connection {
     assert(!this.#closed, 'a closed connection cannot be detached');
     this.#closed = true;
     this.#handler = undefined;
+    borrowReads(this.#socket, undefined);
     this.#socket.pause();
     this.#socket.off('data', this.#onData);
     this.#socket.off('drain', this.#onDrain);
@@ -66,11 +70,17 @@ export class NodeConnection implements Connection {
   write(chunks: readonly Uint8Array[]): boolean {
     const socket = this.#socket;
     if (this.#closed || socket.writableEnded || socket.destroyed) return false;
-    let flowing = !socket.writableNeedDrain;
-    if (chunks.length > 1) socket.cork();
-    for (const chunk of chunks) flowing = socket.write(chunk);
-    if (chunks.length > 1) socket.uncork();
-    return flowing;
+    const last = chunks.length - 1;
+    if (last < 0) return !socket.writableNeedDrain;
+    retainAll(chunks);
+    if (last > 0) socket.cork();
+    for (let index = 0; index < last; index++) socket.write(chunks[index] as Uint8Array);
+    socket.write(chunks[last] as Uint8Array, (error) => {
+      // After an error, the system may still be reading the bytes, so they are left to the garbage collector.
+      if (!error && !socket.destroyed) releaseAll(chunks);
+    });
+    if (last > 0) socket.uncork();
+    return !socket.writableNeedDrain;
   }
 
   get pendingBytes(): number {

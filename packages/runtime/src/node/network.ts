@@ -17,6 +17,7 @@ import {
 import { toTlsError } from '../tls-error.ts';
 import { NodeConnection } from './connection.ts';
 import { toNetworkError } from './network-error.ts';
+import { acceptWithReusedReads, withReusedReads } from './socket-reads.ts';
 import { nodeTimers } from './timers.ts';
 import { routeByProtocol } from './tls/protocol-detection.ts';
 import { TlsAcceptor } from './tls/tls-acceptor.ts';
@@ -41,7 +42,10 @@ async function listen(
   { tls, allowsPlaintext, onHandshake, admit }: NetworkListenOptions = {},
 ): Promise<Listener> {
   const acceptPlain = (socket: Socket): void => onConnection(new NodeConnection(socket));
-  if (tls === undefined) return listenRaw(address, true, admitted(admit, acceptPlain));
+  if (tls === undefined) {
+    const accept = admitted(admit, acceptPlain);
+    return listenRaw(address, true, (socket) => accept(acceptWithReusedReads(socket, connectionHighWaterMarkBytes)));
+  }
   let acceptor: TlsAcceptor;
   try {
     acceptor = new TlsAcceptor(tls, onConnection, onHandshake);
@@ -103,13 +107,10 @@ function connect(address: Address, { timeoutMs, tls }: NetworkConnectOptions = {
     // Node's 250 ms. An unreachable address then uses only a third of the timeout, and a distant address can still be
     // reached.
     const autoSelectFamilyAttemptTimeout = Math.max(250, Math.floor(waitMs / 3));
-    const socket = connectSocket({
-      ...socketOptions,
-      host: address.host,
-      port: address.port,
-      autoSelectFamily: true,
-      autoSelectFamilyAttemptTimeout,
-    });
+    const { host, port } = address;
+    const options = { ...socketOptions, host, port, autoSelectFamily: true, autoSelectFamilyAttemptTimeout };
+    const socket =
+      tls === undefined ? withReusedReads((onread) => connectSocket({ ...options, onread })) : connectSocket(options);
     const fail = (error: unknown): void => {
       timeout.cancel();
       // Later errors (from `destroy` after the timeout, or from the next address of the name) are ignored.

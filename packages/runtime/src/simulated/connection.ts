@@ -1,3 +1,4 @@
+import { poisonByte, releaseAll, retainAll } from '../buffer-pool.ts';
 import {
   type Address,
   type Connection,
@@ -79,7 +80,10 @@ export class SimulatedConnection implements Connection {
     if (this.#state !== 'open' || !this.process.alive) return false;
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
-    if (bytes > 0) this.#outgoing.sendData(chunks, bytes);
+    if (bytes > 0) {
+      retainAll(chunks);
+      this.#outgoing.sendData(chunks, bytes);
+    }
     this.#needsDrain ||= this.pendingBytes >= connectionHighWaterMarkBytes;
     return !this.#needsDrain;
   }
@@ -171,11 +175,14 @@ export class SimulatedConnection implements Connection {
    */
   #deliver(chunks: readonly Uint8Array[], length: number): void {
     const bytes = Buffer.concat(chunks, length);
+    releaseAll(chunks);
     const isSplit = length > 1 && this.#random.chance(splitProbability);
     const cut = isSplit ? 1 + this.#random.nextInt(length - 1) : length;
     if (cut < length) this.#received.unshift({ kind: 'data', chunks: [bytes.subarray(cut)], bytes: length - cut });
     this.#incoming.acknowledge(cut);
-    this.#handler?.onData(cut < length ? bytes.subarray(0, cut) : bytes);
+    const handler = this.#handler;
+    handler?.onData(cut < length ? bytes.subarray(0, cut) : bytes);
+    if (handler?.borrowsData) bytes.fill(poisonByte, 0, cut);
   }
 
   #drain(): void {

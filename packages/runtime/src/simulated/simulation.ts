@@ -1,4 +1,5 @@
 import { assert } from '../assert.ts';
+import { poisonReleasedBytes } from '../buffer-pool.ts';
 import { type DiskTimes, diskTimesDefault, SimulatedDisk } from './disk.ts';
 import { EventLoop } from './event-loop.ts';
 import { networkDelayDefault, SimulatedNetwork } from './network.ts';
@@ -37,6 +38,7 @@ export class Simulation {
   readonly #nodes = new Map<string, SimulatedNode>();
 
   constructor(options: SimulationOptions) {
+    poisonReleasedBytes();
     this.seed = options.seed;
     this.#root = new SeededRandom(String(options.seed));
     this.random = this.#root.fork('script');

@@ -1,5 +1,5 @@
 import { batchLayout, readInt32, readInt64 } from '@naru/record';
-import { Fifo } from '@naru/runtime';
+import { Fifo, joinBytes, releaseBytes, retainAll, retainBytes } from '@naru/runtime';
 import type { FetchedBatches } from './log-types.ts';
 
 /**
@@ -79,12 +79,13 @@ export class TailBudget {
   release(entry: TailEntry): void {
     entry.isDropped = true;
     this.#usedBytes -= entry.bytes.length + entryOverheadBytes;
+    releaseBytes(entry.bytes);
     entry.bytes = noBytes;
   }
 }
 
 /**
- * An in-memory cache of the newest batches of one log: a contiguous range that ends at the log end offset. It serves
+ * An in-memory cache of the newest batches of a leader: a contiguous range that ends at the log end offset. It serves
  * followers, and consumers at the end of the log, without a disk read. Only small batches are copied.
  */
 export class LogTail {
@@ -104,19 +105,20 @@ export class LogTail {
     return this.#entries.last?.nextOffset;
   }
 
-  /** Keeps complete batches that were just appended. The bytes must not change afterwards. */
+  /** Retains complete batches that were just appended. The bytes must not change afterwards. */
   push(baseOffset: number, nextOffset: number, bytes: Uint8Array): void {
     // A truncation drops whole entries, even if part of an entry remains in the log. That part is only on disk, and a
     // read from memory must not skip it.
     if (this.#nextOffset !== undefined && this.#nextOffset !== baseOffset) this.clear();
     const isSmallPart = bytes.length < copiedBytesMax && bytes.buffer.byteLength > 2 * bytes.length;
     const kept = isSmallPart ? this.#budget.copyOf(bytes) : bytes;
+    retainBytes(kept);
     const entry: TailEntry = { tail: this, baseOffset, nextOffset, bytes: kept, isDropped: false };
     this.#entries.push(entry);
     this.#budget.admit(entry);
   }
 
-  /** Returns undefined when `offset` is not in memory. */
+  /** Returns undefined when `offset` is not in memory. The records are retained for the caller. */
   read(offset: number, maxBytes: number, upTo: number): FetchedBatches | undefined {
     const first = this.#find(offset);
     if (first === undefined) return undefined;
@@ -139,9 +141,10 @@ export class LogTail {
       if (nextOffset < entry.nextOffset) break;
     }
     const areSmall = records.length > 1 && sizeBytes / records.length < joinedBytesMax;
+    if (!areSmall) retainAll(records);
     return {
       kind: 'batches',
-      records: areSmall ? [Buffer.concat(records, sizeBytes)] : records,
+      records: areSmall ? [joinBytes(records)] : records,
       sizeBytes,
       firstOffset,
       nextOffset,
@@ -172,6 +175,7 @@ export class LogTail {
   }
 
   clear(): void {
+    if (this.#entries.length === 0) return;
     for (const entry of this.#entries) this.#budget.release(entry);
     this.#entries.clear();
   }

@@ -151,7 +151,7 @@ export class PartitionLog {
       config,
       commit,
       onCheckpointDue,
-      write: this.#append.bind(this),
+      write: this.#appendAsFollower.bind(this),
     });
     this.lifecycle = this.#createLifecycle(parts, config);
     if (this.#segments.count === 0) this.lifecycle.roll(recovered.logEndOffset);
@@ -312,6 +312,7 @@ export class PartitionLog {
     const nextOffset = assignOffsets(records, { baseOffset, leaderEpoch, logAppendTimeMs });
     assert(nextOffset > baseOffset, 'an append has records');
     this.#append(records, nextOffset);
+    this.#tail.push(baseOffset, nextOffset, records);
     return { baseOffset, lastOffset: nextOffset - 1, logAppendTimeMs: isLogAppendTime ? nowMs : -1 };
   }
 
@@ -377,6 +378,12 @@ export class PartitionLog {
     await this.#commit.exclusive(() => this.#segments.close());
   }
 
+  /** Nobody reads from a follower, so its batches are not cached, and their buffer can be reused immediately. */
+  #appendAsFollower(records: Uint8Array, nextOffset: number): void {
+    this.#tail.clear();
+    this.#append(records, nextOffset);
+  }
+
   #append(records: Uint8Array, nextOffset: number): void {
     assert(!this.lifecycle.isTruncating, 'no append during a truncation');
     this.#health.assertWritable();
@@ -392,7 +399,6 @@ export class PartitionLog {
     active.addBatches(records);
     assert(active.nextOffset === nextOffset, `the segment ends at ${active.nextOffset}, not ${nextOffset} (L1)`);
     this.#bounds.logEndOffset = nextOffset;
-    this.#tail.push(baseOffset, nextOffset, records);
     this.#aborted.add(this.producers.appended(records, this.#options.clock.wallMs()));
   }
 

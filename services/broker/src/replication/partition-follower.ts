@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { readBatchHeader } from '@naru/record';
+import { releaseAll, retainAll } from '@naru/runtime';
 import { StorageError } from '../log/log-errors.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { ReplicaTraffic } from '../observability/traffic/topic-traffic.ts';
@@ -107,8 +108,10 @@ export class PartitionFollower {
     const [first] = response.records;
     if (first === undefined) return true;
     const { baseOffset } = readBatchHeader(first);
+    retainAll(response.records);
     await this.#truncate(followed, () => this.#log.lifecycle.truncateFullyAndStartAt(baseOffset).then(() => true));
     this.replicate(followed, baseOffset, response);
+    releaseAll(response.records);
     return true;
   }
 

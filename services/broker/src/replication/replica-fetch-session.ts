@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { replication } from '@naru/rpc';
-import type { Clock, Deadlines, Expiring, TurnEnd } from '@naru/runtime';
+import { type Clock, type Deadlines, type Expiring, releaseAll, type TurnEnd } from '@naru/runtime';
 import { includesMember } from '../metadata/partition-state.ts';
 import type { EpochEnd } from './core/log-reconciliation.ts';
 import { codeOf } from './error-codes.ts';
@@ -339,6 +339,7 @@ export class ReplicaFetchSession implements Expiring {
     responses.push(...this.#rejections);
     this.#rejections = [];
     this.#options.send(responses);
+    for (const { records } of read.values()) releaseAll(records);
   }
 
   #stopWaiting(): void {

@@ -330,6 +330,7 @@ export class ReplicaFetcher {
   #open(channel: RpcChannel, attempt: number): void {
     const stream = channel.open(replicationMethods.fetch);
     stream.handle({
+      borrowsMessages: true,
       onMessage: (response) => {
         if (attempt === this.#attempt) this.#handleResponse(response);
       },

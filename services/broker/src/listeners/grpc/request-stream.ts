@@ -16,7 +16,7 @@ export interface StreamService<Request, Response> {
   readonly cost: (request: Request) => number;
   /** The size of a request for the purpose of quotas. */
   readonly bytes: (request: Request) => number;
-  /** Calls `done` once, with undefined when there is nothing to send. */
+  /** Borrows the request. Calls `done` once, with undefined when there is nothing to send. */
   readonly serve: (
     request: Request,
     done: (response: Response | undefined, work: LaterWork | undefined) => void,
@@ -35,6 +35,7 @@ const uncountedBytesMax = 16_384;
  * the broker's budget is exhausted or the client does not read its responses.
  */
 export class RequestStream<Request, Response extends object> implements StreamEvents<Request> {
+  readonly borrowsMessages = true;
   readonly #stream: RpcStream<Response, Request>;
   readonly #service: StreamService<Request, Response>;
   readonly #budget: RequestBudget;

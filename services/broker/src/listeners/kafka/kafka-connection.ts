@@ -1,13 +1,20 @@
 import {
   encodeResponseInSteps,
-  FrameSplitter,
   ProtocolError,
   Reader,
   type RequestStart,
   readClientId,
   readRequestStart,
 } from '@naru/kafka-protocol';
-import type { Address, Connection, ConnectionHandler } from '@naru/runtime';
+import {
+  type Address,
+  type Connection,
+  type ConnectionHandler,
+  joinBytes,
+  releaseAll,
+  releaseBytes,
+  retainAll,
+} from '@naru/runtime';
 import type { RequestMetrics, RequestTimer } from '../../observability/traffic/request-metrics.ts';
 import { apiVersionsKey, unsupportedApiVersions } from '../../requests/kafka/api-versions.ts';
 import type { KafkaApi, KafkaCaller, KafkaResult } from '../../requests/kafka/kafka-api.ts';
@@ -21,6 +28,7 @@ import type { Pausable, RequestBudget } from '../limits/request-budget.ts';
 import { checkKafkaSession } from '../reauthentication.ts';
 import { guessProtocol } from '../unknown-protocol.ts';
 import type { FrameMemory, Receiver } from './frame-memory.ts';
+import { RequestFrames } from './request-frames.ts';
 
 /** Maximum number of in-flight requests on one connection. At this limit, the connection is no longer read. */
 const outstandingMax = 1_000;
@@ -70,6 +78,8 @@ interface Slot {
   caller: KafkaCaller | undefined;
   /** The encoded response. Undefined until the request completes, and empty if no response is sent. */
   chunks: readonly Uint8Array[] | undefined;
+  /** The records in the response, which are retained until it is written. */
+  borrowed: readonly Uint8Array[] | undefined;
   cancel: (() => void) | undefined;
 }
 
@@ -91,9 +101,10 @@ type Hold = 'budget' | 'congested' | 'memory' | 'order' | 'outstanding' | 'quota
  * - Input that violates the protocol closes the connection, and the reason is logged.
  */
 export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, ResponseReader {
+  readonly borrowsData = true;
   readonly #connection: Connection;
   readonly #options: KafkaConnectionOptions;
-  readonly #frames: FrameSplitter;
+  readonly #frames: RequestFrames;
   readonly #share: ResponseShare | undefined;
   readonly #slots: Slot[] = [];
   readonly #holds = new Set<Hold>();
@@ -122,7 +133,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
   constructor(connection: Connection, options: KafkaConnectionOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#frames = new FrameSplitter(options.frameBytesMax);
+    this.#frames = new RequestFrames(options.frameBytesMax);
     this.#share = options.clientLimits && { memory: options.clientLimits.responses, reader: this };
     this.#lastActiveMs = options.nowMs();
   }
@@ -178,6 +189,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     if (this.#isClosed) return;
     this.#frames.push(bytes);
     this.#read();
+    this.#frames.keepUnread();
   }
 
   onDrain(): void {
@@ -325,6 +337,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#nextDecoded = undefined;
     // Decoding counts towards the time of the request, and thus towards the client's request quota.
     this.#serve(api, start, decoded, frame.length, this.#lastActiveMs - (earlier?.decodeMs ?? 0));
+    // Other handlers may keep views of their requests, for example the metadata of group members.
+    if (api.api.name === 'Produce') releaseBytes(frame);
   }
 
   #decode(api: KafkaApi, { apiVersion }: RequestStart, reader: Reader): DecodedRequest {
@@ -375,6 +389,7 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
       frameBytes,
       caller: undefined,
       chunks: undefined,
+      borrowed: undefined,
       cancel: undefined,
     };
     this.#slots.push(slot);
@@ -408,6 +423,8 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
         if (!this.#isReading) this.#flushSoon();
         return;
       case 'response':
+        slot.borrowed = result.borrowed;
+        if (slot.borrowed !== undefined) retainAll(slot.borrowed);
         this.#options.scheduler.complete(
           this.#encode(slot, result.response),
           (chunks) => this.#encoded(slot, chunks, result.closing !== undefined),
@@ -489,12 +506,15 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
     this.#outstandingBytes -= bytes;
     this.#encodedBytes -= sizeOf(chunks);
     this.#lastActiveMs = this.#options.nowMs();
-    if (chunks.length > 0 && !this.#connection.write(joined(chunks))) {
+    if (chunks.length > 0 && !writeJoined(this.#connection, chunks)) {
       this.#hold('congested');
       this.#share?.memory.add(this, 0);
     }
     const sentMs = this.#options.nowMs();
-    for (const { timer } of completed) timer.sent(this.#lastActiveMs, sentMs);
+    for (const { timer, borrowed } of completed) {
+      timer.sent(this.#lastActiveMs, sentMs);
+      if (borrowed !== undefined) releaseAll(borrowed);
+    }
     if (this.#isEnding && this.#slots.length === 0) this.#connection.end();
     this.#options.budget.give(bytes);
     this.#continue();
@@ -512,10 +532,12 @@ export class KafkaConnection implements ConnectionHandler, Pausable, Receiver, R
  * Concatenates small buffers, because one large write is cheaper than many small writes. Large buffers (records) are
  * not copied.
  */
-function joined(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
-  if (chunks.length === 1) return chunks;
-  const bytes = sizeOf(chunks);
-  return bytes <= joinedBytesMax ? [Buffer.concat(chunks, bytes)] : chunks;
+function writeJoined(connection: Connection, chunks: readonly Uint8Array[]): boolean {
+  if (chunks.length === 1 || sizeOf(chunks) > joinedBytesMax) return connection.write(chunks);
+  const joined = joinBytes(chunks);
+  const isFlowing = connection.write([joined]);
+  releaseBytes(joined);
+  return isFlowing;
 }
 
 function sizeOf(chunks: readonly Uint8Array[]): number {

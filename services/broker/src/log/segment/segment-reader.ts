@@ -9,6 +9,7 @@ import {
   readBatchHeader,
   validateBatch,
 } from '@naru/record';
+import { releaseAll, releaseBytes, takeBytes } from '@naru/runtime';
 import type { DamagedBatch, FetchedBatches, LogDamage, TimestampOffset } from '../log-types.ts';
 import { discontinuity, storedBatchBytesMax } from './batch-scan.ts';
 import { logSuffix, type Segment } from './segment.ts';
@@ -22,7 +23,7 @@ const readBytesMin = 64 * 1024;
  * Reads complete batches from a segment file, starting with the batch that contains `offset`, or with the next batch if
  * compaction has removed that offset. Checks the CRC of every batch before serving it (L4). The CRC does not cover the
  * leader epoch, and a follower would keep a corrupt epoch permanently, so the epoch is compared with `epochOf` if that
- * is given. `offset` must be below the end of the segment.
+ * is given. `offset` must be below the end of the segment. The records are retained for the caller.
  */
 export async function readBatches(
   segment: Segment,
@@ -62,13 +63,14 @@ async function readFrom(segment: Segment, start: number, request: ReadRequest): 
   let neededBytes = Math.max(maxBytes + leadBytes, readBytesMin);
   for (;;) {
     const length = Math.min(end - position, neededBytes);
-    const bytes = await file.read(position, length);
+    const bytes = await file.read(position, length, takeBytes(length));
     if (bytes.length < length) return damaged(segment, offset, position, `the file has fewer than ${end} bytes`);
     // The batch at an indexed position ends at or below the offset. If it starts above it, the index is wrong.
     const isIndexed = position === start && start > 0;
     const skip = skipTo(bytes, offset, { mayHaveGaps: segment.mayHaveGaps, isIndexed, expected });
     if (skip.kind === 'bad') return damaged(segment, offset, position + skip.at, skip.reason);
     if (skip.kind === 'found') return collect(segment, bytes, { ...request, position, at: skip.at });
+    releaseBytes(bytes);
     position += skip.at;
     expected = skip.expected;
     if (position + skip.bytes > end)
@@ -201,6 +203,7 @@ export async function findTimestamp(
       const found = findInBatches(bytes, timestampMs, fromOffset, budget);
       if (found !== undefined) return found;
     }
+    releaseAll(result.records);
     if (result.nextOffset <= offset) return undefined;
     offset = result.nextOffset;
   }

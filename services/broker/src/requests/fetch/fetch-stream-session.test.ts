@@ -1,6 +1,7 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import { batchesOf } from '@naru/record';
 import type { broker } from '@naru/rpc';
+import { retainAll } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
 import { batch } from '../../log/testing/log-world.ts';
 import { transactionalBatch } from '../../log/testing/transactional-log.ts';
@@ -40,7 +41,10 @@ class Leader {
       deadlines,
       turnEnd,
       responseBytesMax: 1_000_000,
-      send: (answers) => this.answers.push(answers),
+      send: (answers) => {
+        for (const { records } of answers) retainAll(records);
+        this.answers.push(answers);
+      },
     });
   }
 

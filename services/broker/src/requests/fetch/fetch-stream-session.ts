@@ -1,6 +1,6 @@
 import { errorCodes } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
-import type { Deadlines, Expiring, TurnEnd } from '@naru/runtime';
+import { type Deadlines, type Expiring, releaseAll, type TurnEnd } from '@naru/runtime';
 import type { AbortedTransaction, FetchedBatches } from '../../log/log-types.ts';
 import { codeOf, type Outcome } from '../../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
@@ -31,6 +31,7 @@ export interface FetchStreamSessionOptions {
   readonly responseBytesMax: number;
   /** Limits the records while responses are unread. Undefined if there is no limit. */
   readonly share?: ResponseShare | undefined;
+  /** The records are borrowed. */
   readonly send: (results: PartitionResult[], recordBytes: number) => void;
 }
 
@@ -428,6 +429,7 @@ export class FetchStreamSession implements Expiring {
         continue;
       }
       read.delete(entry);
+      releaseAll(records);
       if (isGood || !isCurrent) continue;
       if (!entry.isLeader) this.#leaderLost(entry);
       else if (records.length === 0) this.#watch(entry);
@@ -435,6 +437,7 @@ export class FetchStreamSession implements Expiring {
     }
     if (this.#isDue(bytes) || this.#failed.length > 0 || bytes >= want.minBytes) this.#respond(read);
     else for (const entry of this.#ready) entry.watch();
+    for (const { records } of read.values()) releaseAll(records);
   }
 
   #respond(read: Read): void {

@@ -9,6 +9,8 @@ export type KafkaResult<Response> =
   | {
       readonly kind: 'response';
       readonly response: Response;
+      /** The records in the response. They are valid only during `respond`, unless they are retained. */
+      readonly borrowed?: readonly Uint8Array[] | undefined;
       /** Why the connection is closed after this response. */
       readonly closing?: string | undefined;
       readonly work?: LaterWork | undefined;

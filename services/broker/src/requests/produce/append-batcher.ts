@@ -1,4 +1,5 @@
 import { isTransactional, readInt64 } from '@naru/record';
+import { joinBytes, releaseBytes } from '@naru/runtime';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { AppendOutcome } from '../../replication/partition-outcomes.ts';
@@ -136,7 +137,13 @@ class Stopwatch {
 }
 
 function appendRun(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): void {
-  if (run.length > 1 && appendTogether(partition, run, stopwatch)) return;
+  if (run.length > 1) {
+    stopwatch.start();
+    const records = joinBytes(run.map((append) => append.records));
+    const isAppended = appendTogether(partition, run, records, stopwatch);
+    releaseBytes(records);
+    if (isAppended) return;
+  }
   for (const append of run) {
     stopwatch.start();
     const outcome = partition.append(append.records, append.requiresAll);
@@ -145,9 +152,12 @@ function appendRun(partition: Partition, run: readonly Append[], stopwatch: Stop
 }
 
 /** Returns false if nothing was appended and no request was settled. */
-function appendTogether(partition: Partition, run: readonly Append[], stopwatch: Stopwatch): boolean {
-  stopwatch.start();
-  const records = Buffer.concat(run.map((append) => append.records));
+function appendTogether(
+  partition: Partition,
+  run: readonly Append[],
+  records: Uint8Array,
+  stopwatch: Stopwatch,
+): boolean {
   if (partition.log.producers.check(records).kind !== 'new') return false;
   const requiresAll = run.some((append) => append.requiresAll);
   if (requiresAll && isTransactional(records) && !run.every((append) => append.requiresAll)) return false;

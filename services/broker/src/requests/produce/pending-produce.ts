@@ -1,5 +1,5 @@
 import type { broker } from '@naru/rpc';
-import type { Deadlines, Expiring } from '@naru/runtime';
+import { type Deadlines, type Expiring, releaseAll, retainAll } from '@naru/runtime';
 import type { LaterWork } from '../../observability/traffic/request-metrics.ts';
 import type { AckOutcome, AckWaiter } from '../../replication/ack-queue.ts';
 import { ackCodeOf, codeOf } from '../../replication/error-codes.ts';
@@ -20,6 +20,8 @@ export class PendingProduce implements Expiring {
   readonly #done: Produced;
   readonly #results: broker.PartitionAppended[] = [];
   readonly #waiting = new Set<broker.PartitionAppended>();
+  /** Retained until every partition has its result. */
+  #records: readonly Uint8Array[];
   #slot: number | undefined;
   #work: LaterWork | undefined;
   /** Partitions without a result, plus one until all partitions were processed. */
@@ -31,7 +33,8 @@ export class PendingProduce implements Expiring {
     { replicas, deadlines }: { readonly replicas: ReplicaManager; readonly deadlines: Deadlines },
     done: Produced,
   ) {
-    // The request is not retained, because the log owns its records.
+    this.#records = request.partitions.map(({ records }) => records);
+    retainAll(this.#records);
     this.#correlationId = request.correlationId;
     this.#timeoutMs = request.timeoutMs;
     this.#replicas = replicas;
@@ -71,6 +74,8 @@ export class PendingProduce implements Expiring {
   #settled(): void {
     this.#openCount--;
     if (this.#openCount > 0) return;
+    releaseAll(this.#records);
+    this.#records = [];
     if (this.#waiting.size === 0) this.#finish();
     else this.#slot = this.#deadlines.set(this, Math.max(0, this.#timeoutMs));
   }

@@ -82,7 +82,7 @@ export class ProduceHandler {
     };
   }
 
-  /** Calls `done` exactly once, even with acks=0, and possibly before this method returns. */
+  /** Calls `done` exactly once, even with acks=0, and possibly before this method returns. The records are borrowed. */
   handle(request: broker.ProduceRequest, caller: Caller, done: Produced, client = grpcClient): void {
     const { acks } = request;
     if (acks !== acksAll && acks !== acksLeader && acks !== acksNone) {

@@ -19,6 +19,7 @@ class WaitingAppend implements Expiring {
   readonly partition: Partition;
   readonly #onExpired: (waiting: WaitingAppend) => void;
   slot = 0;
+  isResumed = false;
 
   constructor(append: UnknownProducerAppend, partition: Partition, onExpired: (waiting: WaitingAppend) => void) {
     this.append = append;
@@ -70,6 +71,8 @@ export class UnknownProducers {
   appended(partition: Partition): void {
     if (this.#waiting.size === 0) return;
     for (const waiting of [...(this.#waiting.get(partition) ?? [])]) {
+      // An earlier append in this loop may already have resumed these batches, and released their records.
+      if (waiting.isResumed) continue;
       const verdict = partition.log.producers.check(waiting.append.records);
       if (verdict.kind !== 'unknown-producer-id') this.#continue(waiting);
     }
@@ -78,12 +81,11 @@ export class UnknownProducers {
   readonly #accept = (waiting: WaitingAppend): void => this.#continue(waiting, true);
 
   #continue(waiting: WaitingAppend, beginsSequence = false): void {
+    if (waiting.isResumed) return;
     const { append, partition, slot } = waiting;
     const queue = this.#waiting.get(partition) ?? [];
-    const at = queue.indexOf(waiting);
-    // An earlier append in the caller's loop may already have resumed these batches.
-    if (at < 0) return;
-    queue.splice(at, 1);
+    waiting.isResumed = true;
+    queue.splice(queue.indexOf(waiting), 1);
     if (queue.length === 0) this.#waiting.delete(partition);
     this.#bytes -= append.records.length;
     this.#deadlines.clear(waiting, slot);

@@ -78,7 +78,7 @@ class KafkaFetch {
       partitions: requested,
     };
     const done = (results: broker.PartitionFetched[]): void =>
-      respond({ kind: 'response', response: this.#response(results) });
+      respond({ kind: 'response', response: this.#response(results), borrowed: results.flatMap((one) => one.records) });
     return this.#deps.fetch.handle(fetch, caller, done, share);
   }
 
