@@ -1,7 +1,6 @@
 import process from 'node:process';
 import { ConfigError, type ConfigInput } from '@naru/config';
 import type { Runtime } from '@naru/runtime';
-import { countBuffersInHeapLimit } from '@naru/runtime/node';
 import { type NodeEdges, type RunningNode, runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
@@ -67,7 +66,6 @@ async function startRoles(
 
 /** Runs one broker and resolves with its exit status. */
 export function main(argv: readonly string[], startCoordinator?: CoordinatorStart): Promise<number> {
-  countBuffersInHeapLimit();
   return runService({ ...service, start: (...start) => startRoles(...start, startCoordinator) }, argv);
 }
 

@@ -10,7 +10,6 @@ import { nodeWorkers } from './workers.ts';
 export { createClientRuntime } from './client-runtime.ts';
 export { NodeConnection } from './connection.ts';
 export { type HttpRequest, type HttpResponse, httpRequest } from './http-request.ts';
-export { countBuffersInHeapLimit } from './memory.ts';
 export { toNetworkError } from './network-error.ts';
 export { openFilesLimit } from './open-files-limit.ts';
 export { readBytes } from './read-bytes.ts';

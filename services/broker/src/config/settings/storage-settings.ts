@@ -8,9 +8,9 @@ export const storageSettings = {
   'log.dirs': { type: 'string', default: 'data', doc: 'Data directory.' },
   'log.memory.bytes': {
     type: 'long',
-    default: 64 * mebibyte,
+    default: 32 * mebibyte,
     min: 0,
-    doc: 'Memory for the newest batches of all partitions, in bytes. Followers and consumers that keep up read from it.',
+    doc: 'Memory for the newest batches of the partitions that the broker leads, in bytes. Followers and consumers that keep up read from it.',
   },
   'log.flush.offset.checkpoint.interval.ms': {
     type: 'long',
