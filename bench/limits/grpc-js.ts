@@ -17,6 +17,7 @@ async function measure(transport: Transport, { bytes, inFlight, count }: (typeof
   const server = await rpc.serve({ host: '127.0.0.1', port: 0 }, [
     stream(brokerMethods.produce, (produce) =>
       produce.handle({
+        borrowsMessages: true,
         onMessage: ({ correlationId }) => produce.send({ correlationId, partitions: [], requestBytesMax: undefined }),
         onClose: () => {},
       }),
