@@ -1,4 +1,14 @@
-import { closeSync, constants, fsync, open as openCallback, openSync, readFile, writeFile } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  fsync,
+  open as openCallback,
+  openSync,
+  read,
+  readFile,
+  writeFile,
+} from 'node:fs';
 import { mkdir, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -11,7 +21,10 @@ const openDescriptor = promisify(openCallback);
 // Plain descriptors cost much less than the file handles of `node:fs/promises`, which matters for many small files.
 const syncDescriptor = promisify(fsync);
 const readWhole = promisify(readFile);
+const readPart = promisify(read);
 const writeWhole = promisify(writeFile);
+
+const smallFileBytesMax = 65_536;
 
 /** Opens without truncating or appending: callers pass positions. */
 function openFlags(options: { readonly create?: boolean } | undefined): number {
@@ -88,6 +101,23 @@ async function exists(path: string): Promise<boolean> {
   return (await stat(path).catch(() => undefined)) !== undefined;
 }
 
+/** Reads a small regular file with two calls on the thread pool, where `readFile` makes four. */
+async function readContent(path: string): Promise<Uint8Array> {
+  const file = await openDescriptor(path, 'r');
+  try {
+    const found = fstatSync(file);
+    if (found.isFile() && found.size > 0 && found.size <= smallFileBytesMax) {
+      // The additional byte shows whether the file has grown.
+      const bytes = new Uint8Array(found.size + 1);
+      const { bytesRead } = await readPart(file, bytes, 0, bytes.length, 0);
+      if (bytesRead === found.size) return bytes.slice(0, bytesRead);
+    }
+    return new Uint8Array(await readWhole(file));
+  } finally {
+    closeSync(file);
+  }
+}
+
 async function writeAndSync(path: string, content: Uint8Array): Promise<void> {
   const file = await openDescriptor(path, 'w');
   try {
@@ -128,7 +158,7 @@ export const nodeDisk: Disk = {
     }
   },
 
-  readFile: (path) => attempt('read', path, async () => new Uint8Array(await readWhole(path))),
+  readFile: (path) => attempt('read', path, () => readContent(path)),
 
   replaceFile: (path, content) =>
     attempt('replace', path, async () => {

@@ -29,7 +29,7 @@ test.each([0, 1, 8])('a log with %i batches and no traffic is restarted without 
   expect(manager.get(topicId, 0)?.logEndOffset).toBe(batches);
   await world.complete(manager.close(2));
   expect(calls.filter((call) => !/^(list|stat|readFile|open) /.test(call))).toEqual([]);
-  expect(calls.filter((call) => call === 'list .')).toHaveLength(2);
+  expect(calls.filter((call) => call === 'list .')).toHaveLength(1);
 });
 
 test('the segment file is open only while the log has traffic', async () => {

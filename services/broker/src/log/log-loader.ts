@@ -1,7 +1,7 @@
 import type { Disk } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
-import { classifyName } from './files/partition-directory.ts';
+import { classifyName, partitionDirectoryName } from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
@@ -22,10 +22,14 @@ export async function loadLogs(
   const pending: NewLog[] = [];
   const unidentified: string[] = [];
   const topicIds = new Map<string, string | undefined>();
+  // Recovery reuses these listings. `findTopicId` changes only files that recovery does not read.
+  const listings = new Map<string, readonly string[]>();
   await forEachConcurrently(names, async (name) => {
     const path = `${directory.path}/${name}`;
     if (classifyName(name).kind !== 'partition' || (await disk.stat(path))?.kind !== 'directory') return;
-    topicIds.set(name, await findTopicId(disk, path, directory.expected.entryOf(name)?.topicId, options.logger));
+    const files = await disk.list(path);
+    listings.set(name, files);
+    topicIds.set(name, await findTopicId(disk, path, files, directory.expected.entryOf(name)?.topicId, options.logger));
   });
   for (const name of names) {
     const kind = classifyName(name);
@@ -47,7 +51,8 @@ export async function loadLogs(
     pending.push({ topic, partition, topicId, config: options.defaultConfig });
   }
   await forEachConcurrently(pending, async (wanted) => {
-    await registry.open(directory, wanted, { isNew: false });
+    const files = listings.get(partitionDirectoryName(wanted.topic, wanted.partition));
+    await registry.open(directory, wanted, { isNew: false, files });
   });
   await ignoreShortage(directory.correctLogStarts());
   await directory.expected.compare(directory.logs, [...unidentified, ...directory.namesWithRecords]);

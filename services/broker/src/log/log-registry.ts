@@ -40,38 +40,45 @@ export class LogRegistry {
     return this.#dataDirectoryOf.get(log);
   }
 
-  /** Recovers the log and registers it. */
-  async open(dataDirectory: LogDirectory, wanted: NewLog, options: { readonly isNew: boolean }): Promise<PartitionLog> {
+  /** Recovers the log and registers it. `files` are the names in its directory, if the caller knows them. */
+  async open(
+    dataDirectory: LogDirectory,
+    wanted: NewLog,
+    options: { readonly isNew: boolean; readonly files?: readonly string[] | undefined },
+  ): Promise<PartitionLog> {
     const { runtime, logger, onFailure, onDamage } = this.#options;
     const { topic, partition } = wanted;
     const name = partitionDirectoryName(topic, partition);
     const entry = dataDirectory.expected.entryOf(name);
     // Until the log is open, the caller finds its damage in `log.damage`.
     let isOpen = false;
-    const log: PartitionLog = await PartitionLog.open({
-      topic,
-      partition,
-      topicId: wanted.topicId,
-      config: wanted.config,
-      disk: runtime.disk,
-      clock: runtime.clock,
-      timers: runtime.timers,
-      logger: logger.child({ partition: name }),
-      directory: `${dataDirectory.path}/${name}`,
-      recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),
-      isRecoveryPointLost: !options.isNew && dataDirectory.areRecoveryPointsLost,
-      isRecoveryPointUnchecked: !options.isNew && !dataDirectory.areRecoveryPointsChecked,
-      logStartOffset: options.isNew ? 0 : dataDirectory.logStartOf(topic, partition),
-      isLogStartChecked: dataDirectory.areLogStartsChecked,
-      listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
-      committedOffset: dataDirectory.committedOffsetOf(topic, partition),
-      wasCleanShutdown: dataDirectory.cleanShutdown !== undefined,
-      tailBudget: this.#tailBudget,
-      checkpoints: dataDirectory,
-      onCheckpointDue: this.#onCheckpointDue,
-      onFailure: (error) => onFailure(log, error),
-      onDamage: (damage) => isOpen && onDamage?.(log, damage),
-    });
+    const log: PartitionLog = await PartitionLog.open(
+      {
+        topic,
+        partition,
+        topicId: wanted.topicId,
+        config: wanted.config,
+        disk: runtime.disk,
+        clock: runtime.clock,
+        timers: runtime.timers,
+        logger: logger.child({ partition: name }),
+        directory: `${dataDirectory.path}/${name}`,
+        recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),
+        isRecoveryPointLost: !options.isNew && dataDirectory.areRecoveryPointsLost,
+        isRecoveryPointUnchecked: !options.isNew && !dataDirectory.areRecoveryPointsChecked,
+        logStartOffset: options.isNew ? 0 : dataDirectory.logStartOf(topic, partition),
+        isLogStartChecked: dataDirectory.areLogStartsChecked,
+        listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
+        committedOffset: dataDirectory.committedOffsetOf(topic, partition),
+        wasCleanShutdown: dataDirectory.cleanShutdown !== undefined,
+        tailBudget: this.#tailBudget,
+        checkpoints: dataDirectory,
+        onCheckpointDue: this.#onCheckpointDue,
+        onFailure: (error) => onFailure(log, error),
+        onDamage: (damage) => isOpen && onDamage?.(log, damage),
+      },
+      options.files,
+    );
     isOpen = true;
     this.#logs.set(keyOf(wanted.topicId, partition), log);
     this.#byName.set(name, log);

@@ -182,9 +182,9 @@ export class PartitionLog {
    * Recovers the log after a clean shutdown or a crash, and makes its records durable. Throws `StorageError` if the
    * disk fails. Damage is reported through `damage`, not as an error.
    */
-  static async open(options: PartitionLogOptions): Promise<PartitionLog> {
+  static async open(options: PartitionLogOptions, files?: readonly string[]): Promise<PartitionLog> {
     try {
-      const log = new PartitionLog(options, await recoverLog(options));
+      const log = new PartitionLog(options, await recoverLog(options, files));
       await log.#durability.afterRecovery(options);
       return log;
     } catch (error) {

@@ -97,11 +97,11 @@ export interface RecoveredLog {
  *
  * Throws `DiskError`, `StorageError`.
  */
-export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
+export async function recoverLog(options: RecoveryOptions, files?: readonly string[]): Promise<RecoveredLog> {
   const { disk, directory, clock } = options;
   const producers = new ProducerStateStore(options);
   // One listing serves all steps, so that none of them looks for a file that does not exist.
-  const names = await disk.list(directory);
+  const names = files ?? (await disk.list(directory));
   await producers.load(names);
   const recovered = await recoverSegments(options, producers, names);
   const damageInBatches = await producers.open(recovered.segments, recovered.logEndOffset, clock);

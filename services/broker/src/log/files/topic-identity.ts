@@ -25,10 +25,11 @@ export async function writeNewTopicId(disk: Disk, directory: string, topicId: st
 export async function findTopicId(
   disk: Disk,
   directory: string,
+  names: readonly string[],
   listed: string | undefined,
   logger: Logger,
 ): Promise<string | undefined> {
-  const marks = (await disk.list(directory)).flatMap((name) => markPattern.exec(name)?.[1] ?? []);
+  const marks = names.flatMap((name) => markPattern.exec(name)?.[1] ?? []);
   const said = await readTopicId(disk, directory);
   const isListedId = listed !== undefined && (said === undefined || isCorruptCopy(said, listed));
   // Two matching copies override an outdated marker file. The manifest alone is used only if no other copy contradicts
