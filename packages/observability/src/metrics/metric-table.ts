@@ -63,14 +63,17 @@ function writeSum<Row>(write: SeriesWriter, labels: string, column: Column<Row>,
   write(labels, perSecond === undefined ? value : { value, perSecond });
 }
 
+/** Columns of numbers have nothing to update, and reading one can be a pass over all partitions. */
+const numericColumns = new WeakSet<object>();
+
 /** Updates the rates and percentiles of a table's readings. */
 export function tickTable<Row>({ rows, columns }: MetricTable<Row>, nowMs: number, intervalMs: number): void {
   const listed = [...rows()];
-  for (const { read } of columns) {
+  for (const column of columns) {
     for (const row of listed) {
-      const reading = read(row);
-      // A column of numbers has nothing to update.
-      if (typeof reading === 'number') break;
+      if (numericColumns.has(column)) break;
+      const reading = column.read(row);
+      if (typeof reading === 'number') numericColumns.add(column);
       if (reading instanceof Meter || reading instanceof Distribution) reading.tick(nowMs, intervalMs);
     }
   }

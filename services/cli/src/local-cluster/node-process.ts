@@ -58,6 +58,8 @@ export class NodeProcess {
     const { node, properties } = this.#start;
     const child = spawn(process.execPath, [program(), node.kind, '--config', properties, '--supervised'], {
       stdio: ['pipe', 'pipe', 'pipe'],
+      // Nodes get the young generation that `bin/naru` sets, also if another program has started the cluster.
+      env: { ...process.env, NODE_OPTIONS: `--max-semi-space-size=8 ${process.env.NODE_OPTIONS ?? ''}` },
       // In its own process group, the node does not receive Ctrl-C from the terminal. The parent receives it and stops
       // the nodes in order.
       detached: true,
