@@ -297,6 +297,24 @@ function hostCases(make: () => Promise<TransportWorld>): void {
   );
 
   test(
+    'the owner of a served connection can still destroy it, as a broker does when a client does not authenticate',
+    within(make, async (pair) => {
+      const host = pair.serverRpc.host(pair.services);
+      const accepted: Connection[] = [];
+      const listener = await pair.world.server.network.listen(pair.world.address, (connection) => {
+        accepted.push(connection);
+        host.accept(connection, []);
+      });
+      const channel = await pair.clientRpc.connect(listener.address);
+      accepted[0]?.destroy();
+      await new Promise<void>((resolve) => channel.onClose(resolve));
+      expect(channel.closed).toBe(true);
+      await host.close();
+      await listener.close();
+    }),
+  );
+
+  test(
     'a closing host closes the connections that it was given',
     within(make, async (pair) => {
       let gone: Promise<void> | undefined;

@@ -102,7 +102,7 @@ export class NodeConnection implements Connection {
   }
 
   destroy(): void {
-    if (this.#closed || this.#socket.destroyed) return;
+    if (this.#socket.destroyed) return;
     this.#error ??= new NetworkError('closed', 'the connection was closed from this side');
     // Node cannot reset a socket during its shutdown. The socket would stay open, and the process would spin on exit.
     const { writableEnded, writableFinished, writableLength } = this.#socket;
