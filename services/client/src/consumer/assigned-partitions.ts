@@ -119,10 +119,14 @@ export class AssignedPartitions<K, V> {
     }
   }
 
-  /** Same as `markProcessed`, for the partitions whose position has passed transaction markers or aborted records. */
+  /**
+   * Same as `markProcessed`, for the positions that can move while a poll is waiting: past transaction markers or
+   * aborted records, or to the result of the application's `seekToEnd`.
+   */
   markSkipped(): void {
     for (const state of this.#states.values()) {
-      if (state.hasSkipped) markUpTo(state, this.#parts.firstUnprocessed(state.topic, state.partition));
+      const mayHaveMoved = state.hasSkipped || (state.isTouched && state.hasPosition);
+      if (mayHaveMoved) markUpTo(state, this.#parts.firstUnprocessed(state.topic, state.partition));
     }
   }
 
