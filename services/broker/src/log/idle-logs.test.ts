@@ -62,7 +62,9 @@ test('a checkpoint checks a bounded number of idle logs, and the next one finds 
   world.node.disk.loseFile(`${last?.directory}/${'0'.repeat(20)}.log`);
   calls.length = 0;
   await world.complete(manager.checkpoint());
-  expect(calls).toEqual(Array(500).fill(`stat ${'0'.repeat(20)}.log`));
+  expect(calls.filter((call) => !call.includes('replication-offset-checkpoint'))).toEqual(
+    Array(500).fill(`stat ${'0'.repeat(20)}.log`),
+  );
   await world.complete(manager.checkpoint());
   expect([...manager.damaged.keys()]).toEqual([`${topicId}:${last?.partition}`]);
 });

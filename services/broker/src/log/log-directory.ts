@@ -66,8 +66,6 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   #areLogStartsChecked = true;
   #mustWriteLogStarts = false;
   #highWatermarks = new Map<string, number>();
-  /** The first write of a run is never skipped, because the file may be corrupt or have no checksum. */
-  #mustWriteHighWatermarks = true;
   #cleanedTo = new Map<string, number>();
 
   private constructor(
@@ -265,29 +263,14 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     if (hasChanged) await this.#writeRecoveryPoints();
   }
 
-  /** Skips the write if nothing has changed, except at a shutdown, which must wait for any write in progress. */
-  async checkpointHighWatermarks(
-    highWatermarkOf: (log: PartitionLog) => number | undefined,
-    { isLast = false } = {},
-  ): Promise<void> {
+  /** Writes even if nothing has changed, so that an idle broker notices a disk that hangs. */
+  async checkpointHighWatermarks(highWatermarkOf: (log: PartitionLog) => number | undefined): Promise<void> {
     for (const log of this.logs) {
       const highWatermark = highWatermarkOf(log);
       const name = partitionDirectoryName(log.topic, log.partition);
-      if (highWatermark === undefined || this.#highWatermarks.get(name) === highWatermark) continue;
-      this.#highWatermarks.set(name, highWatermark);
-      this.#mustWriteHighWatermarks = true;
+      if (highWatermark !== undefined) this.#highWatermarks.set(name, highWatermark);
     }
-    if (this.#mustWriteHighWatermarks || isLast) await this.#writeHighWatermarks();
-  }
-
-  async #writeHighWatermarks(): Promise<void> {
-    this.#mustWriteHighWatermarks = false;
-    try {
-      await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
-    } catch (error) {
-      this.#mustWriteHighWatermarks = true;
-      throw error;
-    }
+    await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
   }
 
   /** Removes the checkpoint entries of a partition. They would make a new partition with the same name look damaged. */
@@ -296,7 +279,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     await forgetEntry(this.#recoveryPoints, name, () => this.#writeRecoveryPoints());
     await forgetEntry(this.#logStarts, name, () => this.#logStartFile.write(() => entriesOf(this.#logStarts)));
     await forgetEntry(this.#cleanedTo, name, () => this.#cleanerFile.write(() => entriesOf(this.#cleanedTo)));
-    await forgetEntry(this.#highWatermarks, name, () => this.#writeHighWatermarks());
+    await forgetEntry(this.#highWatermarks, name, () => this.checkpointHighWatermarks(() => undefined));
   }
 
   /**

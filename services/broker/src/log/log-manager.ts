@@ -261,7 +261,7 @@ export class LogManager {
       const isFlushed = await succeeds(async () => {
         await forEachConcurrently(directory.logs, (log) => log.flush());
         await directory.checkpointRecoveryPoints();
-        await directory.checkpointHighWatermarks(this.#options.highWatermarkOf, { isLast: true });
+        await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
       });
       const isIntact = [...directory.logs].every((log) => log.state.kind === 'open');
       let isClosed = true;
