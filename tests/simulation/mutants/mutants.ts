@@ -145,7 +145,7 @@ export const mutants: readonly Mutant[] = [
     wrong: "if (before !== undefined) return [{ kind: 'set-data', path, data, version: -1 }];",
     guard: 'rows 23, 24: R2',
     weather: 'overtaking',
-    known: { seed: 57, taken: 3 },
+    known: { seed: 120, taken: 28 },
   },
   {
     name: 'elect-anybody-alive',
@@ -308,7 +308,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'if (metadata.classic === null) return undefined;',
     guard: 'row 49 (KIP-848): G4',
     protocol: 'consumer',
-    known: { seed: 144, taken: 28 },
+    known: { seed: 195, taken: 62 },
   },
   {
     name: 'tell-a-member-epoch-that-is-not-replicated',
