@@ -76,6 +76,8 @@ describe.skipIf(chromium === undefined)('the page in Chromium', () => {
     const messages = page.locator('.messages li');
     await expect.poll(() => messages.count(), patience).toBe(7);
     for (const summary of await page.locator('.messages summary').all()) await summary.click();
+    // The browser reports the expansion of a message in a later task, which renders the details.
+    await expect.poll(() => page.locator('.messages .whole:not(:empty)').count(), patience).toBe(7);
     const text = await page.locator('.messages').textContent();
     for (const written of ['<img src=x onerror=alert(1)>', '<script>alert(2)</script>', '"><svg onload=alert(3)>']) {
       expect(text).toContain(written);
