@@ -43,8 +43,8 @@ export const layers: Readonly<Record<string, Layer>> = {
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
-    packages: ['runtime', 'observability'],
-    node: ['node:http', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:path'],
+    packages: ['runtime', 'observability', 'config'],
+    node: ['node:http', 'node:https', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:os'],
   },
   'packages/raft': { packages: ['runtime'] },
   'packages/coordinator-client': { packages: ['runtime', 'rpc', 'observability'] },
