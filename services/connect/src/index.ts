@@ -10,4 +10,6 @@ export type { Configurable, PluginConfig, PluginSetting, PluginSettings, Propert
 export type * from './api/record.ts';
 export * from './api/transform.ts';
 export { Decimal } from './data/decimal.ts';
+export { inferSchema } from './data/infer.ts';
+export { jsonText, parseJson } from './data/json.ts';
 export * from './data/schema.ts';

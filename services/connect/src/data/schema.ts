@@ -75,3 +75,20 @@ export const logicalTypes = {
   /** `int64` with the milliseconds since 1970. */
   timestamp: 'org.apache.kafka.connect.data.Timestamp',
 } as const;
+
+/** The schemas of the logical types, which are not optional. Spread one to add `optional` or a default. */
+export const logicalSchemas = {
+  /** Returns the schema of a `Decimal` with `scale` digits after the decimal point. */
+  decimal: (scale: number): Schema => ({
+    type: 'bytes',
+    name: logicalTypes.decimal,
+    version: 1,
+    parameters: { scale: String(scale) },
+  }),
+  /** A `Date` at midnight UTC. */
+  date: { type: 'int32', name: logicalTypes.date, version: 1 } as Schema,
+  /** A `Date` on the first day of 1970. */
+  time: { type: 'int32', name: logicalTypes.time, version: 1 } as Schema,
+  /** Any `Date`. */
+  timestamp: { type: 'int64', name: logicalTypes.timestamp, version: 1 } as Schema,
+} as const;
