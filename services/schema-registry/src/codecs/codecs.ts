@@ -23,6 +23,17 @@ const modules = {
   JSON: () => import('./json-schema.ts'),
 };
 
+/** Compiles a schema without a registry. `label` names the schema in errors. Throws `SchemaError`. */
+export async function compileFormat<T extends SchemaType>(
+  type: T,
+  source: Source,
+  options: FormatOptions = {},
+  label = 'the schema',
+): Promise<Formats[T]> {
+  const { compile } = await modules[type]();
+  return asSchemaError(`${label} cannot be used`, () => compile(source, options) as Formats[T]);
+}
+
 /** Writes the keys or values of one registered schema. */
 export interface Writer<T extends SchemaType> {
   readonly id: number;
@@ -108,8 +119,7 @@ export class Codecs<T extends SchemaType> {
     const { schemaType = 'AVRO', schema: text } = schema;
     if (schemaType !== this.#type) throw new SchemaError(`${label} has the type ${schemaType}, not ${this.#type}`);
     const source = { text, dependencies: await this.#client.dependencies(schema), message };
-    const { compile } = await modules[this.#type]();
-    return asSchemaError(`${label} cannot be used`, () => compile(source, this.#options) as Formats[T]);
+    return compileFormat(this.#type, source, this.#options, label);
   }
 
   async #createReader({ id, indexes }: Frame, start: number): Promise<Reader<T>> {
