@@ -79,3 +79,13 @@ export function bySchema<T>(compute: (schema: Schema) => T): (schema: Schema) =>
     return result;
   };
 }
+
+/** Returns the message of the error that `parse` throws, if any. It suits the `refuse` of a setting. */
+export function problemOf(parse: () => unknown): string | undefined {
+  try {
+    parse();
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}

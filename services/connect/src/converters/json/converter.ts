@@ -4,7 +4,7 @@ import { DataError } from '../../api/errors.ts';
 import { jsonText, parseJson } from '../../data/json.ts';
 import type { Conversion } from '../../data/physical.ts';
 import { logicalTypes, type Schema, type SchemaAndValue } from '../../data/schema.ts';
-import { bySchema, isFields } from '../../data/values.ts';
+import { bySchema, isFields, problemOf } from '../../data/values.ts';
 import { type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
 import { schemaOfJson, schemaText } from './schema.ts';
 
@@ -19,7 +19,7 @@ export const JsonConverter = converter({
     'schema.content': {
       type: 'string',
       doc: 'A schema in JSON. If it is set and `schemas.enable` is true, a sink reads plain JSON with this schema.',
-      refuse: (text) => (text === '' ? undefined : problemOf(text)),
+      refuse: (text) => problemOf(() => text && readerOf(text, { hasNumericDecimals: false, usesDefault: true })),
     },
     'schemas.cache.size': { type: 'int', default: 1000, min: 0, doc: 'The number of parsed schemas that are kept.' },
     'decimal.format': {
@@ -76,15 +76,6 @@ function readerOf(text: string, format: PayloadFormat): Reader {
   if (json === null) return withoutSchema;
   const schema = schemaOfJson(json, format);
   return { schema, hasDecimals: text.includes(logicalTypes.decimal), read: payloadReader(schema, format) };
-}
-
-function problemOf(schemaContent: string): string | undefined {
-  try {
-    readerOf(schemaContent, { hasNumericDecimals: false, usesDefault: true });
-    return undefined;
-  } catch (error) {
-    return (error as Error).message;
-  }
 }
 
 function readPayload({ schema, hasDecimals, read }: Reader, text: string): SchemaAndValue {
