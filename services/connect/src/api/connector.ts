@@ -17,7 +17,7 @@ export interface TaskContext<Config> {
   readonly task: number;
   /** The number of tasks of the connector. */
   readonly taskCount: number;
-  /** Aborted when the task must stop. Pass it to every call that waits. */
+  /** Aborted after the last commit of a stopping task, or when that takes too long. Pass it to every call that waits. */
   readonly signal: AbortSignal;
   /** Writes to the worker's log. The values of secret settings are removed. */
   readonly log: ClientLogger;
@@ -36,6 +36,8 @@ export interface SinkContext<Config> extends TaskContext<Config> {
      * the task fails without committing the record's offset.
      */
     report(record: SinkRecord, error: unknown): void;
+    /** Resolves when all dead letters so far are acknowledged. Await it before storing offsets in the target system. */
+    flush(): Promise<void>;
   };
   /** Commits offsets after the current call instead of at the next `offset.flush.interval.ms`. */
   requestCommit(): void;
@@ -99,6 +101,8 @@ export interface ConnectorDefinition<S extends PluginSettings> extends Configura
    * has `max` tasks and a source has one.
    */
   tasks?(config: PluginConfig<S>, max: number): Awaitable<readonly Partial<PluginConfig<S>>[]>;
+  /** Values of common settings, such as `value.converter`, for configurations that do not set them. */
+  readonly defaults?: Properties;
   /** Describes what remains in the external system after the connector is deleted. The worker logs the text. */
   leftBehind?(config: PluginConfig<S>): string | undefined;
 }
@@ -107,6 +111,13 @@ export interface ConnectorDefinition<S extends PluginSettings> extends Configura
 export interface SinkDefinition<S extends PluginSettings = PluginSettings> extends ConnectorDefinition<S> {
   /** Starts a task. */
   start(context: SinkContext<PluginConfig<S>>): Awaitable<SinkTask>;
+  /** Deletes the offsets that the target system stores. Called before an operator changes or resets these offsets. */
+  forgetOffsets?(
+    config: PluginConfig<S>,
+    connector: string,
+    partitions: readonly TopicPartition[],
+    properties: Properties,
+  ): Awaitable<void>;
 }
 
 /** The argument of `source`. */

@@ -2,10 +2,20 @@ import { clientSettings } from '@naru/client';
 import type { ConfigValues, Settings } from '@naru/config';
 import type { Properties } from '../api/plugin.ts';
 
+const jsonConverter = 'org.apache.kafka.connect.json.JsonConverter';
+
 /** The settings of a worker that concern its tasks. */
 export const taskSettings = {
-  'key.converter': { type: 'string', doc: 'Converter of keys for connectors that do not set their own' },
-  'value.converter': { type: 'string', doc: 'Converter of values for connectors that do not set their own' },
+  'key.converter': {
+    type: 'string',
+    default: jsonConverter,
+    doc: 'Converter of keys for connectors that do not set their own',
+  },
+  'value.converter': {
+    type: 'string',
+    default: jsonConverter,
+    doc: 'Converter of values for connectors that do not set their own',
+  },
   'header.converter': {
     type: 'string',
     default: 'org.apache.kafka.connect.storage.SimpleHeaderConverter',
@@ -16,7 +26,7 @@ export const taskSettings = {
     type: 'long',
     default: 5_000,
     min: 1,
-    doc: 'How long a commit of offsets may take before it is postponed to the next attempt',
+    doc: "How long a sink's commit of offsets may take before it is postponed",
   },
   'offset.storage.file.filename': { type: 'string', doc: 'File in which a standalone worker stores source offsets' },
   'offset.storage.topic': { type: 'string', doc: 'Topic in which distributed workers store source offsets' },
