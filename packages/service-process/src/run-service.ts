@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { setFlagsFromString } from 'node:v8';
 import {
   ConfigError,
   type ConfigInput,
@@ -107,6 +108,9 @@ export async function runService<Config>(
       ...(service.remarksOn?.(config) ?? []),
       ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
+    // By default, V8 lets garbage grow to three times the live heap, and that memory stays resident. Node does not
+    // accept this option in NODE_OPTIONS.
+    setFlagsFromString('--heap-growing-percent=25');
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
     try {
