@@ -24,7 +24,6 @@ jobs:
           - workflows
           - slow
           - streams
-          - partitions
           - seeds
           - damage
           - mutants

@@ -5,6 +5,4 @@ export * from './http-server.ts';
 export * from './json.ts';
 export * from './node-endpoints.ts';
 export { isLoopback } from './own-name.ts';
-export * from './rest/rest-server.ts';
-export * from './rest/rest-settings.ts';
 export * from './route-table.ts';
