@@ -199,14 +199,13 @@ function waitingCallCases(make: () => Promise<TransportWorld>): void {
     within(make, async (pair) => {
       pair.onCall = () => new Promise(() => {});
       const channel = await pair.start({}, { concurrentStreamsMax: 1 });
-      const { clock } = pair.world.client;
-      const sinceMs = clock.monotonicMs();
       const call = (timeoutMs: number): Promise<unknown> =>
         channel.call(brokerMethods.metadata, metadataRequest(), { timeoutMs }).catch((error: unknown) => error);
-      const [first, second] = [call(300), call(500)];
-      expect(await first).toMatchObject({ code: 'deadline-exceeded' });
+      // The first call keeps the only stream, so the second call must expire while it is still waiting.
+      const [first, second] = [call(3_600_000), call(100)];
       expect(await second).toMatchObject({ code: 'deadline-exceeded' });
-      expect(clock.monotonicMs() - sinceMs).toBeLessThan(800);
+      await channel.close();
+      expect(await first).toMatchObject({ code: 'unavailable' });
     }),
   );
 }

@@ -28,7 +28,7 @@ interface HeaderBlock {
 }
 
 const priorityBytes = 5;
-/** Without a limit, a peer could continue a header block for ever (CVE-2024-27983). */
+/** Without a limit, a peer could continue a header block indefinitely (CVE-2024-27983). */
 const fragmentsMax = 16;
 const noBytes = new Uint8Array(0);
 
