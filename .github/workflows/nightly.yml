@@ -24,6 +24,7 @@ jobs:
           - workflows
           - slow
           - streams
+          - partitions
           - seeds
           - damage
           - mutants

@@ -80,6 +80,11 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       minutesMax: 120,
       programs: java,
     },
+    {
+      name: 'partitions',
+      command: 'NARU_PARTITIONS=100000 NODE_OPTIONS=--max-old-space-size=12288 npx vitest run idle-partitions',
+      minutesMax: 60,
+    },
     // The first seed depends on the date, so that unchanged code is also tested with new seeds.
     { name: 'seeds', command: 'npm run sim -- --seeds 1000 --from "$(date -u +%y%j)000"', minutesMax: 240 },
     { name: 'damage', command: 'npm run sim:damage', minutesMax: 330 },

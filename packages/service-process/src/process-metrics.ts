@@ -3,8 +3,8 @@ import process from 'node:process';
 import { Distribution, Meter, type Metrics, tickMs } from '@naru/observability';
 import type { Clock, Runtime } from '@naru/runtime';
 
-/** The interval at which event loop delay is measured. */
-const delayIntervalMs = 50;
+/** The interval at which event loop delay is sampled. Each sample wakes the process, even if it is idle. */
+const delayIntervalMs = 200;
 
 export interface ProcessLoad {
   /** Idle share of the event loop in the last minute, from 0 to 1. */

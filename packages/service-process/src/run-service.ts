@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { setFlagsFromString } from 'node:v8';
 import {
   ConfigError,
   type ConfigInput,
@@ -25,11 +26,12 @@ import { StandardStreams } from './standard-streams.ts';
 
 /** Describes a kind of node to `runService`. */
 export interface Service<Config> {
-  /** `broker` or `coordinator`. */
+  /** The command that runs the service, such as `broker`. */
   readonly name: string;
   /** Listed by `--help`. */
   readonly settings: Settings;
-  parse(input: ConfigInput): Config;
+  /** `written` has the same settings before the references to config providers were resolved. */
+  parse(input: ConfigInput, written: Properties['values']): Config;
   /** Replaces `parse` if the node also takes settings from the environment. It must resolve references itself. */
   parseWithEnvironment?(
     given: { readonly file: Properties['values']; readonly overrides: ServiceArguments['overrides'] },
@@ -57,9 +59,10 @@ export interface NodeEdges {
 }
 
 export interface NodeIdentity {
-  readonly id: number;
-  /** The directory that contains `node.pid` and `node.log`. */
-  readonly directory: string;
+  /** Undefined for a service whose processes have no ids. */
+  readonly id?: number | undefined;
+  /** The directory that contains `node.pid` and `node.log`. Without one, the log is written to standard output. */
+  readonly directory?: string | undefined;
   readonly logLevel: LogLevel;
   /** The log file to use instead of `node.log`. `-` selects standard output. */
   readonly logFile?: string | undefined;
@@ -105,6 +108,9 @@ export async function runService<Config>(
       ...(service.remarksOn?.(config) ?? []),
       ...remarksOnJava(process.env, { readsJaas: options.readsEnvironment && 'parseWithEnvironment' in service }),
     ];
+    // By default, V8 lets garbage grow to three times the live heap, and that memory stays resident. Node does not
+    // accept this option in NODE_OPTIONS.
+    setFlagsFromString('--heap-growing-percent=25');
     const metrics = new Metrics();
     const load = measureProcess(metrics, runtime);
     try {
@@ -138,10 +144,12 @@ async function runProcess<Config>(
 ): Promise<number> {
   const { remarks, isSupervised, streams, metrics, load } = options;
   const shutdown = shutdownRequest(isSupervised);
-  const { id, directory, logLevel, logFile = join(directory, 'node.log'), openFilesMax } = service.nodeOf(config);
-  await machine.disk.makeDirectory(directory);
+  const { id, directory, logLevel, openFilesMax, ...node } = service.nodeOf(config);
+  const logFile = node.logFile ?? (directory === undefined ? '-' : join(directory, 'node.log'));
+  const name = id === undefined ? service.name : `${service.name}-${id}`;
+  if (directory !== undefined) await machine.disk.makeDirectory(directory);
   const output = new LogOutput(logFile === '-' ? 1 : logFile, machine.timers);
-  const logger = createLogger({ level: logLevel, name: `${service.name}-${id}`, output });
+  const logger = createLogger({ level: logLevel, name, output });
   output.onRecovery = (lost) => logger.error(lost, 'log lines were lost because they could not be written');
   metrics.total(
     'naru_log_lines_lost_total',
@@ -160,7 +168,7 @@ async function runProcess<Config>(
     logger.warn({}, remark);
   }
   const { runtime, stop } = budgetOpenFiles(machine, openFilesMax, { logger, metrics });
-  const onNotice = noticeReporter(`${service.name}-${id}`, options);
+  const onNotice = noticeReporter(name, options);
   const edges = { logger, logThreshold: logger.threshold, metrics, load, onNotice };
   try {
     return await runNode(service, runtime, config, { edges, streams, shutdown });
@@ -185,15 +193,19 @@ async function runNode<Config>(
 ): Promise<number> {
   const { logger } = edges;
   const { id, directory } = service.nodeOf(config);
-  ignoreNodeDirectory(directory);
-  const pidFile = new PidFile(join(directory, 'node.pid'), runtime, logger);
-  const starting = service.start(runtime, config, edges);
-  const node = await Promise.race([starting.catch((error) => pidFile.explainLock(error)), shutdown]);
+  if (directory !== undefined) ignoreNodeDirectory(directory);
+  const pidFile = directory === undefined ? undefined : new PidFile(join(directory, 'node.pid'), runtime, logger);
+  const starting = service
+    .start(runtime, config, edges)
+    .catch((error) => pidFile?.explainLock(error) ?? Promise.reject(error));
+  const node = await Promise.race([starting, shutdown]);
   // Shutdown was requested before the node was ready. No requests were served, so nothing needs a clean shutdown.
   if (typeof node === 'string') return 0;
   const failed = new Promise<Error>((resolve) => node.onFailure(resolve));
-  await pidFile.write();
-  streams.out(`ready ${node.name ?? service.name} ${id} on ${formatAddress(node.clientAddress)}`);
+  await pidFile?.write();
+  streams.out(
+    `ready ${node.name ?? service.name}${id === undefined ? '' : ` ${id}`} on ${formatAddress(node.clientAddress)}`,
+  );
   const reason = await Promise.race([shutdown, failed]);
   if (reason instanceof Error) {
     logger.error({ err: reason }, 'fatal error');
@@ -201,7 +213,7 @@ async function runNode<Config>(
   }
   logger.info({ reason }, 'shutting down');
   await withTimeout(runtime, service.closeTimeoutMs, node.close());
-  await pidFile.remove();
+  await pidFile?.remove();
   return 0;
 }
 
@@ -274,7 +286,8 @@ function parseSettings<Config>(
   try {
     const sources = { readFile: readFileSync, environment: process.env };
     const config = readsEnvironment ? service.parseWithEnvironment?.({ file: values, overrides }, sources) : undefined;
-    return config ?? service.parse(resolveProviders({ ...values, ...overrides }, sources));
+    const written = { ...values, ...overrides };
+    return config ?? service.parse(resolveProviders(written, sources), written);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw withLines(error, new Map([...lines].filter(([key]) => !Object.hasOwn(overrides, key))));

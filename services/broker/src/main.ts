@@ -11,7 +11,7 @@ import { addConsole } from './observability/console-view.ts';
 const service: Service<BrokerConfig> = {
   name: 'broker',
   settings: brokerConfigDefinition.settings,
-  parse: parseBrokerConfig,
+  parse: (input) => parseBrokerConfig(input),
   parseWithEnvironment: readBrokerConfig,
   nodeOf: (config) => ({
     id: config['broker.id'],

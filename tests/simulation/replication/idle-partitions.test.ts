@@ -2,7 +2,9 @@ import { expect, test, vi } from 'vitest';
 import { LocalReplica } from '../../../services/broker/src/replication/local-replica.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
-const topic = 'idle';
+/** The nightly profile uses 100,000. */
+const manyPartitions = Number(process.env.NARU_PARTITIONS ?? 150);
+const partitionsPerTopic = 1_000;
 const settleMs = 5_000;
 const idleMs = 10_000;
 
@@ -26,12 +28,17 @@ async function idleCostOf({ sim }: SimulatedCluster): Promise<IdleCost> {
 /** The cost of an idle cluster with all brokers, after the loss of a broker, and after its return. */
 async function idleCosts(partitions: number): Promise<readonly IdleCost[]> {
   const cluster = await SimulatedCluster.start({ seed: 1, coordinators: 1 });
-  const untilInSync = (size: number): Promise<unknown> =>
-    cluster.sim.runUntil(() => {
-      const images = cluster.broker(1).publisher.image.topics.get(topic)?.partitions;
-      return images?.every(({ state }) => state?.isr.length === size) ?? false;
-    });
-  await cluster.createTopic(topic, partitions, 3);
+  const isInSync = (size: number): boolean =>
+    [...cluster.broker(1).publisher.image.topics.values()].every((topic) =>
+      topic.partitions.every(({ state }) => state?.isr.length === size),
+    );
+  const untilInSync = async (size: number): Promise<void> => {
+    for (let waitedMs = 0; waitedMs < 60_000 && !isInSync(size); waitedMs += 500) await cluster.sim.runFor(500);
+    expect(isInSync(size)).toBe(true);
+  };
+  for (let created = 0; created < partitions; created += partitionsPerTopic) {
+    await cluster.createTopic(`idle-${created}`, Math.min(partitionsPerTopic, partitions - created), 3);
+  }
   await untilInSync(3);
   const complete = await idleCostOf(cluster);
   cluster.crashBroker(3);
@@ -44,7 +51,7 @@ async function idleCosts(partitions: number): Promise<readonly IdleCost[]> {
 
 test('the cost of an idle cluster does not depend on the number of partitions', async () => {
   const few = await idleCosts(3);
-  const many = await idleCosts(150);
+  const many = await idleCosts(manyPartitions);
   expect(many.map(({ visits }) => visits)).toEqual([0, 0, 0]);
   for (const [phase, { events }] of many.entries()) expect(events).toBeLessThan(1.1 * (few[phase]?.events ?? 0));
-}, 120_000);
+}, 3_600_000);

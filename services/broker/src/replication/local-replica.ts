@@ -87,7 +87,7 @@ export class LocalReplica {
     this.#sync = new LogSync({
       log,
       turnEnd: options.turnEnd,
-      isNeeded: () => this.#needsSync,
+      isNeeded: () => this.needsSync,
       onFlushed: () => this.#flushed(),
     });
     log.onStartAdvanced(() => this.#wake());
@@ -98,7 +98,8 @@ export class LocalReplica {
     return this.#isDormant;
   }
 
-  get #needsSync(): boolean {
+  /** Whether the log has records that are being synced or are about to be synced. */
+  get needsSync(): boolean {
     return this.#rules.flushBeforeAck && this.#log.logEndOffset > this.#machine.flushedOffset;
   }
 
@@ -191,7 +192,7 @@ export class LocalReplica {
   }
 
   #isSettled(nowMs: number): boolean {
-    if (this.#needsSync || this.isTruncating) return false;
+    if (this.needsSync || this.isTruncating) return false;
     return this.#machine.leader?.isSettled(this.#machine, nowMs) ?? true;
   }
 

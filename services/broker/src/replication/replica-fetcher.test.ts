@@ -119,6 +119,29 @@ describe('a follower sends the changes to its leader', () => {
     expect(follower.takeRequests()).toEqual(['fetch']);
   });
 
+  test('at a low rate, the next fetch is sent with the report of the sync', async () => {
+    const follower = await Follower.start(2);
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
+    await follower.run(100);
+    follower.takeRequests();
+    await follower.respond({ partition: 1, fetchOffset: 1, records: [records(1)] });
+    expect(follower.takeRequests()).toEqual(['fetch 1@2/2']);
+  });
+
+  test('a stalled sync delays the next fetch once', async () => {
+    const follower = await Follower.start(2);
+    await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });
+    await follower.run(100);
+    follower.takeRequests();
+    (follower.partitions[1] as Partition).log.flush = () => new Promise(() => {});
+    await follower.respond({ partition: 1, fetchOffset: 1, records: [records(1)] });
+    expect(follower.takeRequests()).toEqual([]);
+    await follower.run(200);
+    expect(follower.takeRequests()).toEqual(['fetch 1@2/1']);
+    await follower.respond({ partition: 1, fetchOffset: 2, records: [records(2)] });
+    expect(follower.takeRequests()).toEqual(['fetch 1@3/1']);
+  });
+
   test('the session ends with its stream: the next one starts with all positions', async () => {
     const follower = await Follower.start(2);
     await follower.respond({ partition: 1, fetchOffset: 0, records: [records(0)] });

@@ -39,6 +39,11 @@ export interface LeaderAddress {
 }
 
 const backoffMinMs = 20;
+/**
+ * The longest time that a fetch waits for a sync, so that a stalled file does not stop the other partitions. With a
+ * much shorter limit, the timer would cost as much as the message that is saved.
+ */
+const syncWaitMaxMs = 100;
 
 interface Assignment {
   readonly partition: Partition;
@@ -60,6 +65,9 @@ type FetchStream = RpcStream<replication.ReplicaFetchRequest, replication.Replic
  * records. Its response is appended, and the next fetch is sent immediately with the new positions, while the appended
  * records are being synced. Other changes (a completed sync, an added or removed partition) are sent without a fetch,
  * so the leader's high watermark may wait for a disk, but never for a long poll.
+ *
+ * If records arrive less often than syncs complete, the next fetch would only wait at the leader. It is then sent with
+ * the report of the sync, so that a write costs one message from the follower instead of two.
  *
  * Each request carries all changes since the previous request. Code that changes an assignment must add it to
  * `#changed` in the same turn of the event loop.
@@ -84,6 +92,11 @@ export class ReplicaFetcher {
   /** A fetch is waiting for its response. */
   #isWaiting = false;
   #hasResponded = false;
+  #fetchedAtMs = 0;
+  /** Set until the next report of progress. */
+  #syncStartedAtMs: number | undefined;
+  /** The duration of the last sync. */
+  #syncMs = Number.POSITIVE_INFINITY;
   #retry: { readonly timer: Timer; readonly atMs: number } | undefined;
   #isClosed = false;
 
@@ -154,7 +167,10 @@ export class ReplicaFetcher {
    */
   reportProgress(partition: Partition): void {
     const assignment = this.#assignments.get(partition);
-    if (assignment !== undefined) this.#markChanged(assignment);
+    if (assignment === undefined) return;
+    if (this.#syncStartedAtMs !== undefined) this.#syncMs = this.#options.clock.monotonicMs() - this.#syncStartedAtMs;
+    this.#syncStartedAtMs = undefined;
+    this.#markChanged(assignment);
   }
 
   close(): void {
@@ -206,6 +222,7 @@ export class ReplicaFetcher {
       forgotten,
       partitions,
     });
+    if (!this.#isWaiting) this.#fetchedAtMs = nowMs;
     this.#isWaiting = true;
   }
 
@@ -216,13 +233,20 @@ export class ReplicaFetcher {
     this.#hasResponded = true;
     this.#failures = 0;
     this.#lastFailure = undefined;
+    let startsSync = false;
     for (const fetched of partitions) {
       const assignment = this.#byTopicId.get(fetched.topicId)?.get(fetched.partition);
       // A response for another epoch is ignored. The leader either does not know the current epoch yet, or receives it
       // with the next request.
-      if (assignment?.followed.leaderEpoch === fetched.leaderEpoch) this.#handlePartition(assignment, fetched);
+      if (assignment?.followed.leaderEpoch !== fetched.leaderEpoch) continue;
+      this.#handlePartition(assignment, fetched);
+      const { replica, log } = assignment.partition;
+      startsSync ||= replica.needsSync && log.flushedOffset >= fetched.fetchOffset;
     }
-    this.#sendChanges();
+    const nowMs = this.#options.clock.monotonicMs();
+    if (startsSync) this.#syncStartedAtMs = nowMs;
+    if (startsSync && nowMs - this.#fetchedAtMs > this.#syncMs) this.#retryAt(nowMs + syncWaitMaxMs);
+    else this.#sendChanges();
   }
 
   #handlePartition(assignment: Assignment, fetched: replication.ReplicaPartitionFetched): void {

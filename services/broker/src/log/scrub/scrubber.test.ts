@@ -167,7 +167,7 @@ test.each([1, 2, 3])('retention, compaction, truncation and deletion are never d
   let log = await world.open();
   // Slow enough that every change meets a check in progress.
   world.node.disk.times = { operation: { minMs: 1, meanMs: 20 }, sync: { minMs: 1, meanMs: 20 } };
-  const { scrubber } = scrub(world, { ioBytesPerSecondMax: 40_000 });
+  const { scrubber } = scrub(world, { ioBytesPerSecondMax: 640_000 });
   const below = (end: number): number => Math.floor(world.node.runtime.random.nextFloat() * end);
   const someOffset = (): number => log.logStartOffset + below(log.logEndOffset - log.logStartOffset);
   const changes = [
@@ -241,7 +241,7 @@ describe('pace', () => {
       let restarts = 0;
       for (; restarts < 10; restarts++) {
         // A segment takes about 6 s, and a log 30 s.
-        const { scrubber } = scrub(world, { ioBytesPerSecondMax: 4_096 });
+        const { scrubber } = scrub(world, { ioBytesPerSecondMax: 45_000 });
         await world.simulation.runFor(25_000);
         if (scrubber.counts.corruptSegments > 0) break;
         if (how === 'killed') world.node.crash();

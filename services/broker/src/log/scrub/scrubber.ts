@@ -22,7 +22,7 @@ const checkpointIntervalMs = 10_000;
  * Small batches and small files cost more CPU time than their size suggests, so they count as at least this many bytes.
  */
 const batchCostBytes = 1_024;
-const fileCostBytes = 16_384;
+const fileCostBytes = 262_144;
 
 /** These settings are read on every use, because they can change at run time. */
 export interface ScrubSettings {
