@@ -80,6 +80,31 @@ describe('membership', () => {
     expect(deltas.flatMap((delta) => delta.brokersBounced.length + delta.brokersAppeared.length)).toContain(1);
   });
 
+  it.each([
+    ['before the watch starts', 0],
+    ['while the watch waits for its snapshot', 100],
+  ])('row 10: registers only once more if the session expires %s', async (_, noticedAfterMs) => {
+    const { sim, membership, model, sessions, events } = setUp({
+      onSession: (session) => {
+        if (sessions.length > 1) return;
+        const write = session.write.bind(session);
+        session.write = async (operations) => {
+          const result = await write(operations);
+          if (!model.nodes.has(paths.broker(1))) return result;
+          model.expire(session);
+          if (noticedAfterMs === 0) session.noticeExpiry();
+          else sim.at(noticedAfterMs, () => session.noticeExpiry());
+          return result;
+        };
+      },
+    });
+    const self = await sim.complete(membership.start());
+    await sim.runFor(10_000);
+    expect(sessions).toHaveLength(2);
+    expect(membership.self).toEqual(self);
+    expect(events.filter(([kind]) => kind !== 'lost')).toEqual([['joined', self]]);
+  });
+
   it('rejects coordinators of another cluster, and coordinators that have lost their data', async () => {
     const lost = setUp({ clusterId: 'mine' });
     await expect(lost.membership.start()).rejects.toBeInstanceOf(ForeignClusterError);

@@ -1,4 +1,4 @@
-import type { CoordinatorSession } from '@naru/coordinator-client';
+import { CoordinatorError, type CoordinatorSession } from '@naru/coordinator-client';
 import type { Logger } from '@naru/observability';
 import { type Random, sleep, type Timers } from '@naru/runtime';
 import { isCoordinatorError } from './coordinator-errors.ts';
@@ -252,13 +252,13 @@ export class ClusterMembership {
     }
     this.#session = session;
     this.#self = self;
-    session.onState((state) => {
-      if (state === 'expired') this.#onExpired(session, self);
-    });
-    // The session may have expired before the listener was added.
-    if (session.state === 'expired') this.#onExpired(session, self);
+    const expiry = this.#watchExpiry(session, self);
     publisher.attach(session);
-    await publisher.waitFor(self.brokerEpoch);
+    await Promise.race([publisher.waitFor(self.brokerEpoch), expiry]);
+    // Until here, an expiry fails this attempt and `#join` retries. Two concurrent attempts would replace each other's
+    // registration (row 10).
+    if (session.state === 'expired') throw new CoordinatorError('session-expired', `session ${session.id} has expired`);
+    void expiry.then(() => this.#rejoin());
     logger.info({ brokerId, brokerEpoch: self.brokerEpoch, session: session.id }, 'broker registered');
     const published = publisher.image.brokers.get(brokerId);
     if (incarnation.logEnds !== undefined && published !== undefined && published.logEnds === undefined) {
@@ -302,12 +302,23 @@ export class ClusterMembership {
     );
   }
 
-  #onExpired(session: CoordinatorSession, former: Member): void {
-    if (this.#session !== session) return;
-    this.#session = undefined;
-    this.#self = undefined;
-    this.#options.logger.warn({ ...former }, 'coordinator session expired; registering again');
-    for (const listener of this.#listeners) listener.onLost?.(former);
+  /** Ends the incarnation as soon as its session expires, and then resolves. */
+  #watchExpiry(session: CoordinatorSession, self: Member): Promise<void> {
+    return new Promise((resolve) => {
+      const check = (): void => {
+        if (session.state !== 'expired' || this.#session !== session) return;
+        this.#session = undefined;
+        this.#self = undefined;
+        this.#options.logger.warn({ ...self }, 'coordinator session expired; registering again');
+        for (const listener of this.#listeners) listener.onLost?.(self);
+        resolve();
+      };
+      session.onState(check);
+      check();
+    });
+  }
+
+  #rejoin(): void {
     this.#join().catch((error: unknown) => {
       if (this.#abort.signal.aborted) return;
       const fatal = error instanceof Error ? error : new RegistrationError('contended', String(error));

@@ -190,8 +190,9 @@ export class ModelSession implements CoordinatorSession {
 
   /** Always watches the whole tree, the only kind of watch that a broker uses. */
   watch(_path: string, _options: { readonly recursive: boolean }, listener: WatchListener): { cancel(): void } {
+    if (this.state === 'expired') this.#assertLive();
     this.#watchers.push(listener);
-    listener.onSnapshot(this.#model.snapshot(), this.#model.zxid);
+    if (this.isLive) listener.onSnapshot(this.#model.snapshot(), this.#model.zxid);
     return {
       cancel: () => {
         this.#watchers = this.#watchers.filter((other) => other !== listener);
