@@ -118,4 +118,6 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 190, showed: 'a coordinator sent markers for a decision that a resurrected record had completed (T11)' },
   { seed: 452, showed: 'a segment that was closed at the recovery point kept the indexes of a clean shutdown (L8)' },
   { seed: 977, showed: 'a corrupt leader epoch was accepted at the second restart, and won an election (liveness)' },
+  { seed: 737, showed: 'a session that expired during the registration started a second, concurrent attempt (R10)' },
+  { seed: 752, showed: 'a new coordinator sent no markers if the next transaction wrote its first record (liveness)' },
 ];

@@ -178,6 +178,14 @@ export const stagedMutants: readonly Mutant[] = [
     test: 'tests/simulation/transactions/late-decisions.test.ts',
   },
   {
+    name: 'start-markers-only-from-their-own-record',
+    file: `${transactions}coordinator/transaction-coordinator.ts`,
+    line: 'const transaction = replicated.ending ?? replicated;',
+    wrong: 'const transaction = replicated;',
+    guard: 'row 45: T18',
+    test: 'tests/simulation/transactions/late-decisions.test.ts',
+  },
+  {
     name: 'write-a-marker-again',
     file: `${transactions}partitions/marker-writer.ts`,
     line: 'return coordinatorEpoch === last.coordinatorEpoch && number > last.number;',

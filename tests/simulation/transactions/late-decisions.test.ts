@@ -83,3 +83,23 @@ test('a new coordinator sends no marker until it has replicated a record in its 
   await sim.runUntil(() => status(controller) === 'complete-commit');
   expect(data.highWatermark, 'the record and one marker').toBe(2);
 });
+
+test('row 45: a new coordinator sends the markers if its first record begins the next transaction', async () => {
+  const { one, other, controller, cluster } = stage;
+  const { sim } = cluster;
+  const calls = stage.calls('second');
+  await stage.move(topic, [other]);
+  await stage.move(states, [one, controller]);
+  await sim.complete(calls.produce(firstBatch(stage.producer)));
+  sim.network.cut(`b${one}`, `b${other}`);
+  const { producer = stage.producer } = await sim.complete(calls.end(stage.producer, true));
+  await sim.runFor(1_000);
+
+  // The new coordinator cannot write until the ISR has two members again, and the producer is faster than its retry.
+  for (const host of ['c1', `b${controller}`]) sim.network.cut(`b${one}`, host);
+  await sim.runUntil(() => status(controller) === 'prepare-commit');
+  for (const host of ['c1', `b${controller}`]) sim.network.heal(`b${one}`, host);
+  await sim.runUntil(() => cluster.isrOf(states, 0).length === 2);
+  expect(await sim.complete(calls.produce(firstBatch(producer)))).toBe(errorCodes.NONE);
+  expect(stage.replica(topic, other).lastStableOffset, 'the first record and its marker').toBe(2);
+});

@@ -87,6 +87,8 @@ export class TransactionCoordinator {
   readonly #shards: Shards<TransactionShard>;
   readonly #additions: PartitionAdditions;
   readonly #closing = new Map<TransactionShard, AbortController>();
+  /** Decided transactions whose markers are being written or have been written. */
+  readonly #completing = new WeakSet<Transaction>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -252,14 +254,17 @@ export class TransactionCoordinator {
   async #resume(shard: TransactionShard, transactionalId: string, loaded: Transaction): Promise<void> {
     if (!isPrepared(loaded.ending ?? loaded)) return;
     await this.#replace(shard, transactionalId, loaded, () => ({ ...loaded }));
-    // The replicated record has already started the markers of a transaction that is itself prepared.
-    if (loaded.ending !== undefined) this.#continue(shard, transactionalId, loaded.ending);
   }
 
-  /** Starts to write the markers of a decided transaction. */
-  #continue(shard: TransactionShard, transactionalId: string, transaction: Transaction): void {
+  /**
+   * The first replicated record that contains a decision starts its markers. After a failover, that can be the record
+   * which begins the producer's next transaction (row 45).
+   */
+  #continue(shard: TransactionShard, transactionalId: string, replicated: Transaction): void {
+    const transaction = replicated.ending ?? replicated;
     const signal = this.#closing.get(shard)?.signal;
-    if (!isPrepared(transaction) || signal === undefined) return;
+    if (!isPrepared(transaction) || signal === undefined || this.#completing.has(transaction)) return;
+    this.#completing.add(transaction);
     this.#complete(shard, { transactionalId, transaction, coordinatorEpoch: shard.leaderEpoch }, signal).catch(
       (error: unknown) => {
         if (signal.aborted) return;
