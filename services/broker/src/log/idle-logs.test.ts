@@ -2,16 +2,17 @@ import type { Disk } from '@naru/runtime';
 import { expect, test } from 'vitest';
 import { LogManager } from './log-manager.ts';
 import { batch, LogWorld, topicId } from './testing/log-world.ts';
+import { producerBatch } from './testing/producer-batches.ts';
 
 /** Starts a log manager, and records the disk calls on partition directories as `call file`. */
-async function start(world: LogWorld): Promise<{ manager: LogManager; calls: string[] }> {
+async function start(world: LogWorld, paths = /\/topic-/): Promise<{ manager: LogManager; calls: string[] }> {
   const options = world.managerOptions();
   const calls: string[] = [];
   const disk = new Proxy(options.runtime.disk, {
     get:
       (target, name: keyof Disk) =>
       (path: string, ...rest: unknown[]): unknown => {
-        if (path.includes('/topic-')) calls.push(`${name} ${path.split('/')[3] ?? '.'}`);
+        if (paths.test(path)) calls.push(`${name} ${path.split('/')[3] ?? '.'}`);
         return Reflect.apply(target[name], target, [path, ...rest]);
       },
   });
@@ -67,4 +68,31 @@ test('a checkpoint checks a bounded number of idle logs, and the next one finds 
   );
   await world.complete(manager.checkpoint());
   expect([...manager.damaged.keys()]).toEqual([`${topicId}:${last?.partition}`]);
+});
+
+test('new logs cost one sync each, are created a few at a time, and share the writes of the manifest', async () => {
+  const world = new LogWorld('creation');
+  const { manager, calls } = await start(world, /\/(topic-|log-manifest)/);
+  calls.length = 0;
+  const wanted = { topic: 'topic', topicId, config: world.config };
+  await world.complete(
+    Promise.all(Array.from({ length: 600 }, (_, partition) => manager.getOrCreate({ ...wanted, partition }))),
+  );
+  const count = (name: string, among = calls): number => among.filter((call) => call.startsWith(name)).length;
+  expect([count('syncDirectory'), count('replaceFile')]).toEqual([600, 2]);
+  expect(count('makeDirectory', calls.slice(0, calls.indexOf('syncDirectory .')))).toBeLessThanOrEqual(16);
+});
+
+test('a clean shutdown writes no file for a small log, whose producers the next start finds in its batches', async () => {
+  const world = new LogWorld('small');
+  const { manager, calls } = await start(world);
+  const log = await world.complete(
+    manager.getOrCreate({ topic: 'topic', topicId, partition: 0, config: world.config }),
+  );
+  await world.complete(log.assignEpoch(0, 0));
+  log.appendAsLeader(producerBatch({ producerId: 7, epoch: 0, sequence: 0, count: 1 }), 0, 0);
+  calls.length = 0;
+  await world.complete(manager.close(1));
+  expect(calls).toEqual([]);
+  expect((await world.open()).producers.knows(7)).toBe(true);
 });

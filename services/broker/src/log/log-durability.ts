@@ -68,7 +68,8 @@ export class LogDurability {
   async beforeCleanStop(): Promise<void> {
     const { bounds, segments, producers, aborted } = this.#parts;
     if (segments.active.hasUnsavedIndexes) await segments.active.writeIndexes();
-    if (!segments.active.isEmpty) producers.take(bounds.logEndOffset);
+    // The next startup reads a segment without an index entry completely, which also restores its producers.
+    if (segments.active.hasIndexEntry) producers.take(bounds.logEndOffset);
     await producers.persist();
     aborted.sealActive();
     await aborted.persist();

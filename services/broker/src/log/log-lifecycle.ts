@@ -1,7 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { Disk } from '@naru/runtime';
 import { partitionDirectoryName } from './files/partition-directory.ts';
-import { correctTopicId, writeNewTopicId } from './files/topic-identity.ts';
+import { correctTopicId, rewriteTopicId, writeNewTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
@@ -34,7 +34,7 @@ export class LogLifecycle {
     const path = `${dataDirectory.path}/${name}`;
     const isNew = (await this.#disk.stat(path)) === undefined;
     try {
-      return await this.#createIn(dataDirectory, wanted);
+      return await this.#createIn(dataDirectory, wanted, isNew);
     } catch (error) {
       if (!isNew || !isShortage(error)) throw error;
       // The next attempt must start without a directory, because it may be for another topic with the same name (row
@@ -44,7 +44,7 @@ export class LogLifecycle {
     }
   }
 
-  async #createIn(dataDirectory: LogDirectory, wanted: NewLog): Promise<PartitionLog> {
+  async #createIn(dataDirectory: LogDirectory, wanted: NewLog, isEmpty: boolean): Promise<PartitionLog> {
     const name = partitionDirectoryName(wanted.topic, wanted.partition);
     const missing = dataDirectory.expected.missing.get(name);
     // A log that replaces a lost log is empty. If it became the leader, the other replicas would truncate their logs.
@@ -56,7 +56,11 @@ export class LogLifecycle {
     }
     const path = `${dataDirectory.path}/${name}`;
     await this.#disk.makeDirectory(path);
-    await writeNewTopicId(this.#disk, path, wanted.topicId);
+    if (isEmpty && !isMissing) {
+      const files = await writeNewTopicId(this.#disk, path, wanted.topicId);
+      return this.#registry.open(dataDirectory, wanted, { isNew: true, files });
+    }
+    await rewriteTopicId(this.#disk, path, wanted.topicId);
     return this.#registry.open(dataDirectory, wanted, { isNew: !isMissing });
   }
 

@@ -1,11 +1,17 @@
 import type { Disk } from '@naru/runtime';
 import { forEachConcurrently } from './concurrently.ts';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
-import { classifyName, partitionDirectoryName } from './files/partition-directory.ts';
+import {
+  classifyName,
+  partitionDirectoryName,
+  partitionMetadataFile,
+  readTopicId,
+} from './files/partition-directory.ts';
 import { findTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import type { LogRegistry } from './log-registry.ts';
+import { logSuffix, segmentName } from './segment/segment.ts';
 import { ignoreShortage } from './shortage.ts';
 
 /**
@@ -28,19 +34,16 @@ export async function loadLogs(
     const path = `${directory.path}/${name}`;
     if (classifyName(name).kind !== 'partition' || (await disk.stat(path))?.kind !== 'directory') return;
     const files = await disk.list(path);
+    const listed = directory.expected.entryOf(name)?.topicId;
+    if (listed === undefined && (await isUnfinishedCreation(disk, path, files))) return disk.remove(path);
     listings.set(name, files);
-    topicIds.set(name, await findTopicId(disk, path, files, directory.expected.entryOf(name)?.topicId, options.logger));
+    topicIds.set(name, await findTopicId(disk, path, files, listed, options.logger));
   });
   for (const name of names) {
     const kind = classifyName(name);
     if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
     if (kind.kind !== 'partition' || !topicIds.has(name)) continue;
     const topicId = topicIds.get(name);
-    if (topicId === undefined && (await isUnfinishedCreation(disk, `${directory.path}/${name}`))) {
-      // The creation was interrupted before the topic id was written, so the directory has no records.
-      await disk.remove(`${directory.path}/${name}`);
-      continue;
-    }
     if (topicId === undefined || registry.get(topicId, kind.partition) !== undefined) {
       const path = await directory.rename(name, 'stray');
       if (topicId === undefined) unidentified.push(name);
@@ -73,6 +76,9 @@ async function finishDeletion(
   await disk.remove(`${directory.path}/${deletedName}`);
 }
 
-async function isUnfinishedCreation(disk: Disk, path: string): Promise<boolean> {
-  return (await disk.list(path)).every((name) => name.endsWith('.tmp'));
+/** A creation that was interrupted before its sync leaves no record, and possibly no readable topic id. */
+async function isUnfinishedCreation(disk: Disk, path: string, files: readonly string[]): Promise<boolean> {
+  const segment = segmentName(0) + logSuffix;
+  if (!files.every((name) => name === segment || name === partitionMetadataFile || name.endsWith('.tmp'))) return false;
+  return !(await disk.stat(`${path}/${segment}`))?.size && (await readTopicId(disk, path)) === undefined;
 }

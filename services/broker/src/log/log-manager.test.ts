@@ -298,8 +298,10 @@ describe('partition directories', () => {
   });
 
   test('a power loss at any event of a creation leaves a usable directory', async () => {
-    for (let stopAt = 0; stopAt < 30; stopAt++) {
-      const world = new LogWorld(`create-${stopAt}`);
+    // Each seed loses a different subset of the unsynced files.
+    for (let seed = 0; seed < 400; seed++) {
+      const stopAt = seed % 20;
+      const world = new LogWorld(`create-${seed}`);
       await world.start();
       const start = world.simulation.eventCount;
       const created = world.manager.getOrCreate({ topic: 'topic', topicId, partition: 0, config: world.config });

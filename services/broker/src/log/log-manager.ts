@@ -1,6 +1,6 @@
 import { assert, isDiskError, type Timer } from '@naru/runtime';
 import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
-import { forEachConcurrently } from './concurrently.ts';
+import { forEachConcurrently, Waves } from './concurrently.ts';
 import type { MissingLog } from './expected-logs.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { isCorruptCopy } from './files/topic-identity.ts';
@@ -38,6 +38,7 @@ export class LogManager {
    * it. The promises never reject.
    */
   readonly #changes = new Map<string, Promise<unknown>>();
+  readonly #creations = new Waves();
   readonly #cleaner: LogCleaner | undefined;
   #timers: Timer[] = [];
   /** Set while a checkpoint that `#checkpointSoon` requested has not started yet. */
@@ -184,7 +185,7 @@ export class LogManager {
       const isKnown = sameName !== undefined && isCorruptCopy(sameName.topicId, wanted.topicId);
       const log = isKnown
         ? await this.#lifecycle.correctTopicId(sameName, wanted)
-        : await this.#lifecycle.create(wanted, sameName);
+        : await this.#creations.run(() => this.#lifecycle.create(wanted, sameName));
       await this.#registry.dataDirectoryOf(log)?.expected.confirm(log);
       // Logs that were damaged at startup are reported with the registration instead.
       if (log.damage !== undefined) this.#options.onDamage?.(log, log.damage);

@@ -73,6 +73,16 @@ export async function writeTopicId(disk: Disk, directory: string, topicId: strin
   await disk.replaceFile(`${directory}/${partitionMetadataFile}`, Buffer.from(textOf(topicId)));
 }
 
+/** Writes the file into a new directory without a sync, so a power loss can leave it incomplete. */
+export async function writeUnsyncedTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {
+  const file = await disk.open(`${directory}/${partitionMetadataFile}`, { create: true });
+  try {
+    file.append([Buffer.from(textOf(topicId))]);
+  } finally {
+    await file.close();
+  }
+}
+
 function textOf(topicId: string): string {
   return `version: 0\ntopic_id: ${topicId}\n`;
 }

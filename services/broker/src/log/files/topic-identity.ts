@@ -1,7 +1,13 @@
 import type { Logger } from '@naru/observability';
 import type { Disk } from '@naru/runtime';
 import { ignoreFullDisk } from './checkpoint-file.ts';
-import { partitionMetadataFile, readCorruptTopicId, readTopicId, writeTopicId } from './partition-directory.ts';
+import {
+  partitionMetadataFile,
+  readCorruptTopicId,
+  readTopicId,
+  writeTopicId,
+  writeUnsyncedTopicId,
+} from './partition-directory.ts';
 
 /** An empty marker file, specific to Naru, whose name is the topic id of the directory. */
 const markPattern = /^([A-Za-z0-9_-]{22})\.topicid$/;
@@ -9,8 +15,18 @@ const markPattern = /^([A-Za-z0-9_-]{22})\.topicid$/;
 /** Up to this many characters of a topic id may be corrupt. Two random ids differ in nearly all 22. */
 const corruptCharactersMax = 3;
 
-/** Writes the topic id into a new partition directory. The marker is durable after the next sync of the directory. */
-export async function writeNewTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {
+/**
+ * Writes the topic id into an empty partition directory, and returns the names of the files. The marker is durable
+ * after the next sync of the directory. `partition.metadata` needs no sync, because `findTopicId` restores it.
+ */
+export async function writeNewTopicId(disk: Disk, directory: string, topicId: string): Promise<readonly string[]> {
+  await markTopicId(disk, directory, topicId);
+  await writeUnsyncedTopicId(disk, directory, topicId);
+  return [markOf(topicId), partitionMetadataFile];
+}
+
+/** Writes the topic id durably into a directory that may have other files. */
+export async function rewriteTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {
   await markTopicId(disk, directory, topicId);
   await writeTopicId(disk, directory, topicId);
 }
@@ -38,7 +54,7 @@ export async function findTopicId(
   if (listed !== undefined && (isOutweighed || (marks.length === 0 && isListedId))) {
     logger.warn({ directory, said, used: listed }, 'restored the topic id of a partition from the log manifest');
     for (const mark of marks) await disk.remove(`${directory}/${markOf(mark)}`);
-    await writeNewTopicId(disk, directory, listed);
+    await rewriteTopicId(disk, directory, listed);
     return listed;
   }
   const [marked] = marks;
@@ -66,7 +82,7 @@ export function isCorruptCopy(found: string, topicId: string): boolean {
 export async function correctTopicId(disk: Disk, directory: string, from: string, topicId: string): Promise<void> {
   if (markPattern.test(markOf(from))) await disk.remove(`${directory}/${markOf(from)}`);
   await disk.syncDirectory(directory);
-  await writeNewTopicId(disk, directory, topicId);
+  await rewriteTopicId(disk, directory, topicId);
 }
 
 async function markTopicId(disk: Disk, directory: string, topicId: string): Promise<void> {

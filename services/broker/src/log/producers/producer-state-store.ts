@@ -18,8 +18,8 @@ export interface ProducerStateStoreOptions {
 
 /**
  * The producer state of a log and its snapshot files. `<offset>.snapshot` holds the state before the batch at `offset`.
- * A snapshot is taken whenever a segment is rolled and at a clean shutdown, so that opening the log reads only the
- * batches after the newest snapshot.
+ * A snapshot is taken whenever a segment is rolled and, unless the active segment is very small, at a clean shutdown,
+ * so that opening the log reads only the batches after the newest snapshot.
  *
  * A snapshot must never reflect batches that are not in the log. Otherwise new batches at the same offsets would be
  * rejected or, worse, mistaken for duplicates. A truncation therefore first removes every later snapshot durably, and

@@ -13,8 +13,8 @@ import { watchSegment } from './segment-watch.ts';
  * reconsidered.
  */
 const tickMs = 1_000;
-/** Shorter delays are accumulated, because the overhead of a timer would outweigh them. */
-const pauseMsMin = 10;
+/** Shorter delays are accumulated, because waking an idle process costs more than checking a small file. */
+const pauseMsMin = 250;
 /** A broker that has just started needs its disk to catch up. */
 const startDelayMs = 60_000;
 const checkpointIntervalMs = 10_000;

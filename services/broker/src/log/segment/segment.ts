@@ -229,12 +229,16 @@ export class Segment {
     this.isDirty = true;
   }
 
+  get hasIndexEntry(): boolean {
+    return !this.active.offsets.isEmpty;
+  }
+
   /**
    * Whether the next start would gain from `writeIndexes`. Without an index entry it reads the whole segment anyway.
    * Files from an earlier shutdown must be replaced, because it would trust their timestamps.
    */
   get hasUnsavedIndexes(): boolean {
-    return this.#indexFiles === 'none' ? !this.active.offsets.isEmpty : this.#indexFiles === 'unknown';
+    return this.#indexFiles === 'none' ? this.hasIndexEntry : this.#indexFiles === 'unknown';
   }
 
   /** Writes both index files, durably. */
