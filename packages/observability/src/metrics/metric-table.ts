@@ -68,6 +68,7 @@ const numericColumns = new WeakSet<object>();
 
 /** Updates the rates and percentiles of a table's readings. */
 export function tickTable<Row>({ rows, columns }: MetricTable<Row>, nowMs: number, intervalMs: number): void {
+  if (columns.every((column) => numericColumns.has(column))) return;
   const listed = [...rows()];
   for (const column of columns) {
     for (const row of listed) {

@@ -39,8 +39,12 @@ export class WatchedDisk {
     this.#clock = clock;
     this.#directory = directory;
     this.disk = {
-      open: async (path, options) => this.#watchFile(await disk.open(path, options)),
-      openNow: (path, options) => this.#watchFile(this.#detectFull(() => disk.openNow(path, options))),
+      open: async (path, options) => new WatchedFile(this.#fileWatcher, await disk.open(path, options)),
+      openNow: (path, options) =>
+        new WatchedFile(
+          this.#fileWatcher,
+          this.#detectFull(() => disk.openNow(path, options)),
+        ),
       makeDirectory: (path) => this.#time(this.#updates, this.#detectFullLater(disk.makeDirectory(path))),
       list: (path) => disk.list(path),
       stat: (path) => disk.stat(path),
@@ -114,28 +118,10 @@ export class WatchedDisk {
     this.#isMeasuringSpace = false;
   }
 
-  #watchFile(file: DiskFile): DiskFile {
-    let syncedSize = file.size;
-    return {
-      get path() {
-        return file.path;
-      },
-      get size() {
-        return file.size;
-      },
-      append: (chunks) => this.#detectFull(() => file.append(chunks)),
-      writeAt: (position, bytes) => this.#detectFull(() => file.writeAt(position, bytes)),
-      read: (position, length, into) => file.read(position, length, into),
-      readNow: (position, length) => file.readNow(position, length),
-      truncate: (size) => file.truncate(size),
-      sync: () => {
-        const bytes = Math.max(0, file.size - syncedSize);
-        syncedSize = file.size;
-        return this.#time(this.#syncs, file.sync(), bytes, this.syncMs);
-      },
-      close: () => file.close(),
-    };
-  }
+  readonly #fileWatcher: FileWatcher = {
+    write: (write) => this.#detectFull(write),
+    sync: (sync, bytes) => this.#time(this.#syncs, sync, bytes, this.syncMs),
+  };
 
   #time(running: Set<RunningSync>, sync: Promise<void>, bytes = 0, times?: Distribution): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
@@ -167,5 +153,61 @@ export class WatchedDisk {
 
   #note(error: unknown): void {
     if (isDiskError(error, 'full')) this.#refusedAtMs = this.#clock.monotonicMs();
+  }
+}
+
+interface FileWatcher {
+  write(write: () => void): void;
+  sync(sync: Promise<void>, bytes: number): Promise<void>;
+}
+
+/** A class, because an object with closures and accessors would take a kilobyte for each of thousands of files. */
+class WatchedFile implements DiskFile {
+  readonly #watcher: FileWatcher;
+  readonly #file: DiskFile;
+  #syncedSize: number;
+
+  constructor(watcher: FileWatcher, file: DiskFile) {
+    this.#watcher = watcher;
+    this.#file = file;
+    this.#syncedSize = file.size;
+  }
+
+  get path(): string {
+    return this.#file.path;
+  }
+
+  get size(): number {
+    return this.#file.size;
+  }
+
+  append(chunks: readonly Uint8Array[]): void {
+    this.#watcher.write(() => this.#file.append(chunks));
+  }
+
+  writeAt(position: number, bytes: Uint8Array): void {
+    this.#watcher.write(() => this.#file.writeAt(position, bytes));
+  }
+
+  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    return this.#file.read(position, length, into);
+  }
+
+  readNow(position: number, length: number): Uint8Array {
+    return this.#file.readNow(position, length);
+  }
+
+  truncate(size: number): void {
+    this.#file.truncate(size);
+  }
+
+  sync(): Promise<void> {
+    const bytes = Math.max(0, this.size - this.#syncedSize);
+    this.#syncedSize = this.size;
+    return this.#watcher.sync(this.#file.sync(), bytes);
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
   }
 }
