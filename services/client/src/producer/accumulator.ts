@@ -222,8 +222,9 @@ export class Accumulator {
     let room = roomBytes;
     while (queue.batches.length > 0 && drained.length < batchesMax) {
       const batch = queue.batches[0] as ProducerBatch;
-      const isLast = queue.batches.length === 1;
-      const waits = isLast && !batch.isClosed && !this.#mustHurry && batch.sizeBytes < this.#settings.batchBytes;
+      // The open batch goes with the batches before it, because it would otherwise need a round trip of its own.
+      const isOnly = queue.batches.length === 1 && drained.length === 0;
+      const waits = isOnly && !batch.isClosed && !this.#mustHurry && batch.sizeBytes < this.#settings.batchBytes;
       if (waits && !batch.hasGrown && nowMs < batch.settings.createdMs + this.#settings.lingerMs) break;
       const isAlone = drained.length > 0 && (batch.mustBeSentAlone || (drained[0] as ProducerBatch).mustBeSentAlone);
       if (isAlone) break;

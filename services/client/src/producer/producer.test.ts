@@ -78,9 +78,9 @@ describe('batches', () => {
     expect(cluster.simulation.nowMs - startMs).toBeGreaterThanOrEqual(50);
     const large = [1, 2].map(() => producer.send({ topic: 't', value: 'x'.repeat(400) }));
     const secondStartMs = cluster.simulation.nowMs;
-    await cluster.run(large[0] as Promise<RecordMetadata>);
-    expect(cluster.simulation.nowMs - secondStartMs).toBeLessThan(10);
     await cluster.run(Promise.all(large));
+    expect(cluster.simulation.nowMs - secondStartMs).toBeLessThan(10);
+    expect(cluster.produced, 'the open batch goes with the full one').toHaveLength(2);
   });
 
   test('one request contains all ready batches of a partition, up to max.request.size', async () => {

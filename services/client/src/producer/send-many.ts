@@ -71,19 +71,24 @@ class ListSends<K, V> {
       this.#fail(index, known);
       return undefined;
     }
-    let failure: KafkaError | undefined;
-    const hasRoom = this.#producer.send(record, (error, metadata) => {
-      if (error !== null) {
-        failure = error;
-        return this.#fail(index, error);
-      }
+    const hasRoom = this.#producer.send(record, this.#callbackFor(index));
+    return hasRoom ? undefined : this.#awaitRoom(record.topic, index);
+  }
+
+  /** The callback must not refer to the record, which would then survive garbage collections until its response. */
+  #callbackFor(index: number): SendCallback {
+    return (error, metadata) => {
+      if (error !== null) return this.#fail(index, error);
       this.#produced[index] = metadata;
       this.#settle();
-    });
-    if (hasRoom) return undefined;
-    return this.#producer.ready(record.topic).then(() => {
-      if (failure !== undefined && !this.#producer.isTopicKnown(record.topic)) this.#missing.set(record.topic, failure);
-    });
+    };
+  }
+
+  async #awaitRoom(topic: string, index: number): Promise<void> {
+    await this.#producer.ready(topic);
+    if (this.#producer.isTopicKnown(topic)) return;
+    const failure = this.#failures.findLast((each) => each.index === index);
+    if (failure !== undefined) this.#missing.set(topic, failure.error);
   }
 
   /**
