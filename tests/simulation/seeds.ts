@@ -120,4 +120,5 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 977, showed: 'a corrupt leader epoch was accepted at the second restart, and won an election (liveness)' },
   { seed: 737, showed: 'a session that expired during the registration started a second, concurrent attempt (R10)' },
   { seed: 752, showed: 'a new coordinator sent no markers if the next transaction wrote its first record (liveness)' },
+  { seed: 5075, showed: 'the run left one coordinator down while a second one was still shutting down (liveness)' },
 ];

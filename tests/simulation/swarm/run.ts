@@ -234,8 +234,9 @@ class Run {
     const healedMs = sim.nowMs;
     this.#script.heal();
     this.#restartHosts();
-    // Coordinators outside the quorum cannot replace those that stay down.
-    await sim.runUntil(() => this.#script.members.isComplete, recoveryMsMax);
+    // Coordinators that are stopping or outside the quorum cannot replace those that stay down.
+    const isStopping = (id: number): boolean => this.world.isStopping(`c${id}`);
+    await sim.runUntil(() => this.#script.members.isComplete && !coordinatorIds.some(isStopping), recoveryMsMax);
     const random = sim.random.fork('core');
     const minority = Math.floor((coordinatorIds.length - 1) / 2);
     if (random.chance(0.3))

@@ -67,6 +67,7 @@ export class World {
   readonly forgetful = new Set<string>();
   /** Hosts that the supervisor must not restart, because the run decides when they start. */
   readonly #heldDown = new Set<string>();
+  readonly #stopping = new Set<string>();
 
   constructor(parameters: Parameters, runLog: RunLog) {
     this.parameters = parameters;
@@ -172,13 +173,20 @@ export class World {
     const node = this.node(host);
     const { runtime } = node;
     const id = idOf(host);
+    if (node.alive) this.#stopping.add(host);
     if (host.startsWith('b')) await this.#brokers.get(id)?.close({ controlled: true });
     else await this.#coordinators.get(id)?.close();
     if (node.runtime !== runtime || !node.alive) return;
     this.kill(host);
   }
 
+  /** Whether a graceful shutdown has begun and its process is still running. */
+  isStopping(host: string): boolean {
+    return this.#stopping.has(host);
+  }
+
   #ended(host: string): void {
+    this.#stopping.delete(host);
     const id = idOf(host);
     if (host.startsWith('c')) {
       if (this.#coordinators.delete(id)) for (const observer of this.#observers) observer.coordinatorEnded(id);
