@@ -191,6 +191,17 @@ describe('three brokers, three coordinators, real processes', () => {
     expect(refused).toMatchObject({ status: 1, stdout: '' });
     expect(refused.stderr).toMatch(/already running .*pid \d+/);
   });
+
+  test('a broker hands its partitions over when it stops alone, but not when the whole cluster stops', async () => {
+    const { supervisor, dataDirectory } = cluster.local;
+    const lastShutdown = async () =>
+      (await readFile(join(dataDirectory, 'broker-1/node.log'), 'utf8')).split('"msg":"shutting down"').at(-1);
+    await supervisor.restart('broker-1');
+    expect(await lastShutdown()).toMatch(/controlled shutdown.*broker stopped/s);
+    await supervisor.stop();
+    expect(await lastShutdown()).toContain('broker stopped');
+    expect(await lastShutdown()).not.toContain('controlled shutdown');
+  });
 });
 
 // The command retries for 15 seconds, so the remaining tests run in the meantime.

@@ -24,6 +24,9 @@ import { PidFile } from './pid-file.ts';
 import { measureProcess, type ProcessLoad } from './process-metrics.ts';
 import { StandardStreams } from './standard-streams.ts';
 
+/** The line on standard input with which a supervisor stops all its nodes. */
+const clusterStop = 'cluster stop';
+
 /** Describes a kind of node to `runService`. */
 export interface Service<Config> {
   /** The command that runs the service, such as `broker`. */
@@ -79,7 +82,8 @@ export interface RunningNode {
    * the data already on disk is valid.
    */
   onFailure(callback: (error: Error) => void): void;
-  close(): Promise<void>;
+  /** `withCluster`: all other nodes are stopping too, so none of them can take over any work. */
+  close(how?: { readonly withCluster: boolean }): Promise<void>;
 }
 
 /**
@@ -212,7 +216,7 @@ async function runNode<Config>(
     throw reason;
   }
   logger.info({ reason }, 'shutting down');
-  await withTimeout(runtime, service.closeTimeoutMs, node.close());
+  await withTimeout(runtime, service.closeTimeoutMs, node.close({ withCluster: reason === clusterStop }));
   await pidFile?.remove();
   return 0;
 }
@@ -250,7 +254,7 @@ function shutdownRequest(supervised: boolean): Promise<string> {
     if (!supervised) return;
     process.stdin.on('error', () => resolve('standard input closed'));
     process.stdin.once('end', () => resolve('standard input closed'));
-    process.stdin.resume();
+    process.stdin.on('data', (text) => String(text).trim() === clusterStop && resolve(clusterStop));
     process.stdin.unref?.();
   });
 }

@@ -27,9 +27,9 @@ const service: Service<BrokerConfig> = {
     return {
       clientAddress: (broker.endpoints[0] as Endpoint).address,
       onFailure: (callback) => broker.onFailure(callback),
-      close: async () => {
+      close: async (how) => {
         await console?.close();
-        await broker.close({ controlled: true });
+        await broker.close({ controlled: !how?.withCluster });
       },
     };
   },

@@ -29,7 +29,7 @@ export interface NodeStart {
 const stopTimeoutMs = 30_000;
 
 /**
- * One child process of a local cluster. Its standard input is a pipe that carries no data. When the parent exits for
+ * One child process of a local cluster. Its standard input is a pipe from the parent. When the parent exits for
  * any reason, the pipe closes and the child stops, so no node outlives its parent.
  */
 export class NodeProcess {
@@ -113,12 +113,14 @@ export class NodeProcess {
     this.#start.onNotice(this.name, notice);
   }
 
-  /** Sends SIGTERM, and SIGKILL after the time limit. */
-  async stop(): Promise<void> {
+  /** Asks the node to stop, and kills it after the time limit. `withCluster` spares a broker its handover. */
+  async stop({ withCluster = false }: { readonly withCluster?: boolean } = {}): Promise<void> {
     const child = this.#child;
     if (child === undefined || this.#state === 'down') return;
     this.#stopping = true;
-    child.kill('SIGTERM');
+    // The write fails only if the node has exited.
+    if (withCluster && this.#state === 'running') child.stdin?.on('error', () => {}).end('cluster stop\n');
+    else child.kill('SIGTERM');
     const killer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
     await this.#ended;
     clearTimeout(killer);

@@ -99,11 +99,15 @@ export class Supervisor {
     await node.start();
   }
 
-  /** Stops the brokers first: they need the coordinators to hand over their partitions and to deregister. */
+  /** Stops the brokers first: they need the coordinators to deregister. */
   stop(): Promise<void> {
     this.#stopped ??= (async () => {
       const stopAll = (kind: string) =>
-        Promise.all([...this.#nodes.values()].filter((node) => node.name.startsWith(kind)).map((node) => node.stop()));
+        Promise.all(
+          [...this.#nodes.values()]
+            .filter((node) => node.name.startsWith(kind))
+            .map((node) => node.stop({ withCluster: true })),
+        );
       await stopAll('broker');
       await stopAll('coordinator');
       this.#control?.close();
