@@ -205,6 +205,28 @@ describe('consumer groups with real brokers', () => {
     },
   );
 
+  test('a cooperative member keeps its partitions if a commit meets the generation that it is joining', async () => {
+    const { cluster, addWorker } = await setUp(31, 'cooperative-sticky');
+    const { sim } = cluster;
+    const { consumer, node } = addWorker();
+    await sim.runUntil(() => consumer.assignment().length === partitionsCount);
+    const failures = new Set<string>();
+    let fewest = partitionsCount;
+    const commitContinuously = async () => {
+      for (const untilMs = sim.nowMs + 4_000; sim.nowMs < untilMs; await sleep(node.runtime.timers, 0.1)) {
+        fewest = Math.min(fewest, consumer.assignment().length);
+        await consumer
+          .commitSync([{ topic: 'work', partition: 0, offset: 0n }])
+          .catch(({ name }) => failures.add(name));
+      }
+    };
+    for (let i = 0; i < 2; i++) {
+      addWorker();
+      await sim.complete(commitContinuously());
+    }
+    expect([fewest, [...failures]]).toEqual([2, ['RebalanceInProgressError']]);
+  });
+
   test.each(strategies)(
     'members learn of a rebalance when it starts, not with the next heartbeat, %s',
     async (strategy) => {

@@ -77,6 +77,7 @@ export class ClassicMembership implements GroupMembership {
   #joining: AbortController | undefined;
   #memberId = '';
   #generation = -1;
+  #isAwaitingGeneration = false;
   #isLost = false;
   #isEnding = false;
   #fatal: KafkaError | undefined;
@@ -187,6 +188,8 @@ export class ClassicMembership implements GroupMembership {
   /** Handles a membership-related error code from an offset commit or offset fetch. */
   onGroupError(code: number, identity: MemberIdentity): void {
     if (identity.generation !== this.#generation || identity.memberId !== this.#memberId) return;
+    // The response to a commit can overtake the JoinGroup response that has the new generation.
+    if (code === errorCodes.ILLEGAL_GENERATION && this.#isAwaitingGeneration) return;
     if (code === errorCodes.REBALANCE_IN_PROGRESS) this.#requestRejoin('the group is rebalancing');
     else if (code === errorCodes.FENCED_INSTANCE_ID) this.#fence();
     else if (code === errorCodes.UNKNOWN_MEMBER_ID || code === errorCodes.ILLEGAL_GENERATION) {
@@ -260,7 +263,13 @@ export class ClassicMembership implements GroupMembership {
       admitWithoutMemberId: false,
     };
     const options = this.#callOptions(timeoutMs);
-    const response = await this.#link.call(groupMethods.joinGroup, request, options);
+    this.#isAwaitingGeneration = true;
+    let response: groups.JoinGroupResponse;
+    try {
+      response = await this.#link.call(groupMethods.joinGroup, request, options);
+    } finally {
+      this.#isAwaitingGeneration = false;
+    }
     // The response arrived at the same time as the membership ended, and the end was handled first.
     if (options.signal.aborted) throw options.signal.reason;
     switch (response.errorCode) {

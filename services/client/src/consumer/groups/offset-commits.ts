@@ -213,8 +213,11 @@ export class OffsetCommits {
       case errorCodes.STALE_MEMBER_EPOCH:
         // A heartbeat response will deliver the new epoch.
         throw new RetriableError("the member's epoch has changed", { code: response.errorCode });
+      case errorCodes.ILLEGAL_GENERATION: {
+        const { generation, life } = this.#parts.identity();
+        throw generation >= 0 && life === identity.life ? rebalancing() : commitFailed(response.errorCode);
+      }
       case errorCodes.UNKNOWN_MEMBER_ID:
-      case errorCodes.ILLEGAL_GENERATION:
         throw commitFailed(response.errorCode);
       default:
         throw errorFromCode(response.errorCode, response.errorMessage);
