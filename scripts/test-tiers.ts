@@ -54,5 +54,7 @@ export const tiers: Readonly<Record<string, Tier>> = {
   },
   // The script selects the whole folder, so it also repeats the short test of the data formats.
   compatibility: { script: 'test:compatibility', include: ['tests/compatibility/**/*.test.ts'], exclude: smoke },
+  // Workers and registries as processes, and connectors against their real servers.
+  connect: { script: 'test:connect', include: ['tests/{connect,schema-registry}/**/*.test.ts'], exclude: [] },
   slow: { script: 'test:slow', include: slow, exclude: [] },
 };

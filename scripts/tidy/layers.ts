@@ -39,12 +39,12 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
-    node: ['node:process', 'node:perf_hooks', 'node:fs'],
+    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8'],
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
-    packages: ['runtime', 'observability'],
-    node: ['node:http', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:path'],
+    packages: ['runtime', 'observability', 'config'],
+    node: ['node:http', 'node:https', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:os'],
   },
   'packages/raft': { packages: ['runtime'] },
   'packages/coordinator-client': { packages: ['runtime', 'rpc', 'observability'] },
@@ -225,6 +225,26 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: 'anything',
     node: ['node:os', 'node:process'],
   },
+  // Kafka Connect. Converters and transforms are pure, and connectors use only the interface that users have.
+  'services/connect/src/api': { packages: ['client', 'config'], within: ['data'] },
+  'services/connect/src/data': { packages: [], within: ['api'] },
+  'services/connect/src/transforms': { packages: [], within: ['api', 'data'] },
+  'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
+  'services/connect/src/connectors': {
+    packages: ['client', 'config', 'runtime'],
+    within: ['api', 'data', 'converters'],
+    node: 'anything',
+  },
+  'services/connect/src': {
+    packages: ['client', 'config', 'runtime', 'http', 'observability', 'service-process'],
+    within: 'anything',
+    node: 'anything',
+  },
+  'services/schema-registry/src': {
+    packages: ['client', 'config', 'runtime', 'http', 'observability', 'service-process'],
+    within: 'anything',
+    node: 'anything',
+  },
   // Reads the files of its page once and takes the types out of them. The digests of crypto are pure.
   'services/console/src': {
     packages: ['client', 'http', 'runtime'],
@@ -251,6 +271,8 @@ export const layers: Readonly<Record<string, Layer>> = {
       'record',
       'broker',
       'coordinator',
+      'connect',
+      'schema-registry',
     ],
     within: 'anything',
     node: 'anything',
@@ -270,6 +292,7 @@ export const ambientAllowed = [
   'packages/rpc/src/http2/',
   'packages/rpc/src/wire/',
   'services/cli/',
+  'services/connect/src/connectors/',
   'services/console/src/page/',
   'bench/',
   'scripts/',

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { lastLine, run } from './processes.ts';
@@ -7,6 +7,16 @@ import { lastLine, run } from './processes.ts';
 /** A program or its registry is not available. Tests that need the program are skipped and do not count as passed. */
 export class Unavailable extends Error {
   override readonly name = 'Unavailable';
+}
+
+/** Resolves with the result of `start`, or with the `Unavailable` that it throws, so that a test can skip itself. */
+export async function ifAvailable<T>(start: () => Promise<T>): Promise<T | Unavailable> {
+  try {
+    return await start();
+  } catch (error) {
+    if (error instanceof Unavailable) return error;
+    throw error;
+  }
 }
 
 /** Third-party clients are installed here, outside the project, and reused by the next run. */
@@ -58,6 +68,19 @@ export async function pythonPackages(name: string, packages: readonly string[]):
   if (status !== 0) throw new Unavailable(`pip cannot install ${packages.join(', ')}: ${lastLine(stderr)}`);
   await writeFile(join(directory, 'installed'), '');
   return python;
+}
+
+/** Installs packages from conda-forge into a separate environment. Returns the directory of their programs. */
+export async function condaPrograms(name: string, packages: readonly string[]): Promise<string> {
+  const directory = join(cacheDirectory, 'conda', name);
+  if (existsSync(join(directory, 'installed'))) return join(directory, 'bin');
+  await rm(directory, { recursive: true, force: true });
+  const argv = ['create', '--yes', '--quiet', '--prefix', directory, '--channel', 'conda-forge', ...packages];
+  const { status, stdout, stderr } = await run('micromamba', argv, { timeoutMs: buildTimeoutMs });
+  if (status !== 0)
+    throw new Unavailable(`micromamba cannot install ${packages.join(', ')}: ${lastLine(stderr || stdout)}`);
+  await writeFile(join(directory, 'installed'), '');
+  return join(directory, 'bin');
 }
 
 /** Builds a program of one file with modules from the Go module proxy. Returns its path. */

@@ -1,21 +1,14 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Duplex } from 'node:stream';
 import type { Logger } from '@naru/observability';
 import type { Address, AdmitConnection } from '@naru/runtime';
-import { toNetworkError } from '@naru/runtime/node';
 import { admitConnections } from './admit-connections.ts';
 import { ChangeGuard, type ChangePolicy, type ChangeRequest } from './change-guard.ts';
 import { HttpError } from './http-error.ts';
+import { boundAddress, close, limits, listen, readJson, send } from './http-io.ts';
 import { isLoopback, isOwnName } from './own-name.ts';
 import { type HttpRequest, type HttpResponse, type Method, type Route, RouteTable } from './route-table.ts';
 
-/** Size limit for the request line and headers. */
-const headBytesMax = 16_384;
-const headTimeoutMs = 5_000;
-const requestTimeoutMs = 10_000;
-const keepAliveMs = 30_000;
 const connectionsMax = 128;
-const bodyBytesMax = 1_048_576;
 
 export interface HttpServerOptions {
   readonly address: Address;
@@ -38,28 +31,15 @@ export class HttpServer {
   private constructor(options: HttpServerOptions) {
     this.#options = options;
     this.#guard = new ChangeGuard(options.changes ?? { tokenDirectory: undefined, audit: undefined }, options.logger);
-    const limits = {
-      maxHeaderSize: headBytesMax,
-      headersTimeout: headTimeoutMs,
-      requestTimeout: requestTimeoutMs,
-      keepAliveTimeout: keepAliveMs,
-    };
     this.#server = createServer(limits, (request, response) => void this.#serve(request, response));
     if (options.admit === undefined) this.#server.maxConnections = connectionsMax;
     else admitConnections(this.#server, options.admit);
-    this.#server.on('clientError', refuse);
   }
 
   /** Fails with a `NetworkError` when the port is in use. */
   static async listen(options: HttpServerOptions): Promise<HttpServer> {
     const http = new HttpServer(options);
-    const { host, port } = options.address;
-    await new Promise<void>((resolve, reject) => {
-      http.#server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', options.address)));
-      http.#server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
-    });
-    // Any later error means that a single connection could not be accepted, which the affected client detects.
-    http.#server.removeAllListeners('error').on('error', () => {});
+    await listen(http.#server, options.address);
     // The token is written after the port is bound, so that a duplicate process cannot replace the running node's
     // token.
     http.#guard.writeToken();
@@ -67,32 +47,19 @@ export class HttpServer {
   }
 
   get address(): Address {
-    const { host, port } = this.#options.address;
-    const bound = this.#server.address();
-    return { host, port: bound !== null && typeof bound === 'object' ? bound.port : port };
+    return boundAddress(this.#server, this.#options.address);
   }
 
   add(routes: readonly Route[]): void {
     this.#routes.add(routes);
   }
 
-  async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    this.#server.closeAllConnections();
-    await closed;
+  close(): Promise<void> {
+    return close(this.#server);
   }
 
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-    const { status = 200, headers, body } = await this.#respond(incoming, outgoing);
-    const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-    outgoing.writeHead(status, {
-      'content-type': 'text/plain; charset=utf-8',
-      'x-content-type-options': 'nosniff',
-      'cache-control': 'no-store',
-      ...headers,
-      'content-length': bytes.length,
-    });
-    outgoing.end(bytes);
+    send(outgoing, await this.#respond(incoming, outgoing));
   }
 
   async #respond(incoming: IncomingMessage, outgoing: ServerResponse): Promise<HttpResponse> {
@@ -145,49 +112,5 @@ export class HttpServer {
       throw new HttpError(403, `${asked.action} is accepted only from the same machine: send it there`);
     }
     if (isChange) this.#guard.authenticate(asked);
-  }
-}
-
-/** Responds to input that Node does not accept as an HTTP request. */
-function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
-  if (!socket.writable) {
-    socket.destroy();
-    return;
-  }
-  const [status, text] = refusalOf(error);
-  const head = `HTTP/1.1 ${status}\r\nconnection: close\r\ncontent-type: text/plain; charset=utf-8`;
-  socket.end(`${head}\r\ncontent-length: ${Buffer.byteLength(text)}\r\n\r\n${text}`);
-}
-
-function refusalOf({ code }: NodeJS.ErrnoException): readonly [string, string] {
-  if (code === 'HPE_HEADER_OVERFLOW') {
-    return [
-      '431 Request Header Fields Too Large',
-      `the address and the headers are larger than ${headBytesMax} bytes\n`,
-    ];
-  }
-  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return ['408 Request Timeout', 'the request was not complete in time\n'];
-  return ['400 Bad Request', 'this is not a valid HTTP/1.1 request\n'];
-}
-
-async function readJson(incoming: IncomingMessage): Promise<unknown> {
-  // A cross-origin page can submit a form without a preflight request, but it cannot send JSON that way.
-  if (!/^application\/json\b/.test(incoming.headers['content-type'] ?? ''))
-    throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  try {
-    for await (const chunk of incoming) {
-      size += chunk.length;
-      if (size > bodyBytesMax) throw new HttpError(413, `the body is larger than ${bodyBytesMax} bytes`);
-      chunks.push(chunk);
-    }
-  } catch (error) {
-    throw error instanceof HttpError ? error : new HttpError(400, 'the connection closed before the body was complete');
-  }
-  try {
-    return JSON.parse(Buffer.concat(chunks).toString());
-  } catch (error) {
-    throw new HttpError(400, `the body is not valid JSON: ${(error as Error).message}`);
   }
 }

@@ -5,4 +5,6 @@ export * from './http-server.ts';
 export * from './json.ts';
 export * from './node-endpoints.ts';
 export { isLoopback } from './own-name.ts';
+export * from './rest/rest-server.ts';
+export * from './rest/rest-settings.ts';
 export * from './route-table.ts';

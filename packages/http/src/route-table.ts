@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { HttpError } from './http-error.ts';
 
-export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+export type Method = 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
 
 export interface HttpRequest {
   readonly method: Method;
@@ -44,6 +44,8 @@ export interface Route {
    * be open to other machines for metrics collection.
    */
   readonly isLocal?: boolean;
+  /** A `RestServer` serves the route without authentication. Set this for health checks. */
+  readonly isPublic?: boolean;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
 }
 

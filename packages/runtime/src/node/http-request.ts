@@ -1,5 +1,6 @@
-import { type RequestOptions, request as requestPlain } from 'node:http';
+import { type Agent, type IncomingHttpHeaders, type RequestOptions, request as requestPlain } from 'node:http';
 import { request as requestEncrypted } from 'node:https';
+import { addAbortSignal } from 'node:stream';
 import manifest from '../../../../package.json' with { type: 'json' };
 import { formatMs } from '../clock.ts';
 import { NetworkError } from '../network.ts';
@@ -12,11 +13,16 @@ import { contextOptions } from './tls/tls-context.ts';
 const userAgent = `naru/${manifest.version}`;
 
 export interface HttpRequest {
-  /** With a body, the request is a POST. */
-  readonly body?: string | undefined;
+  /** The default is POST with a body, and GET without one. */
+  readonly method?: string | undefined;
+  readonly body?: string | Uint8Array | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** For https. By default, the public CAs are trusted. */
   readonly tls?: TlsSettings | undefined;
+  /** Keeps connections open between requests. By default, each request has its own connection. */
+  readonly agent?: Agent | undefined;
+  /** Ends the request early, with the same error as the timeout. */
+  readonly signal?: AbortSignal | undefined;
   /** The timeout for the whole request. */
   readonly timeoutMs: number;
   readonly responseBytesMax: number;
@@ -24,6 +30,7 @@ export interface HttpRequest {
 
 export interface HttpResponse {
   readonly status: number;
+  readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
@@ -31,13 +38,19 @@ export interface HttpResponse {
  * Sends one request to an external server, such as a token issuer. Redirects are not followed, so a server cannot
  * direct this process to another address. Fails with `NetworkError` if no response arrives in time.
  */
-export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpRequest): Promise<HttpResponse> {
+export function httpRequest(url: URL, request: HttpRequest): Promise<HttpResponse> {
+  const { method, body, headers, tls, agent, signal, ...limits } = request;
   const isEncrypted = url.protocol === 'https:';
   const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) || (isEncrypted ? 443 : 80) };
   const options: RequestOptions = {
-    method: body === undefined ? 'GET' : 'POST',
-    headers: { accept: 'application/json', connection: 'close', 'user-agent': userAgent, ...headers },
-    agent: false,
+    method: method ?? (body === undefined ? 'GET' : 'POST'),
+    headers: {
+      accept: 'application/json',
+      ...(agent ? {} : { connection: 'close' }),
+      'user-agent': userAgent,
+      ...headers,
+    },
+    agent: agent ?? false,
     signal: AbortSignal.timeout(Math.max(0, Math.ceil(limits.timeoutMs))),
     ...(isEncrypted && tls !== undefined ? contextOptions(tls) : {}),
     ...(tls?.checksName === false ? { checkServerIdentity: () => undefined } : {}),
@@ -63,10 +76,15 @@ export function httpRequest(url: URL, { body, headers, tls, ...limits }: HttpReq
       });
       response.on('error', fail);
       response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString('utf8') }),
+        resolve({
+          status: response.statusCode ?? 0,
+          headers: response.headers,
+          body: Buffer.concat(chunks).toString('utf8'),
+        }),
       );
     });
     sent.on('error', fail);
+    if (signal !== undefined) addAbortSignal(signal, sent);
     sent.end(body);
   });
 }

@@ -28,3 +28,4 @@ export function createNodeRuntime(): Runtime {
 }
 export { ignoreInGit, ignoreNodeDirectory } from './ignore-in-git.ts';
 export { chainErrors } from './tls/chain-errors.ts';
+export { allowPartialTrustChain, contextOptions } from './tls/tls-context.ts';

@@ -1,0 +1,98 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { Address } from '@naru/runtime';
+import { toNetworkError } from '@naru/runtime/node';
+import { HttpError } from './http-error.ts';
+import type { HttpResponse } from './route-table.ts';
+
+/** Size limit for the request line and headers. */
+const headBytesMax = 16_384;
+
+/** The options of Node's server that limit what a slow client can occupy. */
+export const limits = {
+  maxHeaderSize: headBytesMax,
+  headersTimeout: 5_000,
+  requestTimeout: 10_000,
+  keepAliveTimeout: 30_000,
+} as const;
+
+/** Fails with a `NetworkError` when the port is in use. */
+export async function listen(server: Server, address: Address): Promise<void> {
+  const { host, port } = address;
+  server.on('clientError', refuse);
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', (error) => reject(toNetworkError(error, 'cannot listen on', address)));
+    server.listen({ port, ...(host === '' ? {} : { host }) }, resolve);
+  });
+  // Any later error means that a single connection could not be accepted, which the affected client detects.
+  server.removeAllListeners('error').on('error', () => {});
+}
+
+/** Returns the requested address with the port that the server has bound. */
+export function boundAddress(server: Server, { host, port }: Address): Address {
+  const bound = server.address();
+  return { host, port: bound !== null && typeof bound === 'object' ? bound.port : port };
+}
+
+export async function close(server: Server): Promise<void> {
+  const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+  server.closeAllConnections();
+  await closed;
+}
+
+export function send(outgoing: ServerResponse, { status = 200, headers, body }: HttpResponse): void {
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+  outgoing.writeHead(status, {
+    'content-type': 'text/plain; charset=utf-8',
+    'x-content-type-options': 'nosniff',
+    'cache-control': 'no-store',
+    ...headers,
+    ...(status === 204 ? {} : { 'content-length': bytes.length }),
+  });
+  outgoing.end(bytes);
+}
+
+/** Responds to input that Node does not accept as an HTTP request. */
+function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
+  if (!socket.writable) {
+    socket.destroy();
+    return;
+  }
+  const [status, text] = refusalOf(error);
+  const head = `HTTP/1.1 ${status}\r\nconnection: close\r\ncontent-type: text/plain; charset=utf-8`;
+  socket.end(`${head}\r\ncontent-length: ${Buffer.byteLength(text)}\r\n\r\n${text}`);
+}
+
+function refusalOf({ code }: NodeJS.ErrnoException): readonly [string, string] {
+  if (code === 'HPE_HEADER_OVERFLOW') {
+    return [
+      '431 Request Header Fields Too Large',
+      `the address and the headers are larger than ${headBytesMax} bytes\n`,
+    ];
+  }
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return ['408 Request Timeout', 'the request was not complete in time\n'];
+  return ['400 Bad Request', 'this is not a valid HTTP/1.1 request\n'];
+}
+
+/** Fails with status 400, 413 or 415. */
+export async function readJson(incoming: IncomingMessage, bodyBytesMax = 1_048_576): Promise<unknown> {
+  // A cross-origin page can submit a form without a preflight request, but it cannot send JSON that way.
+  if (!/^application\/(?:(?:[\w.-]+\+)?json|octet-stream)\b/i.test(incoming.headers['content-type'] ?? ''))
+    throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of incoming) {
+      size += chunk.length;
+      if (size > bodyBytesMax) throw new HttpError(413, `the body is larger than ${bodyBytesMax} bytes`);
+      chunks.push(chunk);
+    }
+  } catch (error) {
+    throw error instanceof HttpError ? error : new HttpError(400, 'the connection closed before the body was complete');
+  }
+  try {
+    return JSON.parse(new TextDecoder().decode(Buffer.concat(chunks)));
+  } catch (error) {
+    throw new HttpError(400, `the body is not valid JSON: ${(error as Error).message}`);
+  }
+}

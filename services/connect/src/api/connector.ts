@@ -1,0 +1,159 @@
+import type { Client, ClientLogger, TopicPartition } from '@naru/client';
+import type { Configurable, PluginConfig, PluginSettings, Properties } from './plugin.ts';
+import type { SinkRecord, SourceFields, SourcePosition, SourceRecord, TopicOffset } from './record.ts';
+
+/** A result or a promise of it. */
+export type Awaitable<T> = T | Promise<T>;
+
+/** What every task receives. */
+export interface TaskContext<Config> {
+  /** The connector's settings, with the overrides of `tasks` for this task. */
+  readonly config: Config;
+  /** The same settings as text, including those with one of the connector's `prefixes`. */
+  readonly properties: Properties;
+  /** The name of the connector. */
+  readonly connector: string;
+  /** The number of this task, from 0. */
+  readonly task: number;
+  /** The number of tasks of the connector. */
+  readonly taskCount: number;
+  /** Aborted after the last commit of a stopping task, or when that takes too long. Pass it to every call that waits. */
+  readonly signal: AbortSignal;
+  /** Writes to the worker's log. The values of secret settings are removed. */
+  readonly log: ClientLogger;
+  /** A client of the worker's cluster. The worker closes it. */
+  readonly client: Client;
+  /** Sets a gauge of this task, which is exported as `naru_connect_task_NAME`. */
+  gauge(name: string, value: number): void;
+}
+
+/** What a sink task receives. */
+export interface SinkContext<Config> extends TaskContext<Config> {
+  /** Handles records that the target system refuses. */
+  readonly errors: {
+    /**
+     * Skips the record and writes it to the dead letter queue if `errors.tolerance` is `all`. Otherwise it throws, and
+     * the task fails without committing the record's offset.
+     */
+    report(record: SinkRecord, error: unknown): void;
+    /** Resolves when all dead letters so far are acknowledged. Await it before storing offsets in the target system. */
+    flush(): Promise<void>;
+  };
+  /** Commits offsets after the current call instead of at the next `offset.flush.interval.ms`. */
+  requestCommit(): void;
+}
+
+/** A running sink task. The worker never overlaps the calls of its methods. */
+export interface SinkTask {
+  /**
+   * Writes one or more records, which are in order for each partition. Unless the task has `flush`, their offsets may
+   * be committed when the promise resolves. After a `RetriableError`, it is called again with the same records.
+   */
+  put(records: readonly SinkRecord[]): Awaitable<void>;
+  /**
+   * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
+   * returns the next offset to read for each partition that may be committed.
+   */
+  flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
+  /** Called about once per second while no records arrive, for example to close a file on time. */
+  idle?(): Awaitable<void>;
+  /** Called for newly assigned partitions. If the target system stores offsets, return the next offsets to read. */
+  open?(partitions: readonly TopicPartition[]): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
+  /** Called after the last commit of revoked or lost partitions. Discard what is still buffered for them. */
+  close?(partitions: readonly TopicPartition[]): Awaitable<void>;
+  /** Releases all resources. Also called after a failure. */
+  stop?(): Awaitable<void>;
+}
+
+/** Ends the current transaction of a source whose `transaction.boundary` is `connector`. Otherwise it has no effect. */
+export const transaction = {
+  /** Commits the records that were yielded since the previous boundary. */
+  commit: 'commit',
+  /** Discards these records. */
+  abort: 'abort',
+} as const;
+
+/** One item of a source. */
+export type SourceItem = SourceRecord | SourcePosition | (typeof transaction)[keyof typeof transaction];
+
+/** What a source task receives. */
+export interface SourceContext<Config> extends TaskContext<Config> {
+  /** The stored source offsets of the connector. */
+  readonly offsets: {
+    /** Returns the offset that was stored for a source partition when the task started. */
+    get(partition: SourceFields): SourceFields | undefined;
+    /** Registers a function that is called when an offset is stored and all records before it are acknowledged. */
+    onCommitted(listener: (position: SourcePosition) => Awaitable<void>): void;
+  };
+  /** Handles input that cannot be turned into a record. */
+  readonly errors: {
+    /** Logs and counts the error if `errors.tolerance` is `all`. Otherwise it throws, and the task fails. */
+    report(error: unknown): void;
+  };
+  /** Stores offsets as soon as the yielded records are acknowledged instead of at `offset.flush.interval.ms`. */
+  requestCommit(): void;
+}
+
+/** What sinks and sources have in common. */
+export interface ConnectorDefinition<S extends PluginSettings> extends Configurable<S> {
+  /**
+   * Divides the work among at most `max` tasks, and returns the settings that differ for each task. By default, a sink
+   * has `max` tasks and a source has one.
+   */
+  tasks?(config: PluginConfig<S>, max: number): Awaitable<readonly Partial<PluginConfig<S>>[]>;
+  /** Values of common settings, such as `value.converter`, for configurations that do not set them. */
+  readonly defaults?: Properties;
+  /** Describes what remains in the external system after the connector is deleted. The worker logs the text. */
+  leftBehind?(config: PluginConfig<S>): string | undefined;
+}
+
+/** The argument of `sink`. */
+export interface SinkDefinition<S extends PluginSettings = PluginSettings> extends ConnectorDefinition<S> {
+  /** Starts a task. */
+  start(context: SinkContext<PluginConfig<S>>): Awaitable<SinkTask>;
+  /** Deletes the offsets that the target system stores. Called before an operator changes or resets these offsets. */
+  forgetOffsets?(
+    config: PluginConfig<S>,
+    connector: string,
+    partitions: readonly TopicPartition[],
+    properties: Properties,
+  ): Awaitable<void>;
+}
+
+/** The argument of `source`. */
+export interface SourceDefinition<S extends PluginSettings = PluginSettings> extends ConnectorDefinition<S> {
+  /**
+   * Runs a task. The worker requests the next item only when its producer has room. An array is one poll, and is much
+   * cheaper than its items one by one. After an error, the worker calls `read` again with the stored offsets.
+   */
+  read(context: SourceContext<PluginConfig<S>>): AsyncIterable<SourceItem | readonly SourceItem[]>;
+  /** Whether reading from a stored offset yields exactly the records after it, as exactly-once delivery requires. */
+  supportsExactlyOnce?(config: PluginConfig<S>): boolean;
+  /** Whether `read` yields `transaction.commit`. */
+  readonly definesTransactions?: boolean;
+}
+
+/** A sink connector. */
+export interface SinkConnector<S extends PluginSettings = PluginSettings> extends SinkDefinition<S> {
+  /** The kind of connector. */
+  readonly type: 'sink';
+}
+
+/** A source connector. */
+export interface SourceConnector<S extends PluginSettings = PluginSettings> extends SourceDefinition<S> {
+  /** The kind of connector. */
+  readonly type: 'source';
+}
+
+/** A sink or a source. */
+export type Connector = SinkConnector | SourceConnector;
+
+/** Defines a connector that writes records to an external system. */
+export function sink<const S extends PluginSettings>(definition: SinkDefinition<S>): SinkConnector<S> {
+  return { ...definition, type: 'sink' };
+}
+
+/** Defines a connector that reads records from an external system. */
+export function source<const S extends PluginSettings>(definition: SourceDefinition<S>): SourceConnector<S> {
+  return { ...definition, type: 'source' };
+}

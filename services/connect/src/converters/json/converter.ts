@@ -1,0 +1,160 @@
+import { isUtf8 } from 'node:buffer';
+import { converter } from '../../api/converter.ts';
+import { DataError } from '../../api/errors.ts';
+import { jsonText, parseJson } from '../../data/json.ts';
+import type { Conversion } from '../../data/physical.ts';
+import { logicalTypes, type Schema, type SchemaAndValue } from '../../data/schema.ts';
+import { bySchema, isFields, problemOf } from '../../data/values.ts';
+import { type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
+import { schemaOfJson, schemaText } from './schema.ts';
+
+/** Kafka's `JsonConverter`. */
+export const JsonConverter = converter({
+  config: {
+    'schemas.enable': {
+      type: 'boolean',
+      default: true,
+      doc: 'Whether each key or value is an envelope with the fields `schema` and `payload`. Set it to false for plain JSON.',
+    },
+    'schema.content': {
+      type: 'string',
+      doc: 'A schema in JSON. If it is set and `schemas.enable` is true, a sink reads plain JSON with this schema.',
+      refuse: (text) => problemOf(() => text && readerOf(text, { hasNumericDecimals: false, usesDefault: true })),
+    },
+    'schemas.cache.size': { type: 'int', default: 1000, min: 0, doc: 'The number of parsed schemas that are kept.' },
+    'decimal.format': {
+      type: 'string',
+      default: 'BASE64',
+      oneOf: ['BASE64', 'NUMERIC'],
+      anyCase: true,
+      doc: 'How decimals are written: as the base64 of the unscaled value, or as a number. Both forms are read.',
+    },
+    'replace.null.with.default': {
+      type: 'boolean',
+      default: true,
+      doc: 'Whether null is replaced with the default value of its schema.',
+    },
+  },
+  create(config) {
+    const hasEnvelope = config['schemas.enable'];
+    const format = {
+      hasNumericDecimals: config['decimal.format'] === 'NUMERIC',
+      usesDefault: config['replace.null.with.default'],
+    };
+    const writerOf = bySchema((schema): Conversion<string> => {
+      const start = `{"schema":${schemaText(schema, format)},"payload":`;
+      const write = payloadWriter(schema, format);
+      return hasEnvelope ? (value) => `${start}${write(value)}}` : write;
+    });
+    const content = hasEnvelope ? config['schema.content'] : undefined;
+    const fixed = content ? readerOf(content, format) : hasEnvelope ? undefined : withoutSchema;
+    const envelopes = new EnvelopeReader(format, config['schemas.cache.size']);
+    return {
+      fromConnect(_topic, { schema, value }) {
+        if (schema !== undefined) return Buffer.from(writerOf(schema)(value));
+        if (value === null || value === undefined) return null;
+        return Buffer.from(hasEnvelope ? `{"schema":null,"payload":${jsonText(value)}}` : jsonText(value));
+      },
+      toConnect(_topic, bytes) {
+        if (bytes === null || (bytes.length === 0 && !hasEnvelope)) return { value: null };
+        return fixed === undefined ? envelopes.read(bytes) : readPayload(fixed, textOf(bytes));
+      },
+    };
+  },
+});
+
+interface Reader {
+  readonly schema: Schema | undefined;
+  readonly hasDecimals: boolean;
+  readonly read: Conversion;
+}
+
+const withoutSchema: Reader = { schema: undefined, hasDecimals: false, read: (json) => json };
+
+function readerOf(text: string, format: PayloadFormat): Reader {
+  const json = parseJson(text, true);
+  if (json === null) return withoutSchema;
+  const schema = schemaOfJson(json, format);
+  return { schema, hasDecimals: text.includes(logicalTypes.decimal), read: payloadReader(schema, format) };
+}
+
+function readPayload({ schema, hasDecimals, read }: Reader, text: string): SchemaAndValue {
+  return { schema, value: read(parseJson(text, hasDecimals)) };
+}
+
+/** Decodes UTF-8 without its byte-order mark. Invalid bytes are an error, because replacing them would change data. */
+export function textOf(bytes: Buffer, start = 0, end = bytes.length): string {
+  const text = bytes.toString('utf8', start, end);
+  if (text.includes('\ufffd') && !isUtf8(bytes))
+    throw new DataError('the bytes are not JSON, because they are not UTF-8');
+  return start === 0 && text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
+}
+
+const schemaLabel = '{"schema":';
+const payloadLabel = Buffer.from(',"payload":');
+const cachedCharactersMax = 4_000_000;
+
+/** Reads envelopes. The schema is usually longer than the payload, so it is recognized by its text and parsed once. */
+class EnvelopeReader {
+  readonly #format: PayloadFormat;
+  readonly #countMax: number;
+  readonly #readers = new Map<string, Reader>();
+  #characters = 0;
+  /** The bytes before the payload of the previous envelope, and the reader of its schema. */
+  #last: { readonly start: Buffer; readonly reader: Reader } | undefined;
+
+  constructor(format: PayloadFormat, countMax: number) {
+    this.#format = format;
+    this.#countMax = countMax;
+  }
+
+  read(bytes: Buffer): SchemaAndValue {
+    try {
+      const known = this.#recognize(bytes);
+      if (known !== undefined) return readPayload(known.reader, textOf(bytes, known.start.length, bytes.length - 1));
+    } catch {
+      // The envelope is invalid or has another layout. Parsing all of it tells which.
+    }
+    const text = textOf(bytes);
+    const envelope = parseJson(text, text.includes(logicalTypes.decimal));
+    if (!isFields(envelope) || Object.keys(envelope).sort().join() !== 'payload,schema') {
+      throw new DataError(
+        'with schemas.enable=true, the JSON must have exactly the fields "schema" and "payload": ' +
+          'set schemas.enable=false on the converter to read plain JSON',
+      );
+    }
+    const { schema, read } = this.#readerOf(jsonText(envelope.schema));
+    return { schema, value: read(envelope.payload) };
+  }
+
+  /** Finds the schema of an envelope that is laid out as this converter and Java's write it. */
+  #recognize(bytes: Buffer): { readonly start: Buffer; readonly reader: Reader } | undefined {
+    if (bytes[bytes.length - 1] !== 0x7d) return undefined;
+    const last = this.#last;
+    if (
+      last !== undefined &&
+      bytes.length > last.start.length &&
+      last.start.compare(bytes, 0, last.start.length) === 0
+    ) {
+      return last;
+    }
+    const end = bytes.indexOf(payloadLabel);
+    if (end < 0 || bytes.toString('latin1', 0, schemaLabel.length) !== schemaLabel) return undefined;
+    const reader = this.#readerOf(textOf(bytes, schemaLabel.length, end));
+    this.#last = { start: Buffer.from(bytes.subarray(0, end + payloadLabel.length)), reader };
+    return this.#last;
+  }
+
+  #readerOf(text: string): Reader {
+    let reader = this.#readers.get(text);
+    if (reader !== undefined) return reader;
+    reader = readerOf(text, this.#format);
+    if (this.#readers.size >= this.#countMax || this.#characters > cachedCharactersMax) {
+      this.#readers.clear();
+      this.#characters = 0;
+    }
+    this.#readers.set(text, reader);
+    this.#characters += text.length;
+    return reader;
+  }
+}

@@ -1,0 +1,153 @@
+// The JSON form of values that have a schema. Each schema is compiled once into a tree of functions.
+import { DataError } from '../../api/errors.ts';
+import { Decimal } from '../../data/decimal.ts';
+import { numberText } from '../../data/java-text.ts';
+import {
+  type Conversion,
+  fromPhysical,
+  nullable,
+  pathOf,
+  required,
+  scaleOf,
+  toPhysical,
+  withScale,
+} from '../../data/physical.ts';
+import { logicalTypes, type Schema } from '../../data/schema.ts';
+import { entriesOf, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
+
+/** The settings that affect the payload. */
+export interface PayloadFormat {
+  /** Whether decimals are written as numbers instead of base64. Both forms are always read. */
+  readonly hasNumericDecimals: boolean;
+  /** Whether null is replaced with the default of its schema. */
+  readonly usesDefault: boolean;
+}
+
+/** Returns a function that checks a value against the schema and returns its JSON text. */
+export function payloadWriter(schema: Schema, format: PayloadFormat, path = ''): Conversion<string> {
+  return nullable(writerOf(schema, format, path), schema, path, { ifNull: 'null', usesDefault: format.usesDefault });
+}
+
+function writerOf(schema: Schema, format: PayloadFormat, path: string): Conversion<string> {
+  if (schema.type === 'struct') {
+    const fields = schema.fields!.map(({ name, schema: fieldSchema }, index) => ({
+      name,
+      label: `${index === 0 ? '' : ','}${JSON.stringify(name)}:`,
+      write: payloadWriter(fieldSchema, format, pathOf(path, name)),
+    }));
+    return (value) => {
+      if (!isFields(value)) throw mismatch(path, 'an object', value);
+      let text = '{';
+      for (const { name, label, write } of fields) text += label + write(getField(value, name));
+      return `${text}}`;
+    };
+  }
+  if (schema.type === 'array') {
+    const write = payloadWriter(schema.items!, format, path);
+    return (value) => {
+      if (!Array.isArray(value)) throw mismatch(path, 'an array', value);
+      return `[${Array.from(value, write).join()}]`;
+    };
+  }
+  if (schema.type !== 'map') return simpleWriter(schema, format, path);
+  const [writeKey, write] = [payloadWriter(schema.keys!, format, path), payloadWriter(schema.values!, format, path)];
+  return (value) => {
+    const entries = entriesOf(value);
+    if (entries === undefined) throw mismatch(path, 'an object or a Map', value);
+    return schema.keys!.type === 'string'
+      ? `{${entries.map(([key, item]) => `${key === null ? '"null"' : writeKey(key)}:${write(item)}`).join()}}`
+      : `[${entries.map(([key, item]) => `[${writeKey(key)},${write(item)}]`).join()}]`;
+  };
+}
+
+function simpleWriter(schema: Schema, format: PayloadFormat, path: string): Conversion<string> {
+  if (schema.name === logicalTypes.decimal && format.hasNumericDecimals) {
+    return (value) => {
+      if (value instanceof Decimal) return value.toString();
+      throw mismatch(path, 'a Decimal', value);
+    };
+  }
+  const physical = toPhysical(schema, path);
+  switch (schema.type) {
+    case 'string':
+      return (value) => JSON.stringify(physical(value));
+    case 'bytes':
+      return (value) => `"${(physical(value) as Buffer).toString('base64')}"`;
+    case 'float':
+    case 'double':
+      return (value) => {
+        const text = numberText(physical(value) as number, schema);
+        return nonFinite.has(text) ? `"${text}"` : text;
+      };
+    default:
+      return (value) => String(physical(value));
+  }
+}
+
+const nonFinite: ReadonlySet<unknown> = new Set(['NaN', 'Infinity', '-Infinity']);
+
+/** Returns a function that checks parsed JSON against the schema and returns the value. */
+export function payloadReader(schema: Schema, format: PayloadFormat, path = ''): Conversion {
+  const read = readerOf(schema, format, path);
+  const fallback = (format.usesDefault ? schema.default : undefined) ?? null;
+  return (json) => {
+    if (json !== null) return read(json);
+    if (fallback === null && !schema.optional) throw required(path);
+    return fallback;
+  };
+}
+
+function readerOf(schema: Schema, format: PayloadFormat, path: string): Conversion {
+  if (schema.type === 'struct') {
+    const fields = schema.fields!.map(({ name, schema: fieldSchema }) => ({
+      name,
+      read: payloadReader(fieldSchema, format, pathOf(path, name)),
+    }));
+    return (json) => {
+      if (!isFields(json)) throw mismatch(path, 'an object', json);
+      const value: Fields = {};
+      for (const { name, read } of fields) setField(value, name, read(getField(json, name)));
+      return value;
+    };
+  }
+  if (schema.type === 'array') {
+    const read = payloadReader(schema.items!, format, path);
+    return (json) => {
+      if (!Array.isArray(json)) throw mismatch(path, 'an array', json);
+      return json.map(read);
+    };
+  }
+  if (schema.type !== 'map') return simpleReader(schema, path);
+  const [readKey, read] = [payloadReader(schema.keys!, format, path), payloadReader(schema.values!, format, path)];
+  if (schema.keys!.type === 'string') {
+    return (json) => {
+      if (!isFields(json)) throw mismatch(path, 'an object', json);
+      return Object.fromEntries(Object.entries(json).map(([key, item]) => [key, read(item)]));
+    };
+  }
+  return (json) => {
+    if (!Array.isArray(json) || !json.every((pair) => Array.isArray(pair) && pair.length === 2)) {
+      throw mismatch(path, 'an array of pairs', json);
+    }
+    return new Map(json.map(([key, item]) => [readKey(key), read(item)]));
+  };
+}
+
+function simpleReader(schema: Schema, path: string): Conversion {
+  const logical = fromPhysical(schema, path);
+  if (schema.type === 'float' || schema.type === 'double') {
+    return (json) => logical(json instanceof Decimal || nonFinite.has(json) ? Number(String(json)) : json);
+  }
+  if (schema.type !== 'bytes') return logical;
+  const scale = schema.name === logicalTypes.decimal ? scaleOf(schema) : undefined;
+  return (json) => {
+    if (scale !== undefined && (typeof json === 'number' || typeof json === 'bigint' || json instanceof Decimal)) {
+      const decimal = json instanceof Decimal ? json : Decimal.parse(String(json));
+      return withScale(decimal, scale) ?? decimal;
+    }
+    if (typeof json !== 'string') throw mismatch(path, 'base64 text', json);
+    // Node skips invalid characters, which would silently change the bytes.
+    if (!/^[A-Za-z0-9+/\s]*={0,2}$/.test(json)) throw new DataError(`${placeOf(path)} is not valid base64`);
+    return logical(Buffer.from(json, 'base64'));
+  };
+}

@@ -1,0 +1,158 @@
+// Java's `SimpleDateFormat` in UTC, with English names and the Gregorian calendar.
+import { ConnectError, DataError } from '../api/errors.ts';
+import { dayMs } from './physical.ts';
+
+/** A compiled date pattern. */
+export interface DateFormat {
+  /** Returns the text of a date. */
+  format(date: Date): string;
+  /** Parses as leniently as Java: month 13 is next January, and text after the last field is ignored. */
+  parse(text: string): Date;
+}
+
+/** A run of one pattern letter, or literal text. */
+type Part = { readonly letter: string; readonly count: number } | string;
+
+const months = 'January February March April May June July August September October November December'.split(' ');
+const weekdays = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
+
+const dayOfYear = (date: Date): number => Math.floor((date.getTime() - new Date(date).setUTCMonth(0, 1)) / dayMs) + 1;
+/** A week begins on Sunday, and belongs to the year in which it ends. */
+const endOfWeek = (date: Date): Date => new Date(date.getTime() + (6 - date.getUTCDay()) * dayMs);
+
+const numbers: Readonly<Record<string, (date: Date) => number>> = {
+  y: (date) => date.getUTCFullYear(),
+  Y: (date) => endOfWeek(date).getUTCFullYear(),
+  M: (date) => date.getUTCMonth() + 1,
+  w: (date) => Math.ceil(dayOfYear(endOfWeek(date)) / 7),
+  D: dayOfYear,
+  d: (date) => date.getUTCDate(),
+  u: (date) => date.getUTCDay() || 7,
+  H: (date) => date.getUTCHours(),
+  k: (date) => date.getUTCHours() || 24,
+  K: (date) => date.getUTCHours() % 12,
+  h: (date) => date.getUTCHours() % 12 || 12,
+  m: (date) => date.getUTCMinutes(),
+  s: (date) => date.getUTCSeconds(),
+  S: (date) => date.getUTCMilliseconds(),
+};
+
+/** Compiles a pattern such as `yyyy-MM-dd'T'HH:mm`. Throws a `ConnectError` that names an unsupported letter. */
+export function javaDateFormat(pattern: string): DateFormat {
+  const parts = Array.from(
+    pattern.matchAll(/''|'((?:[^']|'')*)'|([a-zA-Z])\2*|./gs),
+    ([token, quoted, letter]): Part => {
+      if (token === "'") throw new ConnectError('the date pattern has a quote that is not closed');
+      if (letter === undefined) return (quoted ?? token).replaceAll("''", "'");
+      if (!(letter in numbers || 'LEazZX'.includes(letter)) || token.startsWith('XXXX')) {
+        throw new ConnectError(`'${token}' is not supported in a date pattern: put literal text in single quotes`);
+      }
+      return { letter: letter === 'L' ? 'M' : letter, count: token.length };
+    },
+  );
+  return {
+    format(date) {
+      if (Number.isNaN(date.getTime())) throw new DataError('the timestamp is outside the range of a Date');
+      let text = '';
+      for (const part of parts) text += typeof part === 'string' ? part : formatted(date, part.letter, part.count);
+      return text;
+    },
+    parse: (text) => dateOf(fieldsOf(text, parts, pattern)),
+  };
+}
+
+function formatted(date: Date, letter: string, count: number): string {
+  const name = (full: string): string => (count < 4 ? full.slice(0, 3) : full);
+  if (letter === 'M' && count > 2) return name(months[date.getUTCMonth()]!);
+  if (letter === 'E') return name(weekdays[date.getUTCDay()]!);
+  if (letter === 'a') return date.getUTCHours() < 12 ? 'AM' : 'PM';
+  if (letter === 'z') return count < 4 ? 'UTC' : 'Coordinated Universal Time';
+  if (letter === 'Z') return '+0000';
+  if (letter === 'X') return 'Z';
+  const number = numbers[letter]!(date);
+  return String('yY'.includes(letter) && count === 2 ? number % 100 : number).padStart(count, '0');
+}
+
+function isNumeric(part: Part | undefined): boolean {
+  return typeof part === 'object' && part.letter in numbers && !(part.letter === 'M' && part.count > 2);
+}
+
+/** Returns the number of each letter. The offset of the time zone, in minutes, has the letter Z. */
+function fieldsOf(text: string, parts: readonly Part[], pattern: string): Partial<Record<string, number>> {
+  const fields: Partial<Record<string, number>> = {};
+  const failure = (reason = 'does not match'): DataError =>
+    new DataError(`the timestamp ${reason} the pattern ${pattern}`);
+  let rest = text;
+  for (const [index, part] of parts.entries()) {
+    if (typeof part === 'string') {
+      if (!rest.startsWith(part)) throw failure();
+      rest = rest.slice(part.length);
+      continue;
+    }
+    const { letter, count } = part;
+    // The width of a number matters only if another number follows without a separator.
+    const available = isNumeric(part) && isNumeric(parts[index + 1]) ? rest.slice(0, count) : rest;
+    const trimmed = available.replace(/^[ \t]+/, '');
+    const [found, number] = (isNumeric(part) ? parsedNumber(trimmed) : parsedText(trimmed, letter, count)) ?? [];
+    if (found === undefined) throw failure();
+    if ('Yw'.includes(letter)) throw failure(`cannot be parsed, because '${letter}' denotes weeks in`);
+    if (letter === 'y' && count <= 2 && found.length === 2) {
+      throw failure('has a two-digit year, whose century would depend on the current date, in');
+    }
+    fields['zX'.includes(letter) ? 'Z' : letter] = number;
+    rest = rest.slice(available.length - trimmed.length + found.length);
+  }
+  return fields;
+}
+
+function parsedNumber(text: string): [string, number] | undefined {
+  const [found] = /^-?\d+/.exec(text) ?? [];
+  return found === undefined ? undefined : [found, Number(found)];
+}
+
+const isoZones = [/^(?:Z|([+-])(\d\d))/, /^(?:Z|([+-])(\d\d)(\d\d))/, /^(?:Z|([+-])(\d\d):(\d\d))/];
+const generalZones = [
+  /^([+-])(\d\d)(\d\d)/,
+  /^GMT([+-])(\d\d?):(\d\d)/,
+  /^(?:GMT(?![+-])|UTC|Coordinated Universal Time)/i,
+];
+
+function parsedText(text: string, letter: string, count: number): [string, number] | undefined {
+  const names = { M: months, E: weekdays, a: ['AM', 'PM'] }[letter];
+  if (names !== undefined) {
+    const start = text.slice(0, 9).toLowerCase();
+    const forms = [...names, ...names.map((name) => name.slice(0, 3))];
+    const index = forms.findIndex((form) => start.startsWith(form.toLowerCase()));
+    return index < 0 ? undefined : [forms[index]!, (index % names.length) + 1];
+  }
+  for (const zone of letter === 'X' ? [isoZones[count - 1]!] : generalZones) {
+    const [found, sign, hours = 0, minutes = 0] = zone.exec(text) ?? [];
+    if (found === undefined || Number(hours) > 23 || Number(minutes) > 59) continue;
+    return [found, (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes))];
+  }
+  return undefined;
+}
+
+function dateOf({
+  y = 1970,
+  M = 1,
+  d,
+  D,
+  H,
+  k,
+  K,
+  h,
+  a = 1,
+  m = 0,
+  s = 0,
+  S = 0,
+  Z = 0,
+}: Partial<Record<string, number>>): Date {
+  const date = new Date(0);
+  if (D !== undefined && d === undefined) date.setUTCFullYear(y, 0, D);
+  else date.setUTCFullYear(y, M - 1, d ?? 1);
+  const hours = H ?? (k === 24 ? 0 : k) ?? (K ?? (h === 12 ? 0 : h) ?? 0) + (a - 1) * 12;
+  date.setUTCHours(hours, m - Z, s, S);
+  if (Number.isNaN(date.getTime())) throw new DataError('the timestamp is outside the range of a Date');
+  return date;
+}

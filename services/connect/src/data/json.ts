@@ -1,0 +1,98 @@
+// JSON without schemas. Unlike `JSON.parse` and `JSON.stringify`, these functions keep all digits of long numbers.
+import { DataError } from '../api/errors.ts';
+import { Decimal } from './decimal.ts';
+import { bufferOf, checkDepth, depthMax, type Fields, int64, isFields, kindOf } from './values.ts';
+
+/**
+ * Returns the JSON text of any value. A bigint and a `Decimal` are numbers with all their digits, bytes are base64, a
+ * `Date` is ISO 8601 text, and `NaN` and the infinities are strings. A `Map` is an object if all its keys are strings,
+ * and an array of pairs otherwise. Throws a `DataError` for values outside Connect's data model, such as a `Set`.
+ */
+export function jsonText(value: unknown): string {
+  return isPlain(value, 0) ? JSON.stringify(value) : textOf(value, 0);
+}
+
+/** Whether `JSON.stringify`, which is much faster than `textOf`, writes the value correctly. */
+function isPlain(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object')
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (value === null) return true;
+  checkDepth(depth);
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isPlain(item, depth + 1)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) if (!isPlain((value as Fields)[name], depth + 1)) return false;
+  return true;
+}
+
+function textOf(value: unknown, depth: number): string {
+  if (value === null || value === undefined) return 'null';
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value === 'number') return Number.isFinite(value) ? String(value) : `"${value}"`;
+  if (typeof value === 'boolean' || typeof value === 'bigint' || value instanceof Decimal) return String(value);
+  if (value instanceof Uint8Array) return `"${bufferOf(value).toString('base64')}"`;
+  checkDepth(depth);
+  if (Array.isArray(value)) return `[${Array.from(value, (item) => textOf(item, depth + 1)).join()}]`;
+  if (value instanceof Map) {
+    const hasNames = [...value.keys()].every((key) => typeof key === 'string');
+    return textOf(hasNames ? Object.fromEntries(value) : [...value], depth);
+  }
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw new DataError('the value has an invalid Date');
+  const { toJSON } = value as { toJSON?: unknown };
+  if (typeof toJSON === 'function') return textOf(toJSON.call(value), depth + 1);
+  if (!isFields(value)) throw new DataError(`${kindOf(value)} cannot be written as JSON`);
+  let members = '';
+  for (const name of Object.keys(value)) {
+    if (value[name] === undefined) continue;
+    members += `${members === '' ? '' : ','}${JSON.stringify(name)}:${textOf(value[name], depth + 1)}`;
+  }
+  return `{${members}}`;
+}
+
+/** These find a number that a double may not hold exactly. A match inside a string costs only time. */
+const longInteger = /(?:^|[\s:,[])-?\d{16}/;
+const longNumber = /(?:^|[\s:,[])-?\d[\d.]{15}/;
+const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const numberLengthMax = 1_000;
+
+/**
+ * Parses JSON. An integer that is not safe becomes a bigint. With `keepsDecimals`, any other number with more than 15
+ * digits becomes a `Decimal`. Throws a `DataError`, whose message does not quote the text.
+ */
+export function parseJson(text: string, keepsDecimals = false): unknown {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    const [position = ''] = / at position \d+(?=$| \(line)/.exec((error as Error).message) ?? [];
+    throw new DataError(`the text is not valid JSON${position}`);
+  }
+  if (text.length > 2 * depthMax) checkNesting(value, 0);
+  if (!(keepsDecimals ? longNumber : longInteger).test(text)) return value;
+  // Node 20 does not pass the source text to a reviver, so the text is parsed again with its numbers in quotes.
+  const quoted = text.replace(stringsAndNumbers, (token) => (token[0] === '"' ? token : `"${token}"`));
+  return withExactNumbers(value, JSON.parse(quoted), keepsDecimals);
+}
+
+function checkNesting(value: unknown, depth: number): void {
+  if (typeof value !== 'object' || value === null) return;
+  checkDepth(depth);
+  if (Array.isArray(value)) for (const item of value) checkNesting(item, depth + 1);
+  else for (const name in value) checkNesting((value as Fields)[name], depth + 1);
+}
+
+function withExactNumbers(value: unknown, source: unknown, keepsDecimals: boolean): unknown {
+  if (typeof value === 'number' && typeof source === 'string' && source.length > 15) {
+    if (source.length > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
+    if (/^-?\d+$/.test(source)) return int64(BigInt(source));
+    return keepsDecimals ? Decimal.parse(source) : value;
+  }
+  if (typeof value !== 'object' || value === null) return value;
+  const members = value as Fields;
+  for (const name of Object.keys(members)) {
+    members[name] = withExactNumbers(members[name], (source as Fields)[name], keepsDecimals);
+  }
+  return value;
+}

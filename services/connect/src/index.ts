@@ -1,0 +1,15 @@
+/**
+ * The interface for connectors, converters and transforms. Start with `sink` and `source`.
+ *
+ * @module naru/connect
+ */
+export * from './api/connector.ts';
+export * from './api/converter.ts';
+export * from './api/errors.ts';
+export type { Configurable, PluginConfig, PluginSetting, PluginSettings, Properties } from './api/plugin.ts';
+export type * from './api/record.ts';
+export * from './api/transform.ts';
+export { Decimal } from './data/decimal.ts';
+export { inferSchema } from './data/infer.ts';
+export { jsonText, parseJson } from './data/json.ts';
+export * from './data/schema.ts';

@@ -1,0 +1,88 @@
+import type { SourceFields } from '../api/record.ts';
+import type { ConnectorOffset } from '../worker/worker.ts';
+
+/** A source offset with the key under which it is stored. */
+export interface StoredOffset extends ConnectorOffset {
+  /** `["connector",{source partition}]`, as in Kafka Connect's offsets topic. */
+  readonly key: string;
+}
+
+/** Stores the offsets of all source connectors. */
+export interface OffsetStore {
+  /** Returns the connector's offsets, including all that any worker has written before the call. */
+  read(connector: string): Promise<readonly StoredOffset[]>;
+  /** Resolves when the offsets are durable. */
+  write(offsets: readonly StoredOffset[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Returns the same text for equal source partitions, whichever order their fields have. */
+export function identityOf(partition: SourceFields): string {
+  return JSON.stringify(Object.entries(partition).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+export function isSourceFields(value: unknown): value is SourceFields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** The offsets of one connector at the time when they were read. */
+export class ConnectorOffsets {
+  readonly #connector: string;
+  readonly #stored: ReadonlyMap<string, StoredOffset>;
+
+  constructor(connector: string, stored: readonly StoredOffset[]) {
+    this.#connector = connector;
+    this.#stored = new Map(stored.map((entry) => [identityOf(entry.partition), entry]));
+  }
+
+  get(partition: SourceFields): SourceFields | undefined {
+    return this.#stored.get(identityOf(partition))?.offset ?? undefined;
+  }
+
+  /** Reuses the stored key, because a Java worker may have written the fields of the partition in another order. */
+  toStored({ partition, offset }: ConnectorOffset): StoredOffset {
+    const key = this.#stored.get(identityOf(partition))?.key ?? JSON.stringify([this.#connector, partition]);
+    return { key, partition, offset };
+  }
+}
+
+/** The latest offset of each key, by connector. */
+export class OffsetTable {
+  readonly #connectors = new Map<string, Map<string, StoredOffset>>();
+
+  /** A null offset deletes the key. Throws if the key or the offset has another format. */
+  set(key: string, offset: unknown): void {
+    const [connector, partition] = JSON.parse(key);
+    if (typeof connector !== 'string' || !isSourceFields(partition) || !(offset === null || isSourceFields(offset))) {
+      throw new TypeError('an entry does not consist of a connector, a source partition and a source offset');
+    }
+    const entries = this.#connectors.get(connector) ?? new Map<string, StoredOffset>();
+    if (offset === null) entries.delete(key);
+    else entries.set(key, { key, partition, offset });
+    if (entries.size === 0) this.#connectors.delete(connector);
+    else this.#connectors.set(connector, entries);
+  }
+
+  of(connector: string): StoredOffset[] {
+    return [...(this.#connectors.get(connector)?.values() ?? [])];
+  }
+
+  all(): StoredOffset[] {
+    return [...this.#connectors.keys()].flatMap((connector) => this.of(connector));
+  }
+}
+
+/** Returns a function that runs `work` once at a time. Callers that arrive during a run share the next run. */
+export function coalesced(work: () => Promise<void>): () => Promise<void> {
+  let previous: Promise<unknown> = Promise.resolve();
+  let next: Promise<void> | undefined;
+  return () => {
+    if (next !== undefined) return next;
+    next = previous.then(() => {
+      next = undefined;
+      return work();
+    });
+    previous = next.catch(() => {});
+    return next;
+  };
+}

@@ -1,0 +1,97 @@
+import { type Admin, Client, type ClientLogger, type Consumer, type Producer, type ProducerRecord } from '@naru/client';
+import { ConnectError } from '../api/errors.ts';
+import { withoutPrefix } from '../plugins/form.ts';
+import { unlessDefault } from '../plugins/topic-settings.ts';
+import { ensureTopic } from '../tasks/topics.ts';
+import type { Environment } from '../worker/environment.ts';
+import { coalesced, type OffsetStore, OffsetTable, type StoredOffset } from './store.ts';
+
+/** A poll that finds only transaction markers returns after this time. */
+const pollMs = 50;
+const stallWarningMs = 30_000;
+
+export function offsetRecord(topic: string, { key, offset }: StoredOffset): ProducerRecord {
+  return { topic, key, value: offset === null ? null : JSON.stringify(offset) };
+}
+
+/** The offsets of distributed workers, in a compacted topic with Kafka Connect's format. It is read on demand. */
+export class TopicStore implements OffsetStore {
+  readonly #topic: string;
+  readonly #environment: Environment;
+  readonly #log: ClientLogger;
+  readonly #client: Client;
+  readonly #admin: Admin;
+  readonly #consumer: Consumer;
+  readonly #producer: Producer;
+  readonly #table = new OffsetTable();
+  readonly #catchUp = coalesced(() => this.#readToEnd());
+
+  constructor(topic: string, environment: Environment, log: ClientLogger) {
+    const { connection, runtime } = environment;
+    this.#topic = topic;
+    this.#environment = environment;
+    this.#log = log;
+    this.#client = new Client({ ...connection, 'client.id': 'connect-offsets', runtime, logger: log });
+    this.#admin = this.#client.admin();
+    this.#consumer = this.#client.consumer({ autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
+    this.#producer = this.#client.producer({ lingerMs: 0 });
+  }
+
+  async read(connector: string): Promise<readonly StoredOffset[]> {
+    await this.#catchUp();
+    return this.#table.of(connector);
+  }
+
+  async write(offsets: readonly StoredOffset[]): Promise<void> {
+    await this.#producer.sendMany(offsets.map((offset) => offsetRecord(this.#topic, offset)));
+  }
+
+  close(): Promise<void> {
+    return this.#client.close({ timeoutMs: 0 });
+  }
+
+  async #assign(): Promise<void> {
+    const { settings, properties } = this.#environment;
+    const name = this.#topic;
+    const configs = Object.entries(withoutPrefix(properties, 'offset.storage.')).filter(
+      ([key]) => !Object.hasOwn(settings, `offset.storage.${key}`),
+    );
+    const count = await ensureTopic(this.#admin, {
+      name,
+      partitions: unlessDefault(settings['offset.storage.partitions']),
+      replicationFactor: unlessDefault(settings['offset.storage.replication.factor']),
+      configs: { ...Object.fromEntries(configs), 'cleanup.policy': 'compact' },
+    });
+    // Without the permission to describe the topic's settings, the check is omitted, as in Kafka Connect.
+    const [described] = await this.#admin.describeConfigs([{ type: 'topic', name }]);
+    const policy = described?.entries.find((entry) => entry.name === 'cleanup.policy')?.value ?? 'compact';
+    if (policy !== 'compact') {
+      throw new ConnectError(`the offsets topic ${name} would lose offsets: set its cleanup.policy to compact`);
+    }
+    this.#consumer.assign(Array.from({ length: count }, (_, partition) => ({ topic: name, partition })));
+  }
+
+  /** The end includes open transactions, because their offsets may be committed at any moment. */
+  async #readToEnd(): Promise<void> {
+    const consumer = this.#consumer;
+    const { clock } = this.#environment.runtime;
+    if (consumer.assignment().length === 0) await this.#assign();
+    const queries = consumer.assignment().map((partition) => ({ ...partition, spec: 'latest' as const }));
+    let warnAtMs = clock.monotonicMs() + stallWarningMs;
+    for (const end of await this.#admin.listOffsets(queries, { isolationLevel: 'read_uncommitted' })) {
+      while ((await consumer.position(end)) < (end.offset ?? 0n)) {
+        for (const { key, value, partition, offset } of await consumer.poll(pollMs)) {
+          try {
+            this.#table.set(String(key), value === null ? null : JSON.parse(String(value)));
+          } catch {
+            this.#log.warn({ topic: this.#topic, partition, offset }, 'skipped a record that is not a source offset');
+          }
+        }
+        if (clock.monotonicMs() < warnAtMs) continue;
+        warnAtMs += stallWarningMs;
+        const where = { topic: end.topic, partition: end.partition };
+        this.#log.warn(where, 'still reading source offsets; an open transaction may be blocking the partition');
+      }
+    }
+  }
+}

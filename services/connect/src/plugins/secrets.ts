@@ -1,0 +1,91 @@
+import type { ClientLogger } from '@naru/client';
+
+export const hidden = '[hidden]';
+
+const secretName = /(password|secret|token|jaas\.config|user\.info|(secret|api|access|keystore)\.key)$/i;
+/** Passwords inside of a URL or a JAAS entry. */
+const embeddedPasswords = /:\/\/[^/\s:@]*:([^/\s]+)@|(?:password|secret)=(?:"([^"]+)"|([^&;\s"]+))/gi;
+/** A shorter secret is removed only where it is a whole word, because it would occur in most texts. */
+const shortLength = 4;
+const depthMax = 5;
+
+/** Whether a key without a definition should be treated as a secret. */
+export function looksSecret(key: string): boolean {
+  return secretName.test(key);
+}
+
+/** The texts that must not appear in logs, traces and error messages. */
+export class Secrets {
+  readonly #values: Set<string>;
+  #pattern: RegExp | undefined;
+
+  constructor(inherited?: Secrets) {
+    this.#values = new Set(inherited === undefined ? [] : inherited.#values);
+  }
+
+  /** Adds a secret, also in the forms in which URLs and JSON contain it. */
+  add(value: string): void {
+    const text = value.trim();
+    if (text === '') return;
+    const inUrl = encodeURIComponent(Buffer.from(text).toString());
+    this.#values.add(text).add(inUrl).add(JSON.stringify(text).slice(1, -1));
+    this.#pattern = undefined;
+  }
+
+  /** Adds what the name or the form of a setting reveals as secret. */
+  addSetting(key: string, value: string): void {
+    if (looksSecret(key)) this.add(value);
+    for (const [, inUrl, quoted, plain] of value.matchAll(embeddedPasswords)) this.add(inUrl ?? quoted ?? plain ?? '');
+  }
+
+  redact(text: string): string {
+    if (this.#values.size === 0) return text;
+    this.#pattern ??= new RegExp(
+      [...this.#values]
+        .sort((a, b) => b.length - a.length)
+        .map((value) => {
+          const literal = value.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+          return value.length < shortLength ? `(?<!\\w)${literal}(?!\\w)` : literal;
+        })
+        .join('|'),
+      'g',
+    );
+    return text.replace(this.#pattern, hidden);
+  }
+
+  /** Returns a copy without secrets and without other properties, whose stack includes the causes. */
+  error(error: unknown): Error {
+    const copy = new Error(this.redact(messageOf(error)));
+    copy.stack = this.redact(traceOf(error, 0));
+    return copy;
+  }
+
+  /** Returns a logger that removes the secrets. Its fields can be sent to another thread. */
+  logger(target: ClientLogger): ClientLogger {
+    const at = (level: keyof ClientLogger) => (fields: object, message: string) =>
+      target[level](this.#copy(fields, 0) as object, this.redact(String(message)));
+    return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+  }
+
+  #copy(value: unknown, depth: number): unknown {
+    if (value instanceof Error) return this.error(value);
+    if (value === null || ['number', 'bigint', 'boolean', 'undefined'].includes(typeof value)) return value;
+    if (typeof value !== 'object' || value instanceof URL || value instanceof Date) return this.redact(String(value));
+    if (depth === depthMax || ArrayBuffer.isView(value)) return '[omitted]';
+    if (Array.isArray(value)) return value.map((item) => this.#copy(item, depth + 1));
+    return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, this.#copy(item, depth + 1)]));
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+function traceOf(error: unknown, depth: number): string {
+  if (!(error instanceof Error)) return String(error);
+  // The first line of `stack` has the name at the time of construction, which is before a subclass sets its own.
+  const frames = error.stack?.match(/\n +at .*/g)?.join('') ?? '';
+  const own = error.stack?.includes('\nCaused by: ') ? error.stack : `${error.name}: ${error.message}${frames}`;
+  const cause = error.cause ?? (error instanceof AggregateError ? error.errors[0] : undefined);
+  return cause === undefined || depth === depthMax ? own : `${own}\nCaused by: ${traceOf(cause, depth + 1)}`;
+}

@@ -1,0 +1,215 @@
+import type { ConsumerRecord } from '@naru/client';
+import type { Awaitable } from '../api/connector.ts';
+import type { Converter } from '../api/converter.ts';
+import { DataError } from '../api/errors.ts';
+import type { ConnectRecord, Header, SinkRecord, TopicOffset } from '../api/record.ts';
+import type { Predicate, Transform } from '../api/transform.ts';
+import type { SchemaAndValue } from '../data/schema.ts';
+import type { Part, Plan } from '../plugins/plan.ts';
+
+/** Where a record has failed, with the names of Kafka Connect's stages. */
+export interface Stage {
+  readonly stage: `${Uppercase<Part>}_CONVERTER` | 'TRANSFORMATION' | 'TASK_PUT' | 'TASK_POLL' | 'KAFKA_PRODUCE';
+  /** The plugin as the configuration names it. */
+  readonly plugin: string;
+}
+
+/** An error of a plugin, with its stage. */
+export class StageFailure {
+  readonly at: Stage;
+  readonly error: unknown;
+
+  constructor(at: Stage, error: unknown) {
+    this.at = at;
+    this.error = error;
+  }
+}
+
+/** A record as the producer sends it. */
+export interface EncodedRecord {
+  readonly topic: string;
+  readonly partition: number | undefined;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly timestamp: number | undefined;
+  readonly headers: readonly (readonly [string, Uint8Array | null])[] | undefined;
+}
+
+interface ConverterStage extends Stage {
+  readonly converter: Converter;
+}
+
+interface TransformStage extends Stage {
+  readonly transform: Transform;
+  readonly predicate: Predicate | undefined;
+  readonly negate: boolean;
+}
+
+export const noHeaders: readonly Header[] = Object.freeze([]);
+
+export async function createPipeline({ converters, transforms }: Plan): Promise<Pipeline> {
+  const create = async (part: Part): Promise<ConverterStage> => {
+    const { name, plugin, config, properties } = converters[part];
+    const stage = `${part.toUpperCase() as Uppercase<Part>}_CONVERTER` as const;
+    return { stage, plugin: name, converter: await plugin.create(config, part, properties) };
+  };
+  const steps = transforms.map(({ name, plugin, config, predicate, negate }): TransformStage => {
+    const selects = predicate?.plugin.create(predicate.config);
+    return { stage: 'TRANSFORMATION', plugin: name, transform: plugin.create(config), predicate: selects, negate };
+  });
+  return new Pipeline(await create('key'), await create('value'), await create('header'), steps);
+}
+
+/**
+ * The converters and transforms of a task. Its methods throw a `StageFailure`, and return a promise only if a converter
+ * has returned one.
+ */
+export class Pipeline {
+  readonly #key: ConverterStage;
+  readonly #value: ConverterStage;
+  readonly #header: ConverterStage;
+  readonly #steps: readonly TransformStage[];
+
+  constructor(key: ConverterStage, value: ConverterStage, header: ConverterStage, steps: readonly TransformStage[]) {
+    this.#key = key;
+    this.#value = value;
+    this.#header = header;
+    this.#steps = steps;
+  }
+
+  /** Transforms and converts a record of a source. */
+  encode(record: ConnectRecord): Awaitable<readonly EncodedRecord[]> {
+    const encoded = this.#steps.length === 0 ? [this.#encodeOne(record)] : this.#transform(record).map(this.#encodeOne);
+    return encoded.some(isPromise) ? Promise.all(encoded) : (encoded as EncodedRecord[]);
+  }
+
+  /** Converts and transforms a record of a sink. */
+  decode(raw: ConsumerRecord, origin: TopicOffset): Awaitable<readonly SinkRecord[]> {
+    const { topic } = raw;
+    const key = convert(this.#key, 'toConnect', topic, raw.key);
+    const value = convert(this.#value, 'toConnect', topic, raw.value);
+    if (raw.headers.length === 0 && !isPromise(key) && !isPromise(value)) {
+      return this.#decoded(raw, origin, key, value, noHeaders);
+    }
+    const parts = [key, value, ...raw.headers.map(([, bytes]) => convert(this.#header, 'toConnect', topic, bytes))];
+    return whenAll(parts, ([readyKey, readyValue, ...values]) => {
+      const headers = values.map((header, index) => ({ key: raw.headers[index]?.[0] as string, ...header }));
+      return this.#decoded(raw, origin, readyKey as SchemaAndValue, readyValue as SchemaAndValue, headers);
+    });
+  }
+
+  #decoded(
+    { topic, partition, timestamp }: ConsumerRecord,
+    origin: TopicOffset,
+    key: SchemaAndValue,
+    value: SchemaAndValue,
+    headers: readonly Header[],
+  ): readonly SinkRecord[] {
+    const record = {
+      topic,
+      partition,
+      key: key.value,
+      keySchema: key.schema,
+      value: value.value,
+      valueSchema: value.schema,
+      timestamp: timestamp < 0 ? undefined : timestamp,
+      headers,
+      origin,
+    };
+    if (this.#steps.length === 0) return [record];
+    return this.#transform(record).map(
+      (one) => ((one as SinkRecord).origin === origin ? one : { ...one, origin }) as SinkRecord,
+    );
+  }
+
+  readonly #encodeOne = (record: ConnectRecord): Awaitable<EncodedRecord> => {
+    const { topic, partition, timestamp, headers = noHeaders } = record;
+    const key = convert(this.#key, 'fromConnect', topic, { schema: record.keySchema, value: record.key ?? null });
+    const value = convert(this.#value, 'fromConnect', topic, { schema: record.valueSchema, value: record.value });
+    if (headers.length === 0 && !isPromise(key) && !isPromise(value)) {
+      return { topic, partition, key, value, timestamp, headers: undefined };
+    }
+    const encodeHeader = (header: Header): Awaitable<Uint8Array | null> =>
+      header.schema === undefined && header.value instanceof Uint8Array
+        ? header.value
+        : convert(this.#header, 'fromConnect', topic, header);
+    return whenAll([key, value, ...headers.map(encodeHeader)], ([readyKey = null, readyValue = null, ...values]) => {
+      const pairs = values.map((bytes, index) => [headers[index]?.key as string, bytes] as const);
+      return { topic, partition, key: readyKey, value: readyValue, timestamp, headers: pairs };
+    });
+  };
+
+  #transform(record: ConnectRecord, from = 0, results: ConnectRecord[] = []): ConnectRecord[] {
+    let current = record;
+    for (let index = from; index < this.#steps.length; index++) {
+      const result = apply(this.#steps[index] as TransformStage, current);
+      if (result === null) return results;
+      if (Array.isArray(result)) {
+        for (const one of result) this.#transform(one, index + 1, results);
+        return results;
+      }
+      current = result as ConnectRecord;
+    }
+    results.push(current);
+    return results;
+  }
+}
+
+function apply(step: TransformStage, record: ConnectRecord): ReturnType<Transform> {
+  try {
+    if (step.predicate !== undefined && Boolean(step.predicate(record)) === step.negate) return record;
+    const result = step.transform(record);
+    if (result === null || (Array.isArray(result) ? result.every(isRecord) : isRecord(result))) return result;
+    if (isPromise(result)) result.catch(() => {});
+    throw new DataError('a transform must return a record with a topic and a value, an array of records, or null');
+  } catch (error) {
+    throw new StageFailure(step, error);
+  }
+}
+
+function isRecord(result: unknown): boolean {
+  return (
+    typeof (result as ConnectRecord | undefined)?.topic === 'string' && (result as ConnectRecord).value !== undefined
+  );
+}
+
+function convert<Method extends keyof Converter>(
+  at: ConverterStage,
+  method: Method,
+  topic: string,
+  input: Parameters<Converter[Method]>[1],
+): Awaitable<Awaited<ReturnType<Converter[Method]>>> {
+  try {
+    const { converter } = at;
+    const result =
+      method === 'toConnect'
+        ? converter.toConnect(topic, input as never)
+        : converter.fromConnect(topic, input as never);
+    return (isPromise(result) ? handled<unknown>(result.catch(rethrowAt(at))) : result) as never;
+  } catch (error) {
+    throw new StageFailure(at, error);
+  }
+}
+
+function rethrowAt(at: Stage): (error: unknown) => never {
+  return (error) => {
+    throw new StageFailure(at, error);
+  };
+}
+
+function whenAll<T, Result>(
+  parts: readonly Awaitable<T>[],
+  combine: (parts: readonly T[]) => Result,
+): Awaitable<Result> {
+  return parts.some(isPromise) ? handled(Promise.all(parts).then(combine)) : combine(parts as T[]);
+}
+
+/** Nobody awaits the promise if the next part of the same record throws. */
+function handled<T>(promise: Promise<T>): Promise<T> {
+  promise.catch(() => {});
+  return promise;
+}
+
+export function isPromise(value: unknown): value is Promise<unknown> {
+  return value instanceof Promise;
+}

@@ -1,0 +1,84 @@
+import { Client, type ClientLogger } from '@naru/client';
+import { taskPlan } from '../plugins/inspection.ts';
+import type { Environment } from '../worker/environment.ts';
+import { Control } from './control.ts';
+import { runSink } from './sink-task.ts';
+import { runSource } from './source-task.ts';
+import { isRetriable, type TaskFailure, type TaskHost, type TaskRun, type TaskScope, type TaskSpec } from './task.ts';
+
+/** Runs a task once in the calling thread. */
+export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment): TaskRun {
+  const { runtime, settings, connection } = environment;
+  const control = new Control(runtime.timers, settings['task.shutdown.graceful.timeout.ms']);
+  const topics = new Set<string>();
+  let { secrets } = environment;
+  let client: Client | undefined;
+
+  const work = async (): Promise<void> => {
+    const planned = await taskPlan(spec.config, spec.task, environment);
+    if (control.isStopping) return;
+    const { plan } = planned;
+    secrets = planned.secrets;
+    const log = secrets.logger(loggerOf(host));
+    if (plan.ignored.length > 0) log.warn({ settings: plan.ignored }, 'these settings are unknown or have no effect');
+    client = new Client({ ...connection, runtime, logger: log });
+    const { connector, task, taskCount, counters } = spec;
+    const { config, properties } = plan;
+    const gauge = gaugeSetter(host);
+    const scope: Omit<TaskScope, 'plan'> = {
+      ...{ spec, host, control, environment, secrets, log, client },
+      context: { config, properties, connector, task, taskCount, signal: control.signal, log, client, gauge },
+      count: (index, amount = 1) => {
+        counters[index] = (counters[index] as number) + amount;
+      },
+      useTopic: (topic) => {
+        if (topics.has(topic)) return;
+        topics.add(topic);
+        host.onTopic(topic);
+      },
+    };
+    await (plan.type === 'sink' ? runSink({ ...scope, plan }) : runSource({ ...scope, plan }));
+  };
+
+  const run = async (): Promise<TaskFailure | undefined> => {
+    const finished = work()
+      .catch((error) => control.fail(error))
+      .then(() => {
+        control.stop();
+        control.abort();
+        return client?.close({ timeoutMs: settings['task.shutdown.graceful.timeout.ms'] });
+      })
+      .catch(() => {});
+    if (await Promise.race([finished.then(() => false), control.expired.then(() => true)])) {
+      host.log('warn', {}, 'the task has not stopped within task.shutdown.graceful.timeout.ms and is abandoned');
+      client?.close({ timeoutMs: 0 }).catch(() => {});
+    }
+    control.dispose();
+    const { failure } = control;
+    return failure && { error: secrets.error(failure.error), isRetriable: isRetriable(failure.error) };
+  };
+
+  return {
+    ended: run(),
+    command: (command) => {
+      if (command === 'stop') control.stop();
+      else if (command === 'resetTopics') topics.clear();
+      else control.setPaused(command === 'pause');
+    },
+  };
+}
+
+function loggerOf(host: TaskHost): ClientLogger {
+  const at = (level: keyof ClientLogger) => (fields: object, message: string) => host.log(level, fields, message);
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+function gaugeSetter(host: TaskHost): (name: string, value: number) => void {
+  const values = new Map<string, number>();
+  return (name, value) => {
+    if (values.get(name) === value) return;
+    if (!/^\w+$/.test(name)) throw new TypeError(`'${name}' is not the name of a gauge: use letters, digits and '_'`);
+    values.set(name, value);
+    host.onGauge(name, Number(value));
+  };
+}

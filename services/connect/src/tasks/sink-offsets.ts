@@ -1,0 +1,56 @@
+import type { ConsumerRecord, TopicPartition } from '@naru/client';
+import type { TopicOffset } from '../api/record.ts';
+
+export function keyOf({ topic, partition }: TopicPartition): string {
+  return `${topic}/${partition}`;
+}
+
+/** Tracks how far a sink has received each partition, until that offset is committed. */
+export class SinkOffsets {
+  readonly #delivered = new Map<string, TopicOffset>();
+  readonly #committed = new Map<string, bigint>();
+
+  get isCommitted(): boolean {
+    return this.#delivered.size === 0;
+  }
+
+  /** Marks the first `count` records as delivered, and calls `onTopic` for each run of records of a partition. */
+  advance(records: readonly ConsumerRecord[], count: number, onTopic: (topic: string) => void): void {
+    for (let index = 0; index < count; index++) {
+      const { topic, partition, offset } = records[index] as ConsumerRecord;
+      const next = index + 1 < count ? records[index + 1] : undefined;
+      if (next?.partition === partition && next.topic === topic) continue;
+      this.set({ topic, partition, offset: offset + 1n });
+      onTopic(topic);
+    }
+  }
+
+  set(next: TopicOffset): void {
+    this.#delivered.set(keyOf(next), next);
+  }
+
+  /** Returns the offsets to commit. Those that a sink has `flushed` count only up to the records that it has received. */
+  toCommit(flushed: readonly TopicOffset[] | undefined): TopicOffset[] {
+    return (flushed ?? [...this.#delivered.values()]).flatMap((wanted) => {
+      const delivered = this.#delivered.get(keyOf(wanted));
+      if (delivered === undefined) return [];
+      const offset = wanted.offset < delivered.offset ? BigInt(wanted.offset) : delivered.offset;
+      return offset === this.#committed.get(keyOf(wanted)) ? [] : [{ ...delivered, offset }];
+    });
+  }
+
+  onCommitted(offsets: readonly TopicOffset[]): void {
+    for (const committed of offsets) {
+      const key = keyOf(committed);
+      this.#committed.set(key, committed.offset);
+      if (this.#delivered.get(key)?.offset === committed.offset) this.#delivered.delete(key);
+    }
+  }
+
+  forget(partitions: readonly TopicPartition[]): void {
+    for (const key of partitions.map(keyOf)) {
+      this.#delivered.delete(key);
+      this.#committed.delete(key);
+    }
+  }
+}

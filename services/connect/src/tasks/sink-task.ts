@@ -1,0 +1,274 @@
+import {
+  CommitFailedError,
+  type Consumer,
+  type ConsumerRecord,
+  RebalanceInProgressError,
+  type TopicPartition,
+} from '@naru/client';
+import type { Awaitable, SinkTask } from '../api/connector.ts';
+import type { SinkRecord, TopicOffset } from '../api/record.ts';
+import type { SinkPlan } from '../plugins/plan.ts';
+import { interrupted } from './control.ts';
+import { DeadLetters, Origin } from './dead-letters.ts';
+import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
+import { keyOf, SinkOffsets } from './sink-offsets.ts';
+import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
+import { Tolerance } from './tolerance.ts';
+
+const idleMs = 1_000;
+
+/** Runs a sink task until it is stopped or fails. */
+export async function runSink(scope: TaskScope<SinkPlan>): Promise<void> {
+  await new SinkRun(scope, await createPipeline(scope.plan), await DeadLetters.open(scope)).run();
+}
+
+/**
+ * One loop polls, converts, calls the sink and commits. Rebalances take place inside of a poll, so no calls of the sink
+ * overlap. While a call is retried, the loop polls with all partitions paused: the member stays in its group, and holds
+ * no more than the current batch.
+ */
+class SinkRun {
+  readonly #scope: TaskScope<SinkPlan>;
+  readonly #deadLetters: DeadLetters | undefined;
+  readonly #decode: (raw: ConsumerRecord) => Awaitable<readonly SinkRecord[]>;
+  readonly #tolerance: Tolerance;
+  readonly #consumer: Consumer;
+  readonly #offsets = new SinkOffsets();
+  #task!: SinkTask;
+  /** The records that were polled and are not delivered yet. */
+  #batch: readonly ConsumerRecord[] = [];
+  /** Counts revocations, each of which ends the retries of the current call. */
+  #revocations = 0;
+  #isWaiting = false;
+  #isPaused = false;
+  #isClosed = false;
+  #commitAtMs = 0;
+
+  constructor(scope: TaskScope<SinkPlan>, pipeline: Pipeline, deadLetters: DeadLetters | undefined) {
+    const { client, plan, spec } = scope;
+    this.#scope = scope;
+    this.#deadLetters = deadLetters;
+    this.#decode = (raw) => pipeline.decode(raw, new Origin(raw, deadLetters !== undefined));
+    this.#tolerance = new Tolerance(scope, (delayMs) => this.#waitInGroup(delayMs));
+    this.#consumer = client.consumer({
+      'client.id': `connector-consumer-${spec.connector}-${spec.task}`,
+      'auto.offset.reset': 'earliest',
+      ...plan.clients.consumer,
+      'group.id': sinkGroupId(spec.connector, plan.clients),
+      'enable.auto.commit': false,
+    });
+  }
+
+  async run(): Promise<void> {
+    const { plan, context, control, host } = this.#scope;
+    this.#scheduleCommit();
+    this.#task = await plan.connector.start({
+      ...context,
+      errors: { report: (record, error) => this.#report(record, error), flush: async () => this.#deadLetters?.flush() },
+      requestCommit: () => {
+        this.#commitAtMs = 0;
+      },
+    });
+    const guarded = (work: Promise<unknown>): Promise<unknown> => work.catch((error) => control.fail(error));
+    const unlessClosed = (listener: (partitions: readonly TopicPartition[]) => Promise<void>) => {
+      return async (partitions: readonly TopicPartition[]) =>
+        void (this.#isClosed || (await guarded(listener(partitions))));
+    };
+    this.#consumer.subscribe(plan.subscription, {
+      onPartitionsAssigned: unlessClosed((partitions) => this.#open(partitions)),
+      onPartitionsRevoked: unlessClosed((partitions) => this.#close(partitions, true)),
+      onPartitionsLost: unlessClosed((partitions) => this.#close(partitions, false)),
+    });
+    host.onEvent('started');
+    await guarded(this.#loop());
+    this.#isClosed = true;
+    await guarded(this.#close(this.#consumer.assignment(), true));
+    control.abort();
+    // The group should not wait for the session to expire if the sink does not stop.
+    const left = this.#consumer.close();
+    await Promise.all([left, this.#stopTask()]);
+  }
+
+  async #stopTask(): Promise<void> {
+    try {
+      await this.#task.stop?.();
+    } catch (err) {
+      this.#scope.log.warn({ err }, 'the task could not release its resources');
+    }
+  }
+
+  async #loop(): Promise<void> {
+    const { control, host } = this.#scope;
+    let hasDelivered = false;
+    while (!control.isStopping) {
+      try {
+        this.#batch = await this.#poll(Math.max(1, Math.min(idleMs, this.#commitAtMs - this.#nowMs())));
+        if (control.isStopping) return;
+        if (this.#batch.length > 0) {
+          await this.#deliver();
+          if (!hasDelivered) host.onEvent('delivered');
+          hasDelivered = true;
+        } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
+        if (this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
+      } catch (error) {
+        if (error !== interrupted) throw error;
+      }
+    }
+  }
+
+  async #poll(timeoutMs: number): Promise<readonly ConsumerRecord[]> {
+    const { control, host } = this.#scope;
+    if (control.isPaused !== this.#isPaused) {
+      this.#isPaused = control.isPaused;
+      if (this.#isPaused) this.#commitAtMs = 0;
+      host.onEvent(this.#isPaused ? 'paused' : 'started');
+      this.#applyPause();
+    }
+    const signal = control.changed;
+    try {
+      return await this.#consumer.poll(timeoutMs, { signal });
+    } catch (error) {
+      if (signal.aborted && error === signal.reason) return [];
+      throw error;
+    }
+  }
+
+  #applyPause(): void {
+    if (this.#isPaused || this.#isWaiting) this.#consumer.pause();
+    else this.#consumer.resume();
+  }
+
+  /** Delivers the batch. If a record is not tolerated, the records before it are delivered and committed. */
+  async #deliver(): Promise<void> {
+    const batch = this.#batch;
+    const records: SinkRecord[] = [];
+    let refusal: unknown;
+    let count = 0;
+    for (; count < batch.length; count++) {
+      const raw = batch[count] as ConsumerRecord;
+      let result = this.#tolerance.attempt(this.#decode, raw);
+      if (isPromise(result)) result = await result;
+      if (result instanceof StageFailure) {
+        try {
+          this.#skip(new Origin(raw, true), result);
+        } catch (error) {
+          refusal = error;
+          break;
+        }
+      } else for (const record of result) records.push(record);
+    }
+    this.#scope.count(counter.read, count);
+    if (records.length > 0) await this.#retrying(() => this.#task.put(records));
+    await this.#deadLetters?.flush();
+    // The sink may have caught the error of `errors.report`.
+    if (this.#scope.control.failure !== undefined) return;
+    this.#scope.count(counter.written, records.length);
+    this.#offsets.advance(batch, count, this.#scope.useTopic);
+    this.#batch = [];
+    if (refusal === undefined) return;
+    await this.#commit();
+    throw refusal;
+  }
+
+  #skip(origin: TopicOffset, failure: StageFailure): void {
+    this.#tolerance.skip(failure, origin);
+    this.#deadLetters?.write(origin, failure);
+  }
+
+  #report({ origin }: SinkRecord, error: unknown): void {
+    const { plan, control } = this.#scope;
+    try {
+      this.#skip(origin, new StageFailure({ stage: 'TASK_PUT', plugin: plan.common['connector.class'] }, error));
+    } catch (refusal) {
+      control.fail(refusal);
+      throw refusal;
+    }
+  }
+
+  async #retrying(call: () => Awaitable<void>): Promise<void> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        await call();
+        if (attempt > 0) this.#scope.host.onEvent('delivered');
+        return;
+      } catch (error) {
+        if (!isRetriable(error)) throw error;
+        await this.#tolerance.backOff(error, attempt);
+      }
+    }
+  }
+
+  async #waitInGroup(delayMs: number): Promise<void> {
+    const { control } = this.#scope;
+    const revocations = this.#revocations;
+    const untilMs = this.#nowMs() + delayMs;
+    const isInterrupted = (): boolean => control.isStopping || this.#revocations !== revocations;
+    this.#isWaiting = true;
+    this.#applyPause();
+    while (!isInterrupted()) {
+      await this.#poll(control.isPaused ? idleMs : Math.max(0, Math.min(idleMs, untilMs - this.#nowMs())));
+      if (!control.isPaused && this.#nowMs() >= untilMs) break;
+    }
+    this.#isWaiting = false;
+    this.#applyPause();
+    if (isInterrupted()) throw interrupted;
+  }
+
+  /** Throws the errors of the sink. A commit that the group refuses for now is repeated later. */
+  async #commit(): Promise<void> {
+    const { control, environment, log } = this.#scope;
+    this.#scheduleCommit();
+    if (this.#offsets.isCommitted) return;
+    // After a failure, it is unknown which of its records a buffering sink still has.
+    const mayFlush = (): boolean => control.failure === undefined || this.#task.flush === undefined;
+    if (!mayFlush()) return;
+    const offsets = this.#offsets.toCommit((await this.#task.flush?.()) ?? undefined);
+    await this.#deadLetters?.flush();
+    if (offsets.length === 0 || !mayFlush()) return;
+    try {
+      await this.#consumer.commitSync(offsets, { timeoutMs: environment.settings['offset.flush.timeout.ms'] });
+      this.#offsets.onCommitted(offsets);
+      this.#scope.count(counter.commits);
+    } catch (err) {
+      if (!(isRetriable(err) || err instanceof CommitFailedError || err instanceof RebalanceInProgressError)) throw err;
+      log.warn({ err }, 'offsets were not committed; the next commit includes them');
+    }
+  }
+
+  async #open(partitions: readonly TopicPartition[]): Promise<void> {
+    this.#applyPause();
+    if (partitions.length === 0 || this.#scope.control.isStopping) return;
+    const added = new Set(partitions.map(keyOf));
+    for (const next of (await this.#task.open?.(partitions)) ?? []) {
+      if (!added.has(keyOf(next))) continue;
+      this.#consumer.seek(next, next.offset);
+      this.#offsets.set({ topic: next.topic, partition: next.partition, offset: BigInt(next.offset) });
+    }
+  }
+
+  async #close(partitions: readonly TopicPartition[], mayCommit: boolean): Promise<void> {
+    if (partitions.length === 0) return;
+    this.#revocations++;
+    // The undelivered batch is discarded as a whole, and its records are read again by whoever owns their partitions.
+    const first = new Map(this.#batch.toReversed().map((record) => [keyOf(record), record]));
+    for (const record of first.values()) this.#consumer.seek(record, record.offset);
+    this.#batch = [];
+    try {
+      if (mayCommit) await this.#commit();
+    } catch (err) {
+      if (!isRetriable(err)) throw err;
+      this.#scope.log.warn({ err }, 'the sink could not flush; the records since the last commit will be read again');
+    } finally {
+      this.#offsets.forget(partitions);
+    }
+    await this.#task.close?.(partitions);
+  }
+
+  #scheduleCommit(): void {
+    this.#commitAtMs = this.#nowMs() + this.#scope.environment.settings['offset.flush.interval.ms'];
+  }
+
+  #nowMs(): number {
+    return this.#scope.environment.runtime.clock.monotonicMs();
+  }
+}

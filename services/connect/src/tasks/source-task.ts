@@ -1,0 +1,241 @@
+import { once } from 'node:events';
+import type { Producer } from '@naru/client';
+import { type Awaitable, type SourceItem, transaction } from '../api/connector.ts';
+import { ConnectError } from '../api/errors.ts';
+import type { SourceFields, SourcePosition } from '../api/record.ts';
+import { ConnectorOffsets, coalesced, identityOf, isSourceFields } from '../offsets/store.ts';
+import { offsetRecord } from '../offsets/topic-store.ts';
+import type { SourcePlan } from '../plugins/plan.ts';
+import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
+import { SourceWriter } from './source-writer.ts';
+import { counter, patientProducer, type TaskScope, transactionalId } from './task.ts';
+
+/** A source that always has records must let the thread's timers and connections run. */
+const turnMs = 10;
+const transactionMarginMs = 60_000;
+
+/** When a transaction ends. Undefined without exactly-once delivery. */
+type Boundary = SourcePlan['source']['transaction.boundary'] | undefined;
+
+/** Runs a source task until it is stopped or fails. */
+export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
+  const { client, plan, spec, host, environment, control } = scope;
+  const { settings } = environment;
+  const boundary =
+    settings['exactly.once.source.support'] === 'enabled' ? plan.source['transaction.boundary'] : undefined;
+  const ownIntervalMs = boundary === 'interval' ? plan.source['transaction.boundary.interval.ms'] : undefined;
+  const intervalMs = ownIntervalMs ?? settings['offset.flush.interval.ms'];
+  const pipeline = await createPipeline(plan);
+  const producer = client.producer({
+    ...patientProducer,
+    'client.id': `connector-producer-${spec.connector}-${spec.task}`,
+    ...(boundary && { 'transactional.id': transactionalId(environment, spec.connector, spec.task) }),
+    ...(boundary === 'interval' && { 'transaction.timeout.ms': intervalMs + transactionMarginMs }),
+    ...plan.clients.producer,
+  });
+  if (boundary !== undefined) {
+    // An outdated task must not fence its successor, and it may become outdated while its producer is initialized.
+    await host.confirm();
+    await producer.initTransactions();
+    await host.confirm();
+  }
+  const stored = new ConnectorOffsets(spec.connector, await host.readOffsets());
+  if (!control.isStopping) await new SourceRun(scope, { pipeline, producer, stored, boundary }).run(intervalMs);
+}
+
+interface SourceParts {
+  readonly pipeline: Pipeline;
+  readonly producer: Producer;
+  readonly stored: ConnectorOffsets;
+  readonly boundary: Boundary;
+}
+
+/**
+ * A position is noted after its record is sent. A commit takes the noted positions, waits until the producer has
+ * flushed, and then stores them, so an offset is never stored before an earlier record is acknowledged. With
+ * exactly-once delivery, the positions are sent in the transaction of their records instead.
+ */
+class SourceRun {
+  readonly #scope: TaskScope<SourcePlan>;
+  readonly #parts: SourceParts;
+  readonly #writer: SourceWriter;
+  readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
+  readonly #commit = coalesced(() => this.#commitNow());
+  #positions = new Map<string, { readonly partition: SourceFields; offset: SourceFields }>();
+  /** The entry of `#positions` that was noted last, which spares the lookup for consecutive records. */
+  #last: { readonly partition: SourceFields; offset: SourceFields } | undefined;
+  #isInTransaction = false;
+  /** Whether a poll is partly written. A transaction must not end then, unless the connector ends it. */
+  #isInPoll = false;
+  #isCommitDue = false;
+  #committing: Promise<void> | undefined;
+
+  constructor(scope: TaskScope<SourcePlan>, parts: SourceParts) {
+    this.#scope = scope;
+    this.#parts = parts;
+    this.#writer = new SourceWriter(scope, parts.pipeline, parts.producer, parts.boundary !== undefined);
+  }
+
+  async run(intervalMs: number): Promise<void> {
+    const { control, host } = this.#scope;
+    const { boundary } = this.#parts;
+    host.onEvent('started');
+    const reading = this.#read().catch((error) => control.fail(error));
+    for (let isPaused = false; !control.isStopping; ) {
+      if (isPaused !== control.isPaused) host.onEvent(control.isPaused ? 'paused' : 'started');
+      isPaused = control.isPaused;
+      await control.wait(Math.max(1, intervalMs));
+      if (!control.isStopping) this.#requestCommit();
+    }
+    // The connector's signal is aborted after the last commit, so that its listeners can still confirm the position.
+    const isAtBoundary = boundary !== 'connector' && !this.#isInPoll && control.failure === undefined;
+    await (boundary === undefined || isAtBoundary ? this.#commit() : this.#committing)?.catch((error) =>
+      control.fail(error),
+    );
+    control.abort();
+    await reading;
+  }
+
+  async #read(): Promise<void> {
+    const { control, plan, context, environment } = this.#scope;
+    const { clock, timers } = environment.runtime;
+    const polls = plan.connector.read({
+      ...context,
+      offsets: {
+        get: (partition) => this.#parts.stored.get(partition),
+        onCommitted: (listener) => void this.#listeners.push(listener),
+      },
+      errors: { report: (error) => this.#report(error) },
+      requestCommit: () => this.#requestCommit(),
+    });
+    let turnEndMs = 0;
+    for await (const poll of polls) {
+      try {
+        while (control.isPaused && !control.isStopping) await control.wait();
+        await this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
+      } catch (error) {
+        control.fail(error);
+      }
+      if (control.isStopping) {
+        if (!control.signal.aborted) await once(control.signal, 'abort');
+        return;
+      }
+      if (clock.monotonicMs() < turnEndMs) continue;
+      await new Promise<void>((resolve) => timers.nextTurn(resolve));
+      turnEndMs = clock.monotonicMs() + turnMs;
+    }
+    this.#requestCommit();
+  }
+
+  async #writePoll(items: readonly SourceItem[]): Promise<void> {
+    const { control } = this.#scope;
+    const { boundary } = this.#parts;
+    while (boundary !== undefined && this.#committing !== undefined) await this.#committing;
+    if (control.isStopping) return;
+    this.#isInPoll = true;
+    for (const item of items) {
+      if (control.isStopping) return;
+      if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
+        if (boundary === 'connector') await this.#endTransaction(item);
+        continue;
+      }
+      if (!isItem(item))
+        throw new ConnectError('a source must yield records with a value, or positions with an offset');
+      if ('value' in item) {
+        if (boundary !== undefined && !this.#isInTransaction) await this.#begin();
+        const room = this.#writer.write(item);
+        if (room !== undefined) await room;
+      }
+      if (item.partition !== undefined) this.#note(item as SourcePosition);
+    }
+    this.#isInPoll = false;
+    if (boundary === 'poll' || this.#isCommitDue) this.#requestCommit();
+  }
+
+  #note({ partition, offset }: SourcePosition): void {
+    if (this.#last?.partition === partition) this.#last.offset = offset;
+    else {
+      this.#last = { partition, offset };
+      this.#positions.set(identityOf(partition), this.#last);
+    }
+  }
+
+  #report(error: unknown): void {
+    const { plan, control } = this.#scope;
+    try {
+      const failure = new StageFailure({ stage: 'TASK_POLL', plugin: plan.common['connector.class'] }, error);
+      this.#writer.tolerance.skip(failure, undefined);
+    } catch (refusal) {
+      control.fail(refusal);
+      throw refusal;
+    }
+  }
+
+  /** Starts a commit as soon as neither a poll nor another commit is in the way. */
+  #requestCommit(): void {
+    const { control } = this.#scope;
+    const { boundary } = this.#parts;
+    if (boundary === 'connector' || control.isStopping) return;
+    this.#isCommitDue = this.#committing !== undefined || (boundary !== undefined && this.#isInPoll);
+    if (this.#isCommitDue) return;
+    this.#committing = this.#commit()
+      .catch((error) => control.fail(error))
+      .then(() => {
+        this.#committing = undefined;
+        if (this.#isCommitDue) this.#requestCommit();
+      });
+  }
+
+  async #begin(): Promise<void> {
+    await this.#parts.producer.beginTransaction();
+    this.#isInTransaction = true;
+  }
+
+  /** After an abort, the offsets still advance, so that the discarded records are not read again. */
+  async #endTransaction(end: 'commit' | 'abort'): Promise<void> {
+    if (end === transaction.abort && this.#isInTransaction) {
+      this.#isInTransaction = false;
+      // An abort would fail the records that are still buffered.
+      await this.#parts.producer.flush();
+      await this.#parts.producer.abortTransaction();
+      this.#writer.endTransaction(false);
+    }
+    this.#committing = this.#commit();
+    await this.#committing;
+    this.#committing = undefined;
+  }
+
+  async #commitNow(): Promise<void> {
+    const { host, environment } = this.#scope;
+    const { producer, stored, boundary } = this.#parts;
+    const positions = [...this.#positions.values()];
+    const offsets = positions.map((position) => stored.toStored(position));
+    this.#positions = new Map();
+    this.#last = undefined;
+    if (boundary === undefined) {
+      await producer.flush();
+      if (this.#writer.hasLostRecord || offsets.length === 0) return;
+      await host.writeOffsets(offsets);
+    } else {
+      if (!this.#isInTransaction && offsets.length === 0) return;
+      if (!this.#isInTransaction) await this.#begin();
+      const topic = environment.settings['offset.storage.topic'] as string;
+      // The commit fails if one of these records has failed.
+      for (const offset of offsets) producer.send(offsetRecord(topic, offset), () => {});
+      await producer.commitTransaction();
+      this.#isInTransaction = false;
+      this.#writer.endTransaction(true);
+    }
+    this.#scope.count(counter.commits);
+    for (const position of positions) for (const listener of this.#listeners) await listener(position);
+  }
+}
+
+/** A missing value must not become a tombstone, and a partition without an offset could not be stored. */
+function isItem(item: unknown): item is Exclude<SourceItem, string> {
+  if (!isSourceFields(item)) return false;
+  if (item.partition === undefined && item.offset === undefined) return item.value !== undefined;
+  return (
+    isSourceFields(item.partition) && isSourceFields(item.offset) && (item.value !== undefined || !('value' in item))
+  );
+}

@@ -1,0 +1,186 @@
+import {
+  clientSettings,
+  InvalidRecordError,
+  type KafkaError,
+  type Producer,
+  type RecordMetadata,
+  RecordTooLargeError,
+  type SendCallback,
+  SerializationError,
+} from '@naru/client';
+import type { Awaitable } from '../api/connector.ts';
+import { ConnectError, DataError } from '../api/errors.ts';
+import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts';
+import type { SourcePlan } from '../plugins/plan.ts';
+import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
+import { interrupted } from './control.ts';
+import { type EncodedRecord, isPromise, noHeaders, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
+import { counter, type TaskScope } from './task.ts';
+import { Tolerance } from './tolerance.ts';
+import { ensureTopic, partitionCount } from './topics.ts';
+
+const produceStage: Stage = { stage: 'KAFKA_PRODUCE', plugin: 'producer' };
+
+type Notice = (written: TopicOffset | undefined) => void;
+
+/** Passes the records of a source through its pipeline to the producer. */
+export class SourceWriter {
+  readonly tolerance: Tolerance;
+  /** Whether a record was neither written nor skipped. No offset may be stored after that. */
+  hasLostRecord = false;
+  readonly #scope: TaskScope<SourcePlan>;
+  readonly #producer: Producer;
+  readonly #encode: (record: ConnectRecord) => Awaitable<readonly EncodedRecord[]>;
+  readonly #recordBytesMax: number;
+  /** The number of partitions of each topic that is known to exist. */
+  readonly #topics = new Map<string, number>();
+  /** In a transaction, the calls of `onWritten` wait for its end. Undefined without transactions. */
+  #notices: [Notice, TopicOffset | undefined][] | undefined;
+  #hasDelivered = false;
+
+  constructor(scope: TaskScope<SourcePlan>, pipeline: Pipeline, producer: Producer, isTransactional: boolean) {
+    const { control, plan } = scope;
+    this.#scope = scope;
+    this.#producer = producer;
+    this.#encode = (record) => pipeline.encode(record);
+    this.#notices = isTransactional ? [] : undefined;
+    const limit = plan.clients.producer['max.request.size'] ?? clientSettings.producer['max.request.size'].default;
+    this.#recordBytesMax = Number(limit);
+    this.tolerance = new Tolerance(scope, async (delayMs) => {
+      await control.wait(delayMs);
+      if (control.isStopping) throw interrupted;
+    });
+  }
+
+  /** Sends or skips a record. Returns a promise only if the caller must wait before the next record. */
+  write(item: SourceRecord): Promise<void> | undefined {
+    const record: ConnectRecord = {
+      topic: item.topic ?? this.#defaultTopic(),
+      partition: item.kafkaPartition,
+      key: item.key ?? null,
+      keySchema: item.keySchema,
+      value: item.value,
+      valueSchema: item.valueSchema,
+      timestamp: item.timestamp,
+      headers: item.headers ?? noHeaders,
+    };
+    this.#scope.count(counter.read);
+    const result = this.tolerance.attempt(this.#encode, record);
+    if (isPromise(result) || result instanceof StageFailure || !this.#canSend(result)) {
+      return this.#writeSlowly(result, record, item.onWritten);
+    }
+    return this.#send(result, item.onWritten);
+  }
+
+  /** Calls `onWritten` for the records of a transaction that has ended. */
+  endTransaction(isCommitted: boolean): void {
+    for (const [notice, written] of this.#notices?.splice(0) ?? []) notice(isCommitted ? written : undefined);
+  }
+
+  #defaultTopic(): string {
+    const { topic } = this.#scope.plan.source;
+    if (topic) return topic;
+    throw new ConnectError("a record has no topic: set 'topic' in the connector's configuration");
+  }
+
+  #canSend(records: readonly EncodedRecord[]): boolean {
+    for (const record of records)
+      if (!this.#hasPartition(record) || bytesOf(record) > this.#recordBytesMax) return false;
+    return true;
+  }
+
+  #hasPartition({ topic, partition = 0 }: EncodedRecord): boolean {
+    return partition < (this.#topics.get(topic) ?? 0);
+  }
+
+  /** Refuses a record before it is sent where possible, because the offsets before it can then still be stored. */
+  async #writeSlowly(
+    pending: Awaitable<readonly EncodedRecord[] | StageFailure>,
+    record: ConnectRecord,
+    notice: Notice | undefined,
+  ): Promise<void> {
+    const result = await pending;
+    const failure = result instanceof StageFailure ? result : result.map((one) => this.#refusal(one)).find(Boolean);
+    if (failure !== undefined) this.tolerance.skip(failure, record);
+    const records = failure === undefined ? (result as readonly EncodedRecord[]) : [];
+    for (const one of records) if (!this.#hasPartition(one)) await this.#prepareTopic(one);
+    if (this.#scope.control.isStopping) throw interrupted;
+    await this.#send(records, notice);
+  }
+
+  #refusal(record: EncodedRecord): StageFailure | undefined {
+    if (!isTopicName(record.topic))
+      return new StageFailure(produceStage, new DataError(topicNameProblem(record.topic)));
+    if (bytesOf(record) <= this.#recordBytesMax) return undefined;
+    const message = `the record has ${bytesOf(record)} bytes, which exceeds the producer's max.request.size`;
+    return new StageFailure(produceStage, new RecordTooLargeError(message));
+  }
+
+  async #prepareTopic(record: EncodedRecord): Promise<void> {
+    const { client, plan, environment } = this.#scope;
+    const { topic } = record;
+    const admin = client.admin(plan.clients.admin);
+    try {
+      const count = environment.settings['topic.creation.enable']
+        ? await ensureTopic(admin, plan.newTopic(topic))
+        : await partitionCount(admin, topic);
+      // The producer's request lets the brokers create the topic if they are configured to do so.
+      this.#topics.set(topic, count ?? (await this.#producer.partitionsFor(topic)).length);
+    } finally {
+      await admin.close();
+    }
+    if (!this.#hasPartition(record)) throw new ConnectError(`the topic ${topic} has no partition ${record.partition}`);
+  }
+
+  #send(records: readonly EncodedRecord[], notice: Notice | undefined): Promise<void> | undefined {
+    const callback = notice === undefined ? this.#onSent : this.#noticing(notice, records.length);
+    let hasRoom = true;
+    for (const record of records) {
+      this.#scope.useTopic(record.topic);
+      hasRoom = this.#producer.send(record, callback) && hasRoom;
+    }
+    return hasRoom ? undefined : this.#producer.ready();
+  }
+
+  readonly #onSent: SendCallback = (error) => {
+    if (error !== null) return this.#onRefused(error);
+    this.#scope.count(counter.written);
+    if (!this.#hasDelivered) this.#scope.host.onEvent('delivered');
+    this.#hasDelivered = true;
+  };
+
+  #onRefused(error: KafkaError): void {
+    const isOfRecord = [RecordTooLargeError, InvalidRecordError, SerializationError].some(
+      (type) => error instanceof type,
+    );
+    try {
+      if (!isOfRecord || this.#notices !== undefined) throw error;
+      this.tolerance.skip(new StageFailure(produceStage, error), undefined);
+    } catch (failure) {
+      this.hasLostRecord = true;
+      this.#scope.control.fail(failure);
+    }
+  }
+
+  /** Returns the callback for the `count` records that the transforms have made of one record with `onWritten`. */
+  #noticing(notice: Notice, count: number): SendCallback {
+    let pending = count;
+    const finish = (written: RecordMetadata | undefined): void => {
+      if (this.#notices !== undefined) this.#notices.push([notice, written]);
+      else notice(written);
+    };
+    if (count === 0) finish(undefined);
+    return (error, written) => {
+      this.#onSent(error, written);
+      try {
+        if (--pending === 0 && !this.hasLostRecord) finish(written);
+      } catch (failure) {
+        this.#scope.control.fail(failure);
+      }
+    };
+  }
+}
+
+function bytesOf({ key, value }: EncodedRecord): number {
+  return (key?.length ?? 0) + (value?.length ?? 0);
+}

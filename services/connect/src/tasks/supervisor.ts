@@ -1,0 +1,171 @@
+import type { Logger } from '@naru/observability';
+import type { Timer } from '@naru/runtime';
+import type { OffsetStore } from '../offsets/store.ts';
+import { errorSettings } from '../plugins/connector-settings.ts';
+import { Form } from '../plugins/form.ts';
+import { Secrets } from '../plugins/secrets.ts';
+import type { Environment } from '../worker/environment.ts';
+import type { RunningTask, TaskAssignment, TaskStatus } from '../worker/worker.ts';
+import {
+  backoffMs,
+  counter,
+  type TaskEvent,
+  type TaskFailure,
+  type TaskHost,
+  type TaskRun,
+  type TaskSpec,
+} from './task.ts';
+
+/** A restarted task counts as running when it has delivered a record, or has not failed again for this time. */
+const probationMs = 5_000;
+/** A failure is not consecutive if the task has committed since the previous one, or has run for this time. */
+const stableMs = 300_000;
+
+export interface SupervisorParts {
+  readonly environment: Environment;
+  readonly store: OffsetStore;
+  readonly log: Logger;
+  run(spec: TaskSpec, host: TaskHost): TaskRun;
+  onStopped(): void;
+}
+
+/** Runs a task again after each failure, and reports its status. */
+export class Supervisor implements RunningTask {
+  readonly spec: TaskSpec;
+  readonly gauges = new Map<string, number>();
+  status: TaskStatus = { state: 'UNASSIGNED' };
+  restarts = 0;
+  readonly #assignment: TaskAssignment;
+  readonly #parts: SupervisorParts;
+  readonly #ended: Promise<void>;
+  #run: TaskRun | undefined;
+  #probation: Timer | undefined;
+  #isPaused: boolean;
+  #isStopping = false;
+  #wake = (): void => {};
+
+  constructor(assignment: TaskAssignment, parts: SupervisorParts) {
+    const { connector, task, taskCount, config } = assignment;
+    const bytes = Object.keys(counter).length * Float64Array.BYTES_PER_ELEMENT;
+    this.spec = { connector, task, taskCount, config, counters: new Float64Array(new SharedArrayBuffer(bytes)) };
+    this.#assignment = assignment;
+    this.#parts = parts;
+    this.#isPaused = assignment.isPaused;
+    // The herder receives the first status after it has received this object.
+    this.#ended = Promise.resolve().then(() => this.#supervise());
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.#run?.command(isPaused ? 'pause' : 'resume');
+    this.#wake();
+  }
+
+  resetTopics(): void {
+    this.#run?.command('resetTopics');
+  }
+
+  stop(): Promise<void> {
+    this.#isStopping = true;
+    this.#run?.command('stop');
+    this.#wake();
+    return this.#ended;
+  }
+
+  async #supervise(): Promise<void> {
+    const { environment, log } = this.#parts;
+    const { clock } = environment.runtime;
+    const form = new Form(this.spec.config, environment.references, new Secrets());
+    const { config } = form.read('', '', { config: errorSettings });
+    const restartsMax = config['errors.restart.max'];
+    let failures = 0;
+    let sinceMs = 0;
+    while (!this.#isStopping) {
+      if (this.#isPaused) {
+        this.#report({ state: 'PAUSED' });
+        await this.#wait();
+        continue;
+      }
+      const commits = this.spec.counters[counter.commits];
+      const startMs = clock.monotonicMs();
+      const failure = await this.#runOnce();
+      if (this.#isStopping && failure !== undefined) log.warn({ err: failure.error }, 'the task failed as it stopped');
+      if (this.#isStopping || failure === undefined) continue;
+      if (this.spec.counters[counter.commits] !== commits || clock.monotonicMs() - startMs > stableMs) failures = 0;
+      if (failures === 0) sinceMs = clock.wallMs();
+      const isFinal = restartsMax >= 0 && failures >= restartsMax && !failure.isRetriable;
+      const delayMs = backoffMs(failures++, config['errors.restart.delay.max.ms']);
+      this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace: failure.error.stack as string, sinceMs });
+      if (isFinal) {
+        log.error({ err: failure.error }, 'the task has failed, and errors.restart.max allows no further restart');
+        while (!this.#isStopping) await this.#wait();
+      } else {
+        log.error({ err: failure.error, failures, delayMs }, 'the task has failed and will restart');
+        await this.#wait(delayMs);
+        this.restarts++;
+      }
+    }
+    this.#report({ state: 'UNASSIGNED' });
+    this.#parts.onStopped();
+  }
+
+  async #runOnce(): Promise<TaskFailure | undefined> {
+    const { store, log } = this.#parts;
+    const assignment = this.#assignment;
+    // An abandoned run must affect neither the status nor the offsets of its successor.
+    let isCurrent = true;
+    this.#run = this.#parts.run(this.spec, {
+      log: (level, fields, message) => log[level]({ ...fields }, message),
+      onEvent: (event) => void (isCurrent && this.#onEvent(event)),
+      onRetry: (trace) => void (isCurrent && this.#onRetry(trace)),
+      onTopic: (topic) => void (isCurrent && assignment.onTopic(topic)),
+      onGauge: (name, value) => void (isCurrent && this.gauges.set(name, value)),
+      confirm: async () => assignment.confirm?.(),
+      readOffsets: () => store.read(assignment.connector),
+      writeOffsets: (offsets) => (isCurrent ? store.write(offsets) : Promise.reject(new Error('the task has ended'))),
+    });
+    const failure = await this.#run.ended;
+    isCurrent = false;
+    this.#run = undefined;
+    this.#probation?.cancel();
+    return failure;
+  }
+
+  #onEvent(event: TaskEvent): void {
+    const { state } = this.status;
+    if (event === 'started' && state === 'RESTARTING') {
+      this.#probation = this.#parts.environment.runtime.timers.after(probationMs, () => this.#onEvent('delivered'));
+    } else if (event !== 'delivered' || state !== 'PAUSED') {
+      this.#report({ state: event === 'paused' ? 'PAUSED' : 'RUNNING' });
+    }
+  }
+
+  #onRetry(trace: string): void {
+    if (this.status.state === 'PAUSED') return;
+    this.#report({
+      state: 'RUNNING',
+      trace,
+      sinceMs: this.status.sinceMs ?? this.#parts.environment.runtime.clock.wallMs(),
+    });
+  }
+
+  #report(status: TaskStatus): void {
+    this.#probation?.cancel();
+    if (status.state === this.status.state && status.trace === this.status.trace) return;
+    this.status = status;
+    this.#assignment.onStatus(status);
+  }
+
+  /** Resolves when the task is paused, resumed or stopped, or after `delayMs`. */
+  #wait(delayMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = delayMs === undefined ? undefined : this.#parts.environment.runtime.timers.after(delayMs, resolve);
+      this.#wake = () => {
+        timer?.cancel();
+        resolve();
+      };
+      if (this.#isStopping) this.#wake();
+    });
+  }
+}

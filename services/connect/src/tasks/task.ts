@@ -1,0 +1,93 @@
+import type { Client, ClientLogger } from '@naru/client';
+import type { TaskContext } from '../api/connector.ts';
+import type { Properties } from '../api/plugin.ts';
+import type { StoredOffset } from '../offsets/store.ts';
+import type { ClientSettings } from '../plugins/clients.ts';
+import type { Plan } from '../plugins/plan.ts';
+import type { Secrets } from '../plugins/secrets.ts';
+import type { Environment } from '../worker/environment.ts';
+import type { Control } from './control.ts';
+
+/** Positions in `TaskSpec.counters`. */
+export const counter = { read: 0, written: 1, errors: 2, skipped: 3, retries: 4, deadLetters: 5, commits: 6 } as const;
+
+/** What a thread needs to run a task. */
+export interface TaskSpec {
+  readonly connector: string;
+  readonly task: number;
+  readonly taskCount: number;
+  readonly config: Properties;
+  /** Shared memory, so that the main thread reads the counts without messages. */
+  readonly counters: Float64Array;
+}
+
+/** `started` and `paused` confirm that the task runs or rests. `delivered` is the first success after a start or retry. */
+export type TaskEvent = 'started' | 'paused' | 'delivered';
+
+/** What a task asks of the main thread. Arguments and results can be copied between threads. */
+export interface TaskHost {
+  log(level: keyof ClientLogger, fields: object, message: string): void;
+  onEvent(event: TaskEvent): void;
+  /** The task repeats a call after a transient failure. */
+  onRetry(trace: string): void;
+  onTopic(topic: string): void;
+  onGauge(name: string, value: number): void;
+  confirm(): Promise<void>;
+  readOffsets(): Promise<readonly StoredOffset[]>;
+  writeOffsets(offsets: readonly StoredOffset[]): Promise<void>;
+}
+
+export interface TaskFailure {
+  /** Has no secrets, and its stack includes the causes. */
+  readonly error: Error;
+  readonly isRetriable: boolean;
+}
+
+export type TaskCommand = 'pause' | 'resume' | 'resetTopics' | 'stop';
+
+/** A task from one start to its stop or failure. */
+export interface TaskRun {
+  /** Never rejects, and resolves within `task.shutdown.graceful.timeout.ms` after `stop` or a failure. */
+  readonly ended: Promise<TaskFailure | undefined>;
+  command(command: TaskCommand): void;
+}
+
+/** What the parts of a running task share. */
+export interface TaskScope<P extends Plan = Plan> {
+  readonly spec: TaskSpec;
+  readonly plan: P;
+  readonly host: TaskHost;
+  readonly control: Control;
+  readonly environment: Environment;
+  readonly secrets: Secrets;
+  readonly log: ClientLogger;
+  readonly client: Client;
+  readonly context: TaskContext<Plan['config']>;
+  count(index: (typeof counter)[keyof typeof counter], amount?: number): void;
+  /** Announces a topic unless it has been announced. */
+  useTopic(topic: string): void;
+}
+
+/** Outages of the brokers slow a task down instead of failing it, which would write records twice. */
+export const patientProducer = { 'delivery.timeout.ms': 2 ** 31 - 1, 'max.block.ms': 2 ** 30 } as const;
+
+export function sinkGroupId(connector: string, clients: ClientSettings): string {
+  return clients.consumer['group.id'] ?? `connect-${connector}`;
+}
+
+export function transactionalId({ groupId }: Environment, connector: string, task: number): string {
+  return `${groupId}-${connector}-${task}`;
+}
+
+/** Compares names, because a plugin may have its own copy of the class. The SDK's transient errors match as well. */
+export function isRetriable(error: unknown): boolean {
+  for (let type = error; type instanceof Object; type = Object.getPrototypeOf(type)) {
+    if (type.constructor?.name === 'RetriableError') return true;
+  }
+  return false;
+}
+
+/** Doubles with each attempt, starting with attempt 0. */
+export function backoffMs(attempt: number, maxMs: number): number {
+  return Math.min(250 * 2 ** Math.min(attempt, 20), maxMs);
+}

@@ -1,0 +1,90 @@
+import type { PluginSetting, Properties } from '../api/plugin.ts';
+import type { SourceFields } from '../api/record.ts';
+
+export type PluginType = 'source' | 'sink' | 'converter' | 'header_converter' | 'transformation' | 'predicate';
+
+export interface PluginInfo {
+  readonly class: string;
+  readonly type: PluginType;
+}
+
+/** One setting of a validated configuration. */
+export interface CheckedSetting {
+  readonly name: string;
+  /** Undefined for a key that is not a setting. */
+  readonly setting: PluginSetting | undefined;
+  /** The section of a form, such as `Common` or `Transforms: mask`. */
+  readonly group: string;
+  /** The text as it was written or the default. Secrets are replaced by `[hidden]`. */
+  readonly value: string | null;
+  readonly errors: readonly string[];
+}
+
+export interface Validation {
+  /** Undefined if `connector.class` is missing or unknown. */
+  readonly type: 'source' | 'sink' | undefined;
+  readonly settings: readonly CheckedSetting[];
+}
+
+export interface TaskStatus {
+  readonly state: 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'FAILED' | 'RESTARTING';
+  /** The error of a failed or restarting task, without secrets. */
+  readonly trace?: string;
+  /** The time of the first of the consecutive failures. */
+  readonly sinceMs?: number;
+}
+
+export interface TaskAssignment {
+  readonly connector: string;
+  readonly task: number;
+  readonly taskCount: number;
+  /** An element of `Worker.taskConfigs`. */
+  readonly config: Properties;
+  readonly isPaused: boolean;
+  onStatus(status: TaskStatus): void;
+  /** Called when the task first reads or writes a topic. */
+  onTopic(topic: string): void;
+  /**
+   * With exactly-once sources, called after the task's producer is initialized and before it writes. Rejects if the
+   * task belongs to an earlier generation.
+   */
+  confirm?(): Promise<void>;
+}
+
+/** A task that restarts itself after failures until it is stopped. */
+export interface RunningTask {
+  setPaused(isPaused: boolean): void;
+  /** Lets the task announce its topics again. */
+  resetTopics(): void;
+  /** Commits and stops. Resolves within `task.shutdown.graceful.timeout.ms`, and never rejects. */
+  stop(): Promise<void>;
+}
+
+/** An entry of `/connectors/NAME/offsets`. A null offset deletes the entry. */
+export interface ConnectorOffset {
+  readonly partition: SourceFields;
+  readonly offset: SourceFields | null;
+}
+
+/**
+ * Runs tasks in this process. The herder decides which tasks run here. All configurations are passed as they were
+ * written, and the worker resolves the references to config providers in them.
+ */
+export interface Worker {
+  plugins(): Promise<readonly PluginInfo[]>;
+  /** Returns undefined for an unknown plugin. */
+  settingsOf(plugin: string): Promise<readonly CheckedSetting[] | undefined>;
+  /** Returns all errors of a connector's configuration at once. */
+  validate(config: Properties): Promise<Validation>;
+  /** Returns the complete configuration of each task, without resolved secrets. */
+  taskConfigs(config: Properties): Promise<readonly Properties[]>;
+  startTask(assignment: TaskAssignment): RunningTask;
+  offsets(config: Properties): Promise<readonly ConnectorOffset[]>;
+  /** The connector must be stopped. */
+  alterOffsets(config: Properties, offsets: readonly ConnectorOffset[] | 'reset'): Promise<void>;
+  /** Fences the transactional producers of the connector's previous tasks. */
+  fence(config: Properties, taskCount: number): Promise<void>;
+  /** Logs what a deleted connector leaves in the external system. */
+  deleted(config: Properties): Promise<void>;
+  close(): Promise<void>;
+}

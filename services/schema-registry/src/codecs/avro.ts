@@ -1,0 +1,156 @@
+import avsc from 'avsc';
+// @ts-expect-error The module has no declarations.
+import utils from 'avsc/lib/utils.js';
+import { isObject, type JsonObject, parseJson, quoteLongs } from '../formats/json-text.ts';
+import { type Format, type FormatOptions, isInteger, kindOf, longOf, type Source } from './format.ts';
+
+/** An Avro schema. Logical types have the values of their underlying types. */
+export interface AvroFormat extends Format {
+  readonly type: avsc.Type;
+  /** The parsed text of the schema, with the properties that `type` omits. */
+  readonly json: unknown;
+  /** The parsed texts of the referenced schemas. Each follows its own dependencies. */
+  readonly dependencies: readonly unknown[];
+  /** Returns a function that decodes payloads of `writer` as values of this schema. */
+  resolve(writer: AvroFormat): (payload: Buffer) => unknown;
+}
+
+export function compile({ text, dependencies: texts }: Source, options: FormatOptions): AvroFormat {
+  const json = parseJson(text);
+  const dependencies = [...new Set(texts.values())].map(parseJson);
+  const shared = { registry: Object.create(null), typeHook: typeHook(options), omitRecordMethods: true };
+  const typeOf = (schema: unknown): avsc.Type =>
+    avsc.Type.forSchema(schema as avsc.Schema, { ...shared, wrapUnions: options.wrapUnions ? 'always' : 'auto' });
+  dependencies.forEach(typeOf);
+  const type = typeOf(json);
+  return {
+    type,
+    json,
+    dependencies,
+    name: type.name,
+    encode(value) {
+      if (!type.isValid(value, strict)) type.isValid(value, { ...strict, errorHook: reject });
+      return type.toBuffer(value);
+    },
+    decode: (payload) => decode(type, payload),
+    toJson: (value) => jsonOf(type, value),
+    fromJson: (text) => type.fromString(quoteLongs(text)),
+    resolve(writer) {
+      const resolver = type.createResolver(writer.type);
+      return (payload) => {
+        // A resolver cannot use the bounded reader, so the payload is verified first.
+        writer.decode(payload);
+        return type.fromBuffer(payload, resolver);
+      };
+    },
+  };
+}
+
+const strict = { noUndeclaredFields: true };
+
+function reject(path: string[], value: unknown, type: avsc.Type): never {
+  const place = path.length === 0 ? 'the value' : `the field '${path.join('.')}'`;
+  if (type instanceof avsc.types.RecordType && isObject(value)) {
+    const unknown = Object.keys(value).find((name) => type.field(name) === undefined);
+    throw new Error(`${place} has the property '${unknown}', which is not a field of ${type.name}`);
+  }
+  const expected = branchesOf(type)?.map((branch) => branch.branchName) ?? [type.branchName];
+  const form = type.typeName === 'union:wrapped' ? ', written as { branch: value }' : '';
+  throw new Error(`${place} is ${kindOf(value)}, but it must be a valid ${expected.join(' or ')}${form}`);
+}
+
+function branchesOf(type: avsc.Type): avsc.Type[] | undefined {
+  return (type as { types?: avsc.Type[] }).types;
+}
+
+/** Gives longs all of their 64 bits, and accepts the schemas that Java accepts. */
+function typeHook(options: FormatOptions): NonNullable<avsc.ForSchemaOptions['typeHook']> {
+  const long = avsc.types.LongType.__with({
+    fromBuffer: (bytes: Buffer) => longOf(bytes.readBigInt64LE(), options),
+    toBuffer(value: number | bigint) {
+      const bytes = Buffer.allocUnsafe(8);
+      bytes.writeBigInt64LE(BigInt(value));
+      return bytes;
+    },
+    fromJSON(value: number | string) {
+      // JSON.parse rounds the largest long up to 2^63.
+      return longOf(value === 2 ** 63 ? 2n ** 63n - 1n : BigInt(value), options);
+    },
+    toJSON: String,
+    isValid: (value: unknown) => isInteger(value, 64, true),
+    compare: (a: bigint, b: bigint) => (a < b ? -1 : a > b ? 1 : 0),
+  });
+  const nameOf = (schema: unknown): unknown => (isObject(schema) ? schema.type : schema);
+  return (schema: unknown, context) => {
+    if (nameOf(schema) === 'long') return long;
+    if (Array.isArray(schema)) {
+      const numbers = schema.map(nameOf).filter((name) => /^(int|long|float|double)$/.test(name as string));
+      if (numbers.length > 1) return new (avsc.types.WrappedUnionType as UnionClass)(schema, context);
+    } else if (isObject(schema) && Array.isArray(schema.fields) && schema.fields.some(hasLaterDefault)) {
+      const fields = schema.fields.map((field) => (hasLaterDefault(field) ? { ...field, default: undefined } : field));
+      return avsc.Type.forSchema({ ...schema, fields } as avsc.Schema, context);
+    }
+    return undefined;
+  };
+}
+
+type UnionClass = new (schema: unknown, options: unknown) => avsc.Type;
+
+/** avsc accepts only a default for the first branch of a union. */
+function hasLaterDefault({ type, default: value }: JsonObject): boolean {
+  return Array.isArray(type) && value !== undefined && (value === null) !== (type[0] === 'null');
+}
+
+interface Tap {
+  readonly buf: Buffer;
+  readonly pos: number;
+  readLong(): number;
+}
+
+/**
+ * avsc trusts the counts in a payload, so a few damaged bytes could make it loop or allocate without end. Our longs do
+ * not use `readLong`, which therefore reads only counts, lengths and indexes.
+ */
+class BoundedTap extends (utils.Tap as new (bytes: Buffer) => Tap) {
+  #budget = 65_536 + 256 * this.buf.length;
+
+  override readLong(): number {
+    const count = super.readLong();
+    const size = Math.abs(count);
+    this.#budget -= size;
+    if (this.#budget >= 0 && size <= 65_536 + this.buf.length && this.pos <= this.buf.length) return count;
+    throw new Error('it is truncated, or a length in it is invalid');
+  }
+}
+
+function decode(type: avsc.Type, payload: Buffer): unknown {
+  const tap = new BoundedTap(payload);
+  const value = (type as unknown as { _read(tap: Tap): unknown })._read(tap);
+  if (tap.pos > payload.length) throw new Error('it is truncated');
+  if (tap.pos < payload.length) throw new Error(`${payload.length - tap.pos} bytes follow the value`);
+  return value;
+}
+
+/** Avro's JSON encoding. Unlike `toString` of avsc, it writes all digits of a long, and numbers that are not finite. */
+function jsonOf(type: avsc.Type, value: unknown): string {
+  if (value === null) return 'null';
+  const object = (entries: [string, avsc.Type, unknown][]): string =>
+    `{${entries.map(([name, type, part]) => `${JSON.stringify(name)}:${jsonOf(type, part)}`)}}`;
+  const parts = value as JsonObject;
+  const branches = branchesOf(type);
+  if (branches !== undefined) {
+    const isWrapped = type.typeName === 'union:wrapped';
+    const branch = branches.find((one) => (isWrapped ? Object.hasOwn(parts, one.branchName!) : one.isValid(value)))!;
+    return object([[branch.branchName!, branch, isWrapped ? parts[branch.branchName!] : value]]);
+  }
+  if (type instanceof avsc.types.RecordType)
+    return object(type.fields.map(({ name, type }) => [name, type, parts[name]]));
+  if (type instanceof avsc.types.MapType) {
+    return object(Object.entries(parts).map(([key, part]) => [key, type.valuesType as avsc.Type, part]));
+  }
+  if (type instanceof avsc.types.ArrayType)
+    return `[${(value as unknown[]).map((item) => jsonOf(type.itemsType, item))}]`;
+  if (Buffer.isBuffer(value)) return JSON.stringify(value.toString('latin1'));
+  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`;
+  return typeof value === 'bigint' ? String(value) : JSON.stringify(value);
+}

@@ -1,0 +1,55 @@
+import type { Dependencies } from '../schema.ts';
+
+/** Converts between the values of one schema and their encoding, without the framing. */
+export interface Format {
+  /** The full name of the record or message, or the title of a JSON schema. */
+  readonly name: string | undefined;
+  /** The position of a Protobuf message in its file. */
+  readonly indexes?: readonly number[];
+  /** Returns the payload. Throws if the value does not match the schema. */
+  encode(value: unknown): Uint8Array;
+  /** Returns the value of a payload. Throws if the payload is invalid. */
+  decode(payload: Buffer): unknown;
+  /** Returns the standard JSON encoding of a value. */
+  toJson(value: unknown): string;
+  /** Returns the value of its standard JSON encoding. */
+  fromJson(text: string): unknown;
+}
+
+/** A schema with everything that is needed to compile it. */
+export interface Source {
+  readonly text: string;
+  readonly dependencies: Dependencies;
+  /** The full name or the indexes of a Protobuf message. Default: the first message. */
+  readonly message?: string | readonly number[] | undefined;
+}
+
+/** Determines how values are represented in JavaScript. */
+export interface FormatOptions {
+  /** The type of 64-bit integers. With `auto`, the default, only those beyond 2^53 are of type `bigint`. */
+  readonly longs?: 'auto' | 'bigint' | undefined;
+  /** Avro: whether the values of all unions are `{ branch: value }`. By default, only ambiguous unions are wrapped. */
+  readonly wrapUnions?: boolean | undefined;
+  /** JSON Schema: whether values are validated. Default: true. */
+  readonly validate?: boolean | undefined;
+}
+
+/** Returns a 64-bit integer in the representation that the option `longs` selects. */
+export function longOf(value: bigint, { longs }: FormatOptions): bigint | number {
+  const number = Number(value);
+  return longs !== 'bigint' && Number.isSafeInteger(number) ? number : value;
+}
+
+/** Whether the value is an exact integer that fits into this number of bits. */
+export function isInteger(value: unknown, bits: 32 | 64, isSigned: boolean): boolean {
+  if (!Number.isSafeInteger(value) && (typeof value !== 'bigint' || bits === 32)) return false;
+  const limit = 2 ** (isSigned ? bits - 1 : bits);
+  return (value as number) < limit && (value as number) >= (isSigned ? -limit : 0);
+}
+
+/** Describes the type of a value for an error message. The value itself may be confidential. */
+export function kindOf(value: unknown): string {
+  if (value === undefined) return 'missing';
+  if (value === null) return 'null';
+  return Array.isArray(value) ? 'an array' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+}
