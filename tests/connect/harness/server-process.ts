@@ -38,6 +38,10 @@ export class ServerProcess implements AsyncDisposable {
     if (setpriv !== undefined) this.#prefix.push(`--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups');
   }
 
+  get pid(): number | undefined {
+    return this.#program?.child.pid;
+  }
+
   get isRunning(): boolean {
     return this.#program?.isRunning ?? false;
   }
