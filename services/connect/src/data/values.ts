@@ -67,18 +67,40 @@ export function checkDepth(depth: number): void {
   if (depth > depthMax) throw new DataError(`the data is circular or nested more than ${depthMax} levels deep`);
 }
 
-/** Returns a function that calls `compute` once for each schema object. */
-export function bySchema<T>(compute: (schema: Schema) => T): (schema: Schema) => T {
-  const results = new WeakMap<Schema, T>();
-  return (schema) => {
-    let result = results.get(schema);
+/** Returns the value of the struct at `path`, or throws if it is not an object. */
+export function fieldsAt(path: string, value: unknown): Fields {
+  if (isFields(value)) return value;
+  throw mismatch(path, 'an object', value);
+}
+
+/** Returns the array at `path`, or throws if the value is not an array. */
+export function arrayAt(path: string, value: unknown): unknown[] {
+  if (Array.isArray(value)) return value;
+  throw mismatch(path, 'an array', value);
+}
+
+/** Returns the entries of the map at `path`, or throws if the value is not a map. */
+export function entriesAt(path: string, value: unknown): [unknown, unknown][] {
+  const entries = entriesOf(value);
+  if (entries !== undefined) return entries;
+  throw mismatch(path, 'an object or a Map', value);
+}
+
+/** Returns a function that calls `compute` once for each object. */
+export function byIdentity<Key extends object, T>(compute: (key: Key) => T): (key: Key) => T {
+  const results = new WeakMap<Key, T>();
+  return (key) => {
+    let result = results.get(key);
     if (result === undefined) {
-      result = compute(schema);
-      results.set(schema, result);
+      result = compute(key);
+      results.set(key, result);
     }
     return result;
   };
 }
+
+/** Returns a function that calls `compute` once for each schema object. */
+export const bySchema: <T>(compute: (schema: Schema) => T) => (schema: Schema) => T = byIdentity;
 
 /** Returns the message of the error that `parse` throws, if any. It suits the `refuse` of a setting. */
 export function problemOf(parse: () => unknown): string | undefined {

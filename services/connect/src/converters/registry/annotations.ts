@@ -1,0 +1,49 @@
+// The annotations in which Confluent's converters keep what only one side of a mapping can express.
+import type { Schema } from '../../data/schema.ts';
+import { type Fields, isFields } from '../../data/values.ts';
+import { annotated, type Binding } from './binding.ts';
+
+export const precisionParameter = 'connect.decimal.precision';
+
+/** Returns the parameters that describe an enum. `marker` depends on the format. */
+export function enumParameters(marker: string, name: string, symbols: [string, unknown][]): Record<string, string> {
+  return Object.fromEntries([[marker, name], ...symbols.map(([symbol, tag]) => [`${marker}.${symbol}`, String(tag)])]);
+}
+
+/** Returns the symbols of an enum with their tags, or undefined if the schema is not an enum. */
+export function enumSymbols(marker: string, { parameters = {} }: Schema): [string, string][] | undefined {
+  const entries = Object.entries(parameters).filter(([key]) => key.startsWith(`${marker}.`));
+  return entries.length === 0 ? undefined : entries.map(([key, tag]) => [key.slice(marker.length + 1), tag]);
+}
+
+/** Returns the annotations that Avro and JSON Schema have in common. Those of the wrong type are left out. */
+export function annotationsOf(json: Fields, name: unknown, doc: unknown): Partial<Schema> {
+  const { 'connect.version': version, 'connect.parameters': given } = json;
+  const parameters = Object.entries(isFields(given) ? given : {}).filter(([, value]) => typeof value === 'string');
+  return {
+    ...(typeof name === 'string' && { name }),
+    ...(typeof doc === 'string' && { doc }),
+    ...(Number.isSafeInteger(version) && { version: version as number }),
+    ...(parameters.length > 0 && { parameters: Object.fromEntries(parameters) as Record<string, string> }),
+  };
+}
+
+/** Adds a default. Registries accept defaults that do not match their types, and those must not make data unreadable. */
+export function withDefault(binding: Binding, native: unknown): Binding {
+  // The parser of the schema has rounded such a number.
+  const isRounded = binding.schema.type === 'int64' && !Number.isSafeInteger(native);
+  if (native === undefined || native === null || isRounded) return binding;
+  try {
+    return annotated(binding, { default: binding.read(native) });
+  } catch {
+    return binding;
+  }
+}
+
+/** Returns `name`, followed by the lowest number that makes it unique if it is taken. */
+export function unusedName(name: string, taken: Set<string>): string {
+  let unused = name;
+  for (let number = 2; taken.has(unused); number++) unused = `${name}${number}`;
+  taken.add(unused);
+  return unused;
+}

@@ -1,0 +1,138 @@
+// What the converters for Avro, Protobuf and JSON Schema have in common: settings, caches and errors.
+import { SchemaError, SchemaRegistryClient, SchemaRegistryError, type SchemaType } from '@naru/schema-registry';
+import {
+  BoundedMap,
+  Codecs,
+  type FormatOptions,
+  type Formats,
+  LoadCache,
+  type Reader,
+  registryClientSettings,
+  serializerSettings,
+  type Writer,
+} from '@naru/schema-registry/codecs';
+import type { Awaitable } from '../../api/connector.ts';
+import type { Converter } from '../../api/converter.ts';
+import { ConnectError, DataError, RetriableError } from '../../api/errors.ts';
+import type { PluginConfig } from '../../api/plugin.ts';
+import type { Conversion } from '../../data/physical.ts';
+import type { Schema, SchemaAndValue } from '../../data/schema.ts';
+import { byIdentity, bySchema } from '../../data/values.ts';
+import { type Binding, describable, readPart } from './binding.ts';
+import { conformer } from './conform.ts';
+
+const strictness = {
+  type: 'boolean',
+  default: true,
+  doc: 'Has no effect, because each value is checked against the schema with which it is written.',
+} as const;
+
+export const registrySettings = {
+  ...registryClientSettings,
+  'schema.registry.url': { ...registryClientSettings['schema.registry.url'], required: true },
+  ...serializerSettings,
+  'latest.compatibility.strict': strictness,
+  'id.compatibility.strict': strictness,
+  'ignore.default.for.nullables': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether null is written for an optional field that has a default. Otherwise the default is written.',
+  },
+  'schemas.cache.config': { type: 'int', default: 1000, min: 1, doc: 'The number of converted schemas that are kept.' },
+} as const;
+
+type RegistryConfig = PluginConfig<typeof registrySettings>;
+
+export const unsupportedByAll = {
+  'generalized.sum.type.support': 'unions and enums always have the representation of their own format; remove it',
+  'use.latest.with.metadata': 'select the version with use.schema.id instead',
+  'latest.cache.ttl.sec': 'the latest version is read when a task first needs it; restart the task to read it again',
+  'context.name.strategy': 'schemas are always in the context of schema.registry.url; remove it',
+  'rule.': 'the rules of data contracts are not executed; use a transform instead',
+};
+
+/** The mapping between Connect and one format. */
+export interface Mapping<T extends SchemaType> {
+  readonly type: T;
+  readonly options?: FormatOptions;
+  /** Returns the text to register for a schema, or for values without one. */
+  schemaText(schema: Schema | undefined): string;
+  bind(format: Formats[T]): Binding;
+  /** These replace the encoding of the codec. */
+  read?(reader: Reader<T>, bytes: Buffer): unknown;
+  write?(writer: Writer<T>, native: unknown): Buffer;
+}
+
+export function registryConverter<T extends SchemaType>(
+  mapping: Mapping<T>,
+  config: RegistryConfig,
+  part: 'key' | 'value' | 'header',
+): Converter {
+  if (part === 'header') throw new ConnectError('headers have no subject in a registry: use SimpleHeaderConverter');
+  const own = Object.entries(config).filter(([key, value]) => key in registryClientSettings && value !== undefined);
+  const codecs = new Codecs(new SchemaRegistryClient(Object.fromEntries(own)), mapping.type, mapping.options);
+  const { read = (reader, bytes) => reader.read(bytes), write = (writer, native) => writer.write(native) } = mapping;
+  const capacity = config['schemas.cache.config'];
+  const usesStored = !config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0);
+  // With a stored schema, the record's own schema matters only for the name of the subject.
+  const needsText = !usesStored || !config[`${part}.subject.name.strategy`].endsWith('TopicNameStrategy');
+
+  const decoderOf = byIdentity((reader: Reader<T>) => {
+    const binding = mapping.bind(reader.format);
+    const schema = describable(binding.schema);
+    return (bytes: Buffer): SchemaAndValue => ({ schema, value: readPart(binding, read(reader, bytes), '') });
+  });
+  const load = async (topic: string, text: string): Promise<Conversion<Buffer>> => {
+    const writer = await codecs.writer({ topic, part, schema: needsText ? { schema: text } : undefined }, config);
+    const binding = mapping.bind(writer.format);
+    return (value) => write(writer, binding.write(value));
+  };
+  const byText = new BoundedMap<string, LoadCache<string, Conversion<Buffer>>>(capacity);
+  const encoder = (schema: Schema | undefined) => {
+    const text = needsText ? mapping.schemaText(schema) : '';
+    const byTopic = byText.get(text) ?? byText.set(text, new LoadCache(capacity));
+    const conform = schema && conformer(schema, config);
+    return (topic: string, given: unknown): Awaitable<Buffer> => {
+      const value = conform === undefined ? given : conform(given);
+      const loaded = byTopic.get(topic, () => load(topic, text));
+      return whenReady(loaded, (encode) => encode(value));
+    };
+  };
+  const encoderOf = bySchema(encoder);
+  let withoutSchema: ReturnType<typeof encoder> | undefined;
+  return {
+    fromConnect: (topic, { schema, value }) =>
+      translating(() => {
+        if (value === null || value === undefined) return null;
+        if (schema !== undefined) return encoderOf(schema)(topic, value);
+        withoutSchema ??= encoder(undefined);
+        return withoutSchema(topic, value);
+      }),
+    toConnect: (_topic, bytes) =>
+      bytes === null
+        ? { value: null }
+        : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes))),
+  };
+}
+
+function whenReady<T, Result>(loading: T | Promise<T>, use: (loaded: T) => Result): Result | Promise<Result> {
+  return loading instanceof Promise ? loading.then(use) : use(loading);
+}
+
+function translating<T>(action: () => Awaitable<T>): Awaitable<T> {
+  try {
+    const result = action();
+    return result instanceof Promise ? result.catch(translate) : result;
+  } catch (error) {
+    return translate(error);
+  }
+}
+
+/** Tells the faults of a record from those of the registry, for which a record must not be skipped. */
+function translate(cause: unknown): never {
+  // Only the stack limits the depth of a value of a recursive type.
+  if (cause instanceof SchemaError || cause instanceof RangeError) throw new DataError(cause.message, { cause });
+  if (!(cause instanceof SchemaRegistryError)) throw cause;
+  const isRejected = cause.status === 409 || cause.errorCode === 42201 || cause.errorCode === 40403;
+  throw new (cause.retriable ? RetriableError : isRejected ? DataError : ConnectError)(cause.message, { cause });
+}
