@@ -43,7 +43,7 @@ export interface Service<Config> {
   /** Resolves when the node accepts requests. */
   start(runtime: Runtime, config: Config, edges: NodeEdges): Promise<RunningNode>;
   /** Maximum duration of a clean shutdown. After it the process exits, and the next start recovers as after a crash. */
-  readonly closeTimeoutMs: number;
+  readonly closeTimeoutMs: number | ((config: Config) => number);
 }
 
 /** The logging, metrics and notification facilities of a node. */
@@ -212,7 +212,12 @@ async function runNode<Config>(
     throw reason;
   }
   logger.info({ reason }, 'shutting down');
-  await withTimeout(runtime, service.closeTimeoutMs, node.close());
+  const { closeTimeoutMs } = service;
+  await withTimeout(
+    runtime,
+    typeof closeTimeoutMs === 'number' ? closeTimeoutMs : closeTimeoutMs(config),
+    node.close(),
+  );
   await pidFile?.remove();
   return 0;
 }

@@ -124,6 +124,10 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Run one coordinator',
     load: () => import('./commands/servers.ts').then((m) => ({ command: m.coordinatorCommand })),
   },
+  connect: {
+    summary: 'Run one Connect worker',
+    load: () => import('./commands/connect.ts').then((m) => ({ command: m.connectCommand })),
+  },
 };
 
 /**

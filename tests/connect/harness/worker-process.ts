@@ -112,8 +112,7 @@ export class WorkerProcess extends ServerProcess {
     const files = [worker, ...connectors].map((file, i) =>
       writeProperties(join(this.directory, `${i === 0 ? 'worker' : `connector-${i}`}.properties`), file),
     );
-    // The status is 500 if a task has failed, and 401 if the worker requires authentication.
-    const isReady = async (): Promise<boolean> => (await this.request('GET', '/health')).status !== 503;
+    const isReady = async (): Promise<boolean> => (await this.request('GET', '/health')).status === 200;
     await this.start({ command: [launcher('naru'), 'connect', ...files], env, isReady });
   }
 

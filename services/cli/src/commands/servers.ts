@@ -6,7 +6,7 @@ import { keyValues, parseFlags, remark, UsageError } from '../flags.ts';
 import { readBytes, readTextFile } from '../text-file.ts';
 import * as node from './node.ts';
 
-const startFlags = {
+export const startFlags = {
   daemon: { kind: 'switch', doc: 'Run in the background, with the output in node.out' },
   override: { kind: 'words', value: 'key=value', doc: 'Settings that override the file' },
   'ignore-kafka-variables': { kind: 'switch', doc: 'Do not read settings from KAFKA_* variables' },
@@ -17,6 +17,8 @@ const startFlags = {
 
 interface Start {
   readonly file: string;
+  /** The files after the first. */
+  readonly further: readonly string[];
   readonly isDaemon: boolean;
   /** Further arguments of the node. */
   readonly passed: readonly string[];
@@ -24,13 +26,13 @@ interface Start {
 }
 
 /** Parses the arguments of `kafka-server-start.sh` and `zookeeper-server-start.sh`. */
-function startOf(argv: readonly string[], example: string): Start {
+export function startOf(argv: readonly string[], example: string, filesMax = 1): Start {
   // `--key=value` is short for `--override key=value`, as with `naru broker`.
   const words = argv.flatMap((word) =>
     /^--(?!override=|name=)[^=]+=/.test(word) ? ['--override', word.slice(2)] : word,
   );
-  const { values, positional } = parseFlags(startFlags, words, 1);
-  const [file] = positional;
+  const { values, positional } = parseFlags(startFlags, words, filesMax);
+  const [file, ...further] = positional;
   const examples = join(installation(), 'config');
   if (file === undefined) throw new UsageError(`the properties file is missing, such as ${join(examples, example)}`);
   if (!existsSync(file)) {
@@ -40,7 +42,7 @@ function startOf(argv: readonly string[], example: string): Start {
   const passed = (['supervised', 'ignore-kafka-variables'] as const).flatMap((flag) =>
     values[flag] ? `--${flag}` : [],
   );
-  return { file, passed, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
+  return { file, further, passed, isDaemon: values.daemon, overrides: keyValues('override', values.override) };
 }
 
 /** The folder that contains `bin/` and `config/`, in a checkout, a package or a release. */
@@ -50,7 +52,7 @@ function installation(): string {
   return folder;
 }
 
-function overrideArguments(settings: Readonly<Record<string, string>>): string[] {
+export function overrideArguments(settings: Readonly<Record<string, string>>): string[] {
   return Object.entries(settings).flatMap(([key, value]) => ['--override', `${key}=${value}`]);
 }
 

@@ -1,0 +1,15 @@
+import { memoryLog } from '../storage/state-log.ts';
+import type { Assignment } from './assignor.ts';
+import type { Backing, HerderBasics } from './parts.ts';
+
+export function standaloneBacking({ config, status, changes }: HerderBasics): Backing {
+  return {
+    configLog: memoryLog(config, changes.notify),
+    statusLog: memoryLog(status, changes.notify),
+    group: {
+      isRebalancing: false,
+      isLost: () => false,
+      join: async (self, assign) => ({ ...((await assign([self]))[0] as Assignment), isLeader: true, generation: 0 }),
+    },
+  };
+}

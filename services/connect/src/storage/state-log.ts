@@ -1,0 +1,31 @@
+/** A key with a JSON value. Null deletes the key. */
+export type Entry = readonly [key: string, value: object | null];
+
+/** The state that the entries of a log describe. */
+export interface LogState {
+  /** Throws, and changes nothing, if the entry has an unknown format. */
+  apply(key: string, value: unknown, offset: number): void;
+}
+
+/** A sequence of entries that all workers apply in the same order. */
+export interface StateLog {
+  write(entries: readonly Entry[]): Promise<void>;
+  /** Like `write`. With exactly-once sources, the first write of a term fences all previous leaders. */
+  writeAsLeader(entries: readonly Entry[], term: object): Promise<void>;
+  /** Applies all entries that were written before the call. Returns the offset after them. */
+  catchUp(signal: AbortSignal): Promise<number>;
+}
+
+/** The log of a standalone worker, which keeps only the state. */
+export function memoryLog(state: LogState, onChange: () => void): StateLog {
+  let end = 0;
+  const write = async (entries: readonly Entry[]): Promise<void> => {
+    for (const [key, value] of entries) state.apply(key, value, end++);
+    onChange();
+  };
+  return { write, writeAsLeader: write, catchUp: async () => end };
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
