@@ -15,7 +15,7 @@ export const AvroConverter = converter({
   create: (config, part) => registryConverter(avroMapping(config), config, part),
 });
 
-export function avroMapping(options: AvroOptions): Mapping<'AVRO'> {
+function avroMapping(options: AvroOptions): Mapping<'AVRO'> {
   return {
     type: 'AVRO',
     options: { wrapUnions: true },

@@ -4,7 +4,7 @@ import { jsonText } from '../../data/json.ts';
 import { scaleOf, toPhysical } from '../../data/physical.ts';
 import { type Field, logicalTypes, type Schema } from '../../data/schema.ts';
 import { checkDepth, entriesOf, type Fields } from '../../data/values.ts';
-import { enumSymbols, precisionParameter, unusedName } from '../registry/annotations.ts';
+import { entryFields, enumSymbols, hasTextKeys, precisionParameter, unusedName } from '../registry/annotations.ts';
 import { type ConformOptions, identifier, scrubSetting } from '../registry/conform.ts';
 
 export const avroSettings = {
@@ -93,12 +93,8 @@ function baseOf(schema: Schema, scope: Scope, branch: string | undefined): Field
   if (type === 'struct') return recordOf(name, schema.fields!, scope);
   if (type === 'array') return { type, items: typeOf(schema.items!, scope) };
   if (type === 'map') {
-    if (isAvroMap(schema)) return { type, values: typeOf(schema.values!, scope) };
-    const fields = [
-      { name: 'key', schema: schema.keys! },
-      { name: 'value', schema: schema.values! },
-    ];
-    const entry = recordOf(schema.name ?? avroNames.mapEntry, fields, scope, 'entry');
+    if (hasTextKeys(schema)) return { type, values: typeOf(schema.values!, scope) };
+    const entry = recordOf(schema.name ?? avroNames.mapEntry, entryFields(schema), scope, 'entry');
     const isKnown = typeof entry === 'string' || (schema.name === undefined && entry.name === 'MapEntry');
     return { type: 'array', items: isKnown ? entry : { ...entry, 'connect.internal.type': 'MapEntry' } };
   }
@@ -114,10 +110,6 @@ function baseOf(schema: Schema, scope: Scope, branch: string | undefined): Field
   if (type !== 'bytes' || !(avroNames.fixedSize in parameters)) return { type: integers[type] ?? type, ...decimal };
   const fixed = { size: Number(parameters[avroNames.fixedSize]), ...decimal };
   return named('fixed', (decimal && branch) || name, fixed, scope, () => fixed);
-}
-
-function isAvroMap({ keys }: Schema): boolean {
-  return keys?.type === 'string' && !keys.optional;
 }
 
 function recordOf(name: string, fields: readonly Field[], scope: Scope, role?: 'entry'): Fields | string {
@@ -150,7 +142,7 @@ function defaultOf(schema: Schema): unknown {
   if (value === undefined || value === null || type === 'struct') return undefined;
   if (type === 'array' || type === 'map') {
     if ((entriesOf(value) ?? (value as unknown[])).length > 0) return undefined;
-    return isAvroMap(schema) ? {} : [];
+    return hasTextKeys(schema) ? {} : [];
   }
   const physical = toPhysical(schema, '')(value);
   if (Buffer.isBuffer(physical)) return widened(physical, schema).toString('latin1');

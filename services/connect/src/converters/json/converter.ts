@@ -5,7 +5,7 @@ import { jsonText, parseJson } from '../../data/json.ts';
 import type { Conversion } from '../../data/physical.ts';
 import { logicalTypes, type Schema, type SchemaAndValue } from '../../data/schema.ts';
 import { bySchema, isFields, problemOf } from '../../data/values.ts';
-import { type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
+import { decimalSetting, type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
 import { schemaOfJson, schemaText } from './schema.ts';
 
 /** Kafka's `JsonConverter`. */
@@ -22,13 +22,7 @@ export const JsonConverter = converter({
       refuse: (text) => problemOf(() => text && readerOf(text, { hasNumericDecimals: false, usesDefault: true })),
     },
     'schemas.cache.size': { type: 'int', default: 1000, min: 0, doc: 'The number of parsed schemas that are kept.' },
-    'decimal.format': {
-      type: 'string',
-      default: 'BASE64',
-      oneOf: ['BASE64', 'NUMERIC'],
-      anyCase: true,
-      doc: 'How decimals are written: as the base64 of the unscaled value, or as a number. Both forms are read.',
-    },
+    ...decimalSetting,
     'replace.null.with.default': {
       type: 'boolean',
       default: true,

@@ -15,6 +15,16 @@ import {
 import { logicalTypes, type Schema } from '../../data/schema.ts';
 import { entriesOf, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
 
+export const decimalSetting = {
+  'decimal.format': {
+    type: 'string',
+    default: 'BASE64',
+    oneOf: ['BASE64', 'NUMERIC'],
+    anyCase: true,
+    doc: 'How decimals are written: as the base64 of the unscaled value, or as a number. Both forms are read.',
+  },
+} as const;
+
 /** The settings that affect the payload. */
 export interface PayloadFormat {
   /** Whether decimals are written as numbers instead of base64. Both forms are always read. */
@@ -133,7 +143,8 @@ function readerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
   };
 }
 
-function simpleReader(schema: Schema, path: string): Conversion {
+/** Returns the reader of a type that is not an array, a map or a struct. */
+export function simpleReader(schema: Schema, path: string): Conversion {
   const logical = fromPhysical(schema, path);
   if (schema.type === 'float' || schema.type === 'double') {
     return (json) => logical(json instanceof Decimal || nonFinite.has(json) ? Number(String(json)) : json);

@@ -1,5 +1,5 @@
 // The annotations in which Confluent's converters keep what only one side of a mapping can express.
-import type { Schema } from '../../data/schema.ts';
+import type { Field, Schema } from '../../data/schema.ts';
 import { type Fields, isFields } from '../../data/values.ts';
 import { annotated, type Binding } from './binding.ts';
 
@@ -46,4 +46,17 @@ export function unusedName(name: string, taken: Set<string>): string {
   for (let number = 2; taken.has(unused); number++) unused = `${name}${number}`;
   taken.add(unused);
   return unused;
+}
+
+/** Whether a map can be written with its keys as names. Other maps are arrays of entries. */
+export function hasTextKeys({ keys }: Schema): boolean {
+  return keys?.type === 'string' && !keys.optional;
+}
+
+/** Returns the fields of the entries of a map. */
+export function entryFields({ keys, values }: Schema): Field[] {
+  return [
+    { name: 'key', schema: keys! },
+    { name: 'value', schema: values! },
+  ];
 }

@@ -1,0 +1,170 @@
+// Derives a .proto file from a Connect schema, with the names and annotations of Confluent's converter.
+import { DataError } from '../../api/errors.ts';
+import type { PluginConfig } from '../../api/plugin.ts';
+import { scaleOf } from '../../data/physical.ts';
+import { type Field, logicalTypes, type Schema } from '../../data/schema.ts';
+import { checkDepth } from '../../data/values.ts';
+import { entryFields, enumSymbols, precisionParameter, unusedName } from '../registry/annotations.ts';
+import { identifier, scrubSetting } from '../registry/conform.ts';
+import { logicalMessages, scalars, wrappers } from './well-known.ts';
+
+const flag = (byDefault: boolean, doc: string) => ({ type: 'boolean', default: byDefault, doc }) as const;
+
+export const protobufSettings = {
+  'optional.for.nullables': flag(false, 'Whether optional fields have the label `optional`, which preserves null.'),
+  'wrapper.for.nullables': flag(
+    false,
+    'Whether optional fields have types such as `StringValue`, which preserve null.',
+  ),
+  'wrapper.for.raw.primitives': flag(true, 'Whether a message such as `StringValue` is read as its only field.'),
+  'enhanced.protobuf.schema.support': flag(false, 'Whether the names of schemas include the package.'),
+  'int.for.enums': flag(false, 'Whether enums are read as numbers instead of names.'),
+  'flatten.unions': flag(false, 'Whether the fields of a `oneof` are read as fields of the message itself.'),
+  'generate.index.for.unions': flag(true, 'Whether the name of a `oneof` is followed by its index, as in `payment_0`.'),
+  ...scrubSetting,
+} as const;
+
+export type ProtobufOptions = PluginConfig<typeof protobufSettings>;
+
+const namespace = 'io.confluent.connect.protobuf';
+export const protobufNames = {
+  union: `${namespace}.Union.`,
+  enum: `${namespace}.Enum`,
+  tag: `${namespace}.Tag`,
+  type: `${namespace}.Type`,
+} as const;
+
+interface File {
+  readonly options: ProtobufOptions;
+  readonly imports: Set<string>;
+  unnamed: number;
+}
+
+export function protobufText(schema: Schema | undefined, options: ProtobufOptions): string {
+  const start = 'syntax = "proto3";';
+  if (schema === undefined) {
+    throw new DataError(
+      'Protobuf needs a schema: register one, and set auto.register.schemas=false and use.latest.version=true',
+    );
+  }
+  if (schema.fields === undefined) {
+    const scalar = scalarOf(schema);
+    if (!wrappers.has(scalar) || logicalMessages.some(({ name }) => name === schema.name)) {
+      throw new DataError(`Protobuf cannot write ${schema.name ?? schema.type} outside a struct: use HoistField`);
+    }
+    return `${start}\npackage google.protobuf;\n\nmessage ${wrappers.get(scalar)} {\n  ${scalar} value = 1;\n}\n`;
+  }
+  const file: File = { options, imports: new Set(), unnamed: 0 };
+  const parts = namePartsOf(schema, file);
+  const message = block(`message ${parts.pop()}`, new MessageBody(schema.fields, file, 0).lines);
+  const imports = Array.from(file.imports, (path) => `import "${path}";`);
+  return [start, ...(parts.length > 0 ? [`package ${parts.join('.')};`] : []), ...imports, '', ...message, ''].join(
+    '\n',
+  );
+}
+
+function namePartsOf({ name }: Schema, file: File): string[] {
+  return (name || `ConnectDefault${++file.unnamed}`).split('.').map((part) => identifier(part, file.options));
+}
+
+function block(head: string, lines: readonly string[]): string[] {
+  return [`${head} {`, ...lines.map((line) => `  ${line}`), '}'];
+}
+
+function scalarOf({ type, parameters }: Schema): string {
+  const original = parameters?.[protobufNames.type] ?? '';
+  if (scalars.get(original) === type) return original;
+  return type === 'boolean' ? 'bool' : type === 'int8' || type === 'int16' ? 'int32' : type;
+}
+
+const branchesOf = ({ name, fields }: Schema) => (name?.startsWith(protobufNames.union) ? fields : undefined);
+const tagOf = ({ parameters }: Schema): number => Number(parameters?.[protobufNames.tag]);
+
+/** The fields of a message, followed by the types that they use. */
+class MessageBody {
+  readonly lines: readonly string[];
+  readonly #file: File;
+  readonly #depth: number;
+  readonly #names: Set<string>;
+  /** The numbers of fields that were read from Protobuf. Other fields are numbered around them. */
+  readonly #reserved: ReadonlySet<number>;
+  readonly #used = new Set<number>();
+  #lastTag = 0;
+  /** The nested types by their original text. */
+  readonly #nested = new Map<string, { name: string; lines: string[] }>();
+
+  constructor(fields: readonly Field[], file: File, depth: number) {
+    checkDepth(depth);
+    const all = fields.flatMap((field) => branchesOf(field.schema) ?? field);
+    this.#file = file;
+    this.#depth = depth;
+    this.#names = new Set(all.map(({ name }) => identifier(name, file.options)));
+    this.#reserved = new Set(all.map(({ schema }) => tagOf(schema)));
+    const own = fields.flatMap((field) => {
+      const branches = branchesOf(field.schema)?.map((branch) => this.#field(branch, true));
+      return branches ? block(`oneof ${namePartsOf(field.schema, file).pop()}`, branches) : this.#field(field, false);
+    });
+    this.lines = [...own, ...[...this.#nested.values()].flatMap(({ lines }) => lines)];
+  }
+
+  #field({ name, schema }: Field, isBranch: boolean): string {
+    const { options } = this.#file;
+    const element = schema.items ?? schema;
+    if (schema.type === 'array' && (element.type === 'array' || element.type === 'map')) {
+      throw new DataError(`the field '${name}' is an array of ${element.type}s, which Protobuf cannot express`);
+    }
+    const isOptional = schema.optional && !isBranch && options['optional.for.nullables'];
+    const label = schema.type === 'array' || schema.type === 'map' ? 'repeated ' : isOptional ? 'optional ' : '';
+    const type = this.#type(element, element.optional === true && !isBranch && options['wrapper.for.nullables']);
+    return `${label}${type} ${identifier(name, options)} = ${this.#tag(schema)}${this.#annotation(element)};`;
+  }
+
+  #tag(schema: Schema): number {
+    let tag = tagOf(schema);
+    if (Number.isNaN(tag) || this.#used.has(tag)) {
+      do tag = ++this.#lastTag;
+      while (this.#reserved.has(tag));
+    }
+    this.#used.add(tag);
+    return tag;
+  }
+
+  #type(schema: Schema, isWrapped: boolean): string {
+    const file = this.#file;
+    const bodyOf = (fields: readonly Field[]) => new MessageBody(fields, file, this.#depth + 1).lines;
+    const ownName = (): string => namePartsOf(schema, file).pop()!;
+    if (schema.type === 'struct') return this.#define('message', ownName(), bodyOf(schema.fields!));
+    if (schema.type === 'map') {
+      const name = ownName().replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());
+      return this.#define('message', name, bodyOf(entryFields(schema)), 'Entry');
+    }
+    const symbols = enumSymbols(protobufNames.enum, schema);
+    if (symbols !== undefined) {
+      const lines = symbols.map(([symbol, tag]) => `${identifier(symbol, file.options)} = ${Number(tag)};`);
+      const hasAliases = new Set(symbols.map(([, tag]) => tag)).size < symbols.length;
+      return this.#define('enum', ownName(), hasAliases ? ['option allow_alias = true;', ...lines] : lines);
+    }
+    const logical = logicalMessages.find(({ name }) => name === schema.name);
+    if (logical === undefined && !isWrapped) return scalarOf(schema);
+    file.imports.add(logical?.file ?? 'google/protobuf/wrappers.proto');
+    return logical?.message ?? `google.protobuf.${wrappers.get(scalarOf(schema)) ?? wrappers.get(schema.type)}`;
+  }
+
+  #define(keyword: string, wanted: string, body: readonly string[], suffix = ''): string {
+    const key = [keyword, wanted, suffix, ...body].join('\n');
+    const name = this.#nested.get(key)?.name ?? unusedName(wanted, this.#names) + suffix;
+    this.#nested.set(key, { name, lines: block(`${keyword} ${name}`, body) });
+    return name;
+  }
+
+  #annotation(schema: Schema): string {
+    const precision = Number(schema.parameters?.[precisionParameter]);
+    const parameters = Object.entries({
+      ...((schema.type === 'int8' || schema.type === 'int16') && { 'connect.type': schema.type }),
+      ...(schema.name === logicalTypes.decimal && { ...(precision > 0 && { precision }), scale: scaleOf(schema) }),
+    }).map(([key, value]) => `{ key: "${key}", value: "${value}" }`);
+    if (parameters.length === 0) return '';
+    this.#file.imports.add('confluent/meta.proto');
+    return ` [(confluent.field_meta) = { params: [${parameters.join(', ')}] }]`;
+  }
+}

@@ -1,0 +1,95 @@
+// The types of Protobuf that have a direct counterpart in Connect.
+import { Decimal } from '../../data/decimal.ts';
+import { dayMs, decimalOfBytes, scaleOf, unscaledBytes, withScale } from '../../data/physical.ts';
+import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
+import { mismatch } from '../../data/values.ts';
+import { type Binding, bindSimple } from '../registry/binding.ts';
+
+export const scalars = new Map<string, SchemaType>([
+  ...(['float', 'double', 'string', 'bytes'] as const).map((type) => [type, type] as const),
+  ...['int32', 'sint32', 'sfixed32'].map((type) => [type, 'int32'] as const),
+  ...['uint32', 'fixed32', 'int64', 'sint64', 'sfixed64', 'uint64', 'fixed64'].map((type) => [type, 'int64'] as const),
+  ['bool', 'boolean'],
+]);
+
+/** The messages in the package `google.protobuf` that wrap a scalar. */
+export const wrappers: ReadonlyMap<string, string> = new Map(
+  'Double Float Int64 UInt64 Int32 UInt32 Bool String Bytes'
+    .split(' ')
+    .map((name) => [name.toLowerCase(), `${name}Value`]),
+);
+
+interface LogicalMessage {
+  /** The name of Connect's logical type. */
+  readonly name: string;
+  readonly message: string;
+  readonly file: string;
+  bind(path: string, scale: number): Binding;
+}
+
+/** `split` and `join` convert between the physical value and the fields of the message. */
+function time<Parts>(schema: Schema, message: string, split: (time: number) => Parts, join: (parts: Parts) => number) {
+  const bind = (path: string): Binding => {
+    const { read, write } = bindSimple(schema, path);
+    return { schema, read: (parts) => read(join(parts as Parts)), write: (value) => split(write(value) as number) };
+  };
+  return { name: schema.name!, message, file: `${message.toLowerCase().replaceAll('.', '/')}.proto`, bind };
+}
+
+const { floor } = Math;
+
+export const logicalMessages: readonly LogicalMessage[] = [
+  time(
+    logicalSchemas.timestamp,
+    'google.protobuf.Timestamp',
+    (ms) => ({ seconds: floor(ms / 1000), nanos: (ms - floor(ms / 1000) * 1000) * 1e6 }),
+    ({ seconds, nanos }) => Number(seconds) * 1000 + floor(nanos / 1e6),
+  ),
+  time(
+    logicalSchemas.date,
+    'google.type.Date',
+    (days) => {
+      const date = new Date(days * dayMs);
+      return { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() };
+    },
+    // Zero stands for a part that is left open.
+    ({ year, month, day }) => new Date(0).setUTCFullYear(year, (month || 1) - 1, day || 1) / dayMs,
+  ),
+  time(
+    logicalSchemas.time,
+    'google.type.TimeOfDay',
+    (ms) => ({
+      hours: floor(ms / 3_600_000),
+      minutes: floor(ms / 60_000) % 60,
+      seconds: floor(ms / 1000) % 60,
+      nanos: (ms % 1000) * 1e6,
+    }),
+    ({ hours, minutes, seconds, nanos }) => ((hours * 60 + minutes) * 60 + seconds) * 1000 + floor(nanos / 1e6),
+  ),
+  {
+    name: logicalTypes.decimal,
+    message: 'confluent.type.Decimal',
+    file: 'confluent/type/decimal.proto',
+    bind: bindDecimal,
+  },
+];
+
+/** Each message has a scale of its own, which is kept if the scale of the field would lose digits. */
+function bindDecimal(path: string, declaredScale: number): Binding {
+  const schema = logicalSchemas.decimal(declaredScale);
+  const fieldScale = scaleOf(schema);
+  return {
+    schema,
+    read(native) {
+      const { value, scale } = native as { value: Uint8Array; scale: number };
+      const decimal = decimalOfBytes(value.length === 0 ? Buffer.of(0) : value, scale);
+      return withScale(decimal, fieldScale) ?? decimal;
+    },
+    write(given) {
+      const decimal = typeof given === 'number' ? Decimal.parse(String(given)) : given;
+      if (!(decimal instanceof Decimal)) throw mismatch(path, 'a Decimal', given);
+      const { unscaled, scale } = withScale(decimal, fieldScale) ?? decimal;
+      return { value: unscaledBytes(unscaled), precision: String(unscaled).replace('-', '').length, scale };
+    },
+  };
+}
