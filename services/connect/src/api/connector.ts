@@ -1,6 +1,13 @@
 import type { Client, ClientLogger, TopicPartition } from '@naru/client';
 import type { Configurable, PluginConfig, PluginSettings, Properties } from './plugin.ts';
-import type { SinkRecord, SourceFields, SourcePosition, SourceRecord, TopicOffset } from './record.ts';
+import type {
+  RemovedPartition,
+  SinkRecord,
+  SourceFields,
+  SourcePosition,
+  SourceRecord,
+  TopicOffset,
+} from './record.ts';
 
 /** A result or a promise of it. */
 export type Awaitable<T> = T | Promise<T>;
@@ -17,7 +24,7 @@ export interface TaskContext<Config> {
   readonly task: number;
   /** The number of tasks of the connector. */
   readonly taskCount: number;
-  /** Aborted after the last commit of a stopping task, or when that takes too long. Pass it to every call that waits. */
+  /** Aborted after the last commit of a stopping task, or if that takes too long. Pass it to calls that wait. */
   readonly signal: AbortSignal;
   /** Writes to the worker's log. The values of secret settings are removed. */
   readonly log: ClientLogger;
@@ -74,7 +81,11 @@ export const transaction = {
 } as const;
 
 /** One item of a source. */
-export type SourceItem = SourceRecord | SourcePosition | (typeof transaction)[keyof typeof transaction];
+export type SourceItem =
+  | SourceRecord
+  | SourcePosition
+  | RemovedPartition
+  | (typeof transaction)[keyof typeof transaction];
 
 /** What a source task receives. */
 export interface SourceContext<Config> extends TaskContext<Config> {

@@ -53,8 +53,19 @@ export type SourceFields = Readonly<Record<string, string | number | boolean | n
 export interface SourcePosition {
   /** The source partition, such as `{ filename }`. Reuse the object for all records of that partition. */
   readonly partition: SourceFields;
-  /** The source offset from which reading continues after this position, such as `{ position }`. */
+  /**
+   * The source offset from which reading continues after this position, such as `{ position }`. The REST API omits
+   * fields whose names start with `__`, so they are absent after an operator has changed the offset.
+   */
   readonly offset: SourceFields;
+}
+
+/** A source yields this to delete the stored offset of a source partition that no longer exists. */
+export interface RemovedPartition {
+  /** The source partition. */
+  readonly partition: SourceFields;
+  /** Marks the deletion. */
+  readonly offset: null;
 }
 
 /** A record that a source yields. A record without `partition` and `offset` does not advance any offset. */

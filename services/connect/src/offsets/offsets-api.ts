@@ -5,7 +5,7 @@ import { sinkGroupId } from '../tasks/task.ts';
 import { partitionCount } from '../tasks/topics.ts';
 import type { Environment } from '../worker/environment.ts';
 import type { ConnectorOffset } from '../worker/worker.ts';
-import { ConnectorOffsets, isSourceFields, type OffsetStore } from './store.ts';
+import { ConnectorOffsets, type OffsetStore } from './store.ts';
 
 type Changes = readonly ConnectorOffset[] | 'reset';
 /** Deletes the offsets that a sink stores in its target system, which would override those of the group. */
@@ -25,7 +25,10 @@ export class OffsetsApi {
 
   async read(connector: Description): Promise<ConnectorOffset[]> {
     if (connector.type === 'source') {
-      return (await this.#store.read(connector.name)).map(({ partition, offset }) => ({ partition, offset }));
+      return (await this.#store.read(connector.name)).map(({ partition, offset }) => ({
+        partition,
+        offset: Object.fromEntries(Object.entries(offset ?? {}).filter(([name]) => !name.startsWith('__'))),
+      }));
     }
     const committed = await this.#withGroup(connector, (admin, group) => admin.listGroupOffsets(group));
     return committed
@@ -41,11 +44,6 @@ export class OffsetsApi {
     if (connector.type === 'sink') return this.#alterGroup(connector, changes, forget);
     const stored = await this.#store.read(connector.name);
     if (changes === 'reset') return this.#store.write(stored.map((entry) => ({ ...entry, offset: null })));
-    const isFlat = (fields: unknown): boolean =>
-      isSourceFields(fields) && Object.values(fields).every((value) => value === null || typeof value !== 'object');
-    if (!changes.every(({ partition, offset }) => isFlat(partition) && (offset === null || isFlat(offset)))) {
-      throw new ConfigError('', 'a source partition and a source offset must be objects without nested values');
-    }
     const offsets = new ConnectorOffsets(connector.name, stored);
     await this.#store.write(changes.map((change) => offsets.toStored(change)));
   }

@@ -1,3 +1,4 @@
+import { ConfigError } from '@naru/config';
 import type { SourceFields } from '../api/record.ts';
 import type { ConnectorOffset } from '../worker/worker.ts';
 
@@ -25,10 +26,19 @@ export function isSourceFields(value: unknown): value is SourceFields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** Throws a `ConfigError` unless the partition and the offset survive being stored as JSON. */
+export function checkStorable({ partition, offset }: ConnectorOffset): void {
+  const isPlain = (value: unknown): boolean =>
+    value === null || ['string', 'boolean', 'undefined'].includes(typeof value) || Number.isFinite(value);
+  const isFlat = (fields: unknown): boolean => isSourceFields(fields) && Object.values(fields).every(isPlain);
+  if (isFlat(partition) && (offset === null || isFlat(offset))) return;
+  throw new ConfigError('', 'a source partition and its offset must be objects of strings, numbers, booleans and null');
+}
+
 /** The offsets of one connector at the time when they were read. */
 export class ConnectorOffsets {
   readonly #connector: string;
-  readonly #stored: ReadonlyMap<string, StoredOffset>;
+  readonly #stored: Map<string, StoredOffset>;
 
   constructor(connector: string, stored: readonly StoredOffset[]) {
     this.#connector = connector;
@@ -39,8 +49,15 @@ export class ConnectorOffsets {
     return this.#stored.get(identityOf(partition))?.offset ?? undefined;
   }
 
+  /** Makes `get` return undefined for a partition that the connector has removed. */
+  remove(partition: SourceFields): void {
+    const stored = this.#stored.get(identityOf(partition));
+    if (stored !== undefined) this.#stored.set(identityOf(partition), { ...stored, offset: null });
+  }
+
   /** Reuses the stored key, because a Java worker may have written the fields of the partition in another order. */
   toStored({ partition, offset }: ConnectorOffset): StoredOffset {
+    checkStorable({ partition, offset });
     const key = this.#stored.get(identityOf(partition))?.key ?? JSON.stringify([this.#connector, partition]);
     return { key, partition, offset };
   }

@@ -9,6 +9,8 @@ import { coalesced, type OffsetStore, OffsetTable, type StoredOffset } from './s
 /** A poll that finds only transaction markers returns after this time. */
 const pollMs = 50;
 const stallWarningMs = 30_000;
+/** The topic is read from its beginning after this pause, because compaction may have removed unread tombstones. */
+const staleMs = 600_000;
 
 export function offsetRecord(topic: string, { key, offset }: StoredOffset): ProducerRecord {
   return { topic, key, value: offset === null ? null : JSON.stringify(offset) };
@@ -23,8 +25,9 @@ export class TopicStore implements OffsetStore {
   readonly #admin: Admin;
   readonly #consumer: Consumer;
   readonly #producer: Producer;
-  readonly #table = new OffsetTable();
   readonly #catchUp = coalesced(() => this.#readToEnd());
+  #table = new OffsetTable();
+  #staleAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(topic: string, environment: Environment, log: ClientLogger) {
     const { connection, runtime } = environment;
@@ -50,7 +53,7 @@ export class TopicStore implements OffsetStore {
     return this.#client.close({ timeoutMs: 0 });
   }
 
-  async #assign(): Promise<void> {
+  async #startOver(): Promise<void> {
     const { settings, properties } = this.#environment;
     const name = this.#topic;
     const configs = Object.entries(withoutPrefix(properties, 'offset.storage.')).filter(
@@ -69,13 +72,16 @@ export class TopicStore implements OffsetStore {
       throw new ConnectError(`the offsets topic ${name} would lose offsets: set its cleanup.policy to compact`);
     }
     this.#consumer.assign(Array.from({ length: count }, (_, partition) => ({ topic: name, partition })));
+    this.#consumer.seekToBeginning(this.#consumer.assignment());
+    this.#table = new OffsetTable();
   }
 
   /** The end includes open transactions, because their offsets may be committed at any moment. */
   async #readToEnd(): Promise<void> {
     const consumer = this.#consumer;
     const { clock } = this.#environment.runtime;
-    if (consumer.assignment().length === 0) await this.#assign();
+    if (clock.monotonicMs() > this.#staleAtMs) await this.#startOver();
+    this.#staleAtMs = clock.monotonicMs() + staleMs;
     const queries = consumer.assignment().map((partition) => ({ ...partition, spec: 'latest' as const }));
     let warnAtMs = clock.monotonicMs() + stallWarningMs;
     for (const end of await this.#admin.listOffsets(queries, { isolationLevel: 'read_uncommitted' })) {

@@ -48,7 +48,7 @@ export class Form {
     for (const { key, message } of problems) this.reject(key, message);
   }
 
-  /** Parses the keys after `prefix`. An invalid setting receives its default. `inherited` has values for absent keys. */
+  /** Parses the keys after `prefix`. An invalid setting receives its default. `inherited` supplies absent keys. */
   read<S extends PluginSettings>(
     group: string,
     prefix: string,

@@ -60,7 +60,7 @@ export interface SourcePlan extends CommonPlan {
 /** A connector's configuration, parsed and with its plugins loaded. */
 export type Plan = SinkPlan | SourcePlan;
 
-/** Validates and parses a configuration. The plan is undefined without a connector, and complete if the form is valid. */
+/** Parses a configuration. The plan is undefined without a connector, and complete if the form is valid. */
 export async function readPlan(
   written: Properties,
   environment: Environment,

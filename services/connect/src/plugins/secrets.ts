@@ -1,8 +1,10 @@
+import { unescape as percentDecoded } from 'node:querystring';
 import type { ClientLogger } from '@naru/client';
 
 export const hidden = '[hidden]';
 
-const secretName = /(password|secret|token|jaas\.config|user\.info|(secret|api|access|keystore)\.key)$/i;
+const secretName =
+  /(password|passphrase|secret|token|authorization|jaas\.config|user\.info|(secret|api|access|keystore)\.key)$/i;
 /** Passwords inside of a URL or a JAAS entry. */
 const embeddedPasswords = /:\/\/[^/\s:@]*:([^/\s]+)@|(?:password|secret)=(?:"([^"]+)"|([^&;\s"]+))/gi;
 /** A shorter secret is removed only where it is a whole word, because it would occur in most texts. */
@@ -28,7 +30,7 @@ export class Secrets {
     const text = value.trim();
     if (text === '') return;
     const inUrl = encodeURIComponent(Buffer.from(text).toString());
-    this.#values.add(text).add(inUrl).add(JSON.stringify(text).slice(1, -1));
+    this.#values.add(text).add(inUrl).add(percentDecoded(text)).add(JSON.stringify(text).slice(1, -1));
     this.#pattern = undefined;
   }
 

@@ -15,6 +15,7 @@ export class Control {
   readonly #timers: Timers;
   readonly #shutdownMs: number;
   readonly #connector = new AbortController();
+  #isAborted = false;
   #changed = new AbortController();
   #deadlines: readonly Timer[] = [];
   #expire = (): void => {};
@@ -31,6 +32,11 @@ export class Control {
   /** The signal of the connector. */
   get signal(): AbortSignal {
     return this.#connector.signal;
+  }
+
+  /** Whether the task has failed or its calls were aborted. Their results cannot be trusted after that. */
+  get hasFailed(): boolean {
+    return this.failure !== undefined || this.#isAborted;
   }
 
   /** Aborted at the next change of `isPaused` or `isStopping`. */
@@ -55,12 +61,13 @@ export class Control {
 
   /** Stops the task with this error. Errors after the connector's calls were aborted are consequences of that. */
   fail(error: unknown): void {
-    if (!this.signal.aborted && error !== interrupted) this.failure ??= { error };
+    if (!this.#isAborted && error !== interrupted) this.failure ??= { error };
     this.stop();
   }
 
   /** Aborts the connector's calls. */
   abort(): void {
+    this.#isAborted = true;
     this.#connector.abort();
   }
 
@@ -82,5 +89,5 @@ export class Control {
   }
 }
 
-/** Thrown to abandon the current records because the task stops or its partitions have changed. It is not a failure. */
+/** Thrown to abandon the current records because the task stops or has lost partitions. It is not a failure. */
 export const interrupted = Symbol('interrupted');

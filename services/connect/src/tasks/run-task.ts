@@ -1,13 +1,27 @@
 import { Client, type ClientLogger } from '@naru/client';
 import { taskPlan } from '../plugins/inspection.ts';
+import type { Secrets } from '../plugins/secrets.ts';
 import type { Environment } from '../worker/environment.ts';
 import { Control } from './control.ts';
 import { runSink } from './sink-task.ts';
 import { runSource } from './source-task.ts';
-import { isRetriable, type TaskFailure, type TaskHost, type TaskRun, type TaskScope, type TaskSpec } from './task.ts';
+import {
+  FinalError,
+  isRetriable,
+  type TaskFailure,
+  type TaskHost,
+  type TaskRun,
+  type TaskScope,
+  type TaskSpec,
+} from './task.ts';
+
+export interface LocalRun extends TaskRun {
+  /** Returns a copy of an error without the secrets of this task. */
+  redact(error: unknown): Error;
+}
 
 /** Runs a task once in the calling thread. */
-export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment): TaskRun {
+export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment): LocalRun {
   const { runtime, settings, connection } = environment;
   const control = new Control(runtime.timers, settings['task.shutdown.graceful.timeout.ms']);
   const topics = new Set<string>();
@@ -54,18 +68,23 @@ export function runTask(spec: TaskSpec, host: TaskHost, environment: Environment
       client?.close({ timeoutMs: 0 }).catch(() => {});
     }
     control.dispose();
-    const { failure } = control;
-    return failure && { error: secrets.error(failure.error), isRetriable: isRetriable(failure.error) };
+    return control.failure && failureOf(control.failure.error, secrets);
   };
 
   return {
     ended: run(),
+    redact: (error) => secrets.error(error),
     command: (command) => {
       if (command === 'stop') control.stop();
       else if (command === 'resetTopics') topics.clear();
       else control.setPaused(command === 'pause');
     },
   };
+}
+
+function failureOf(error: unknown, secrets: Secrets): TaskFailure {
+  const restart = error instanceof FinalError ? 'never' : isRetriable(error) ? 'always' : 'limited';
+  return { error: secrets.error(error), restart };
 }
 
 function loggerOf(host: TaskHost): ClientLogger {

@@ -29,7 +29,7 @@ export class SinkOffsets {
     this.#delivered.set(keyOf(next), next);
   }
 
-  /** Returns the offsets to commit. Those that a sink has `flushed` count only up to the records that it has received. */
+  /** Returns the offsets to commit. Those that a sink has `flushed` count only as far as it has received records. */
   toCommit(flushed: readonly TopicOffset[] | undefined): TopicOffset[] {
     return (flushed ?? [...this.#delivered.values()]).flatMap((wanted) => {
       const delivered = this.#delivered.get(keyOf(wanted));

@@ -106,7 +106,7 @@ class SinkRun {
         if (control.isStopping) return;
         if (this.#batch.length > 0) {
           await this.#deliver();
-          if (!hasDelivered) host.onEvent('delivered');
+          if (!hasDelivered && !control.hasFailed) host.onEvent('delivered');
           hasDelivered = true;
         } else if (this.#task.idle !== undefined && !control.isPaused) await this.#retrying(() => this.#task.idle?.());
         if (this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
@@ -160,8 +160,8 @@ class SinkRun {
     this.#scope.count(counter.read, count);
     if (records.length > 0) await this.#retrying(() => this.#task.put(records));
     await this.#deadLetters?.flush();
-    // The sink may have caught the error of `errors.report`.
-    if (this.#scope.control.failure !== undefined) return;
+    // The sink may have caught the error of `errors.report`, or of an aborted call.
+    if (this.#scope.control.hasFailed) return;
     this.#scope.count(counter.written, records.length);
     this.#offsets.advance(batch, count, this.#scope.useTopic);
     this.#batch = [];
@@ -177,6 +177,8 @@ class SinkRun {
 
   #report({ origin }: SinkRecord, error: unknown): void {
     const { plan, control } = this.#scope;
+    // An aborted call says nothing about the record.
+    control.signal.throwIfAborted();
     try {
       this.#skip(origin, new StageFailure({ stage: 'TASK_PUT', plugin: plan.common['connector.class'] }, error));
     } catch (refusal) {
@@ -220,7 +222,7 @@ class SinkRun {
     this.#scheduleCommit();
     if (this.#offsets.isCommitted) return;
     // After a failure, it is unknown which of its records a buffering sink still has.
-    const mayFlush = (): boolean => control.failure === undefined || this.#task.flush === undefined;
+    const mayFlush = (): boolean => !control.hasFailed || this.#task.flush === undefined;
     if (!mayFlush()) return;
     const offsets = this.#offsets.toCommit((await this.#task.flush?.()) ?? undefined);
     await this.#deadLetters?.flush();

@@ -3,7 +3,7 @@ import type { Producer } from '@naru/client';
 import { type Awaitable, type SourceItem, transaction } from '../api/connector.ts';
 import { ConnectError } from '../api/errors.ts';
 import type { SourceFields, SourcePosition } from '../api/record.ts';
-import { ConnectorOffsets, coalesced, identityOf, isSourceFields } from '../offsets/store.ts';
+import { ConnectorOffsets, checkStorable, coalesced, identityOf, isSourceFields } from '../offsets/store.ts';
 import { offsetRecord } from '../offsets/topic-store.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
 import { createPipeline, type Pipeline, StageFailure } from './pipeline.ts';
@@ -43,6 +43,11 @@ export async function runSource(scope: TaskScope<SourcePlan>): Promise<void> {
   if (!control.isStopping) await new SourceRun(scope, { pipeline, producer, stored, boundary }).run(intervalMs);
 }
 
+interface Noted {
+  readonly partition: SourceFields;
+  offset: SourceFields | null;
+}
+
 interface SourceParts {
   readonly pipeline: Pipeline;
   readonly producer: Producer;
@@ -61,13 +66,14 @@ class SourceRun {
   readonly #writer: SourceWriter;
   readonly #listeners: ((position: SourcePosition) => Awaitable<void>)[] = [];
   readonly #commit = coalesced(() => this.#commitNow());
-  #positions = new Map<string, { readonly partition: SourceFields; offset: SourceFields }>();
+  #positions = new Map<string, Noted>();
   /** The entry of `#positions` that was noted last, which spares the lookup for consecutive records. */
-  #last: { readonly partition: SourceFields; offset: SourceFields } | undefined;
+  #last: Noted | undefined;
   #isInTransaction = false;
   /** Whether a poll is partly written. A transaction must not end then, unless the connector ends it. */
   #isInPoll = false;
   #isCommitDue = false;
+  #writing: Promise<void> | undefined;
   #committing: Promise<void> | undefined;
 
   constructor(scope: TaskScope<SourcePlan>, parts: SourceParts) {
@@ -87,6 +93,7 @@ class SourceRun {
       await control.wait(Math.max(1, intervalMs));
       if (!control.isStopping) this.#requestCommit();
     }
+    await this.#writing?.catch((error) => control.fail(error));
     // The connector's signal is aborted after the last commit, so that its listeners can still confirm the position.
     const isAtBoundary = boundary !== 'connector' && !this.#isInPoll && control.failure === undefined;
     await (boundary === undefined || isAtBoundary ? this.#commit() : this.#committing)?.catch((error) =>
@@ -112,7 +119,8 @@ class SourceRun {
     for await (const poll of polls) {
       try {
         while (control.isPaused && !control.isStopping) await control.wait();
-        await this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
+        this.#writing = this.#writePoll(Array.isArray(poll) ? poll : [poll as SourceItem]);
+        await this.#writing;
       } catch (error) {
         control.fail(error);
       }
@@ -134,25 +142,30 @@ class SourceRun {
     if (control.isStopping) return;
     this.#isInPoll = true;
     for (const item of items) {
-      if (control.isStopping) return;
+      // A poll may have its offset only at its end, so an orderly stop completes it.
+      if (control.hasFailed) return;
       if (typeof item === 'string' && Object.hasOwn(transaction, item)) {
         if (boundary === 'connector') await this.#endTransaction(item);
         continue;
       }
       if (!isItem(item))
         throw new ConnectError('a source must yield records with a value, or positions with an offset');
+      if (item.partition !== undefined && this.#last === undefined) checkStorable(item as Noted);
       if ('value' in item) {
         if (boundary !== undefined && !this.#isInTransaction) await this.#begin();
         const room = this.#writer.write(item);
         if (room !== undefined) await room;
       }
-      if (item.partition !== undefined) this.#note(item as SourcePosition);
+      if (item.partition !== undefined) this.#note(item as Noted);
     }
     this.#isInPoll = false;
     if (boundary === 'poll' || this.#isCommitDue) this.#requestCommit();
   }
 
-  #note({ partition, offset }: SourcePosition): void {
+  #note({ partition, offset: yielded }: Noted): void {
+    // The connector may advance the same object before it yields the next record.
+    const offset = yielded && { ...yielded };
+    if (offset === null) this.#parts.stored.remove(partition);
     if (this.#last?.partition === partition) this.#last.offset = offset;
     else {
       this.#last = { partition, offset };
@@ -227,7 +240,9 @@ class SourceRun {
       this.#writer.endTransaction(true);
     }
     this.#scope.count(counter.commits);
-    for (const position of positions) for (const listener of this.#listeners) await listener(position);
+    for (const { partition, offset } of positions) {
+      if (offset !== null) for (const listener of this.#listeners) await listener({ partition, offset });
+    }
   }
 }
 
@@ -235,7 +250,7 @@ class SourceRun {
 function isItem(item: unknown): item is Exclude<SourceItem, string> {
   if (!isSourceFields(item)) return false;
   if (item.partition === undefined && item.offset === undefined) return item.value !== undefined;
-  return (
-    isSourceFields(item.partition) && isSourceFields(item.offset) && (item.value !== undefined || !('value' in item))
-  );
+  if (!isSourceFields(item.partition)) return false;
+  if (item.value !== undefined) return isSourceFields(item.offset);
+  return !('value' in item) && (item.offset === null || isSourceFields(item.offset));
 }

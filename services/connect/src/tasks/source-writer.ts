@@ -12,14 +12,17 @@ import type { Awaitable } from '../api/connector.ts';
 import { ConnectError, DataError } from '../api/errors.ts';
 import type { ConnectRecord, SourceRecord, TopicOffset } from '../api/record.ts';
 import type { SourcePlan } from '../plugins/plan.ts';
+import { messageOf } from '../plugins/secrets.ts';
 import { isTopicName, topicNameProblem } from '../plugins/topic-settings.ts';
 import { interrupted } from './control.ts';
 import { type EncodedRecord, isPromise, noHeaders, type Pipeline, type Stage, StageFailure } from './pipeline.ts';
-import { counter, type TaskScope } from './task.ts';
+import { counter, FinalError, type TaskScope } from './task.ts';
 import { Tolerance } from './tolerance.ts';
 import { ensureTopic, partitionCount } from './topics.ts';
 
 const produceStage: Stage = { stage: 'KAFKA_PRODUCE', plugin: 'producer' };
+const framingBytes = 100;
+const headerFramingBytes = 10;
 
 type Notice = (written: TopicOffset | undefined) => void;
 
@@ -104,7 +107,7 @@ export class SourceWriter {
     if (failure !== undefined) this.tolerance.skip(failure, record);
     const records = failure === undefined ? (result as readonly EncodedRecord[]) : [];
     for (const one of records) if (!this.#hasPartition(one)) await this.#prepareTopic(one);
-    if (this.#scope.control.isStopping) throw interrupted;
+    if (this.#scope.control.hasFailed) throw interrupted;
     await this.#send(records, notice);
   }
 
@@ -112,7 +115,7 @@ export class SourceWriter {
     if (!isTopicName(record.topic))
       return new StageFailure(produceStage, new DataError(topicNameProblem(record.topic)));
     if (bytesOf(record) <= this.#recordBytesMax) return undefined;
-    const message = `the record has ${bytesOf(record)} bytes, which exceeds the producer's max.request.size`;
+    const message = `the record has up to ${bytesOf(record)} bytes, which exceeds the producer's max.request.size`;
     return new StageFailure(produceStage, new RecordTooLargeError(message));
   }
 
@@ -153,12 +156,14 @@ export class SourceWriter {
     const isOfRecord = [RecordTooLargeError, InvalidRecordError, SerializationError].some(
       (type) => error instanceof type,
     );
+    const isSkippable = isOfRecord && this.#notices === undefined;
     try {
-      if (!isOfRecord || this.#notices !== undefined) throw error;
+      if (!isSkippable) throw error;
       this.tolerance.skip(new StageFailure(produceStage, error), undefined);
     } catch (failure) {
       this.hasLostRecord = true;
-      this.#scope.control.fail(failure);
+      // Each restart would write the records around the refused one again.
+      this.#scope.control.fail(isSkippable ? new FinalError(`${messageOf(failure)}; then restart the task`) : failure);
     }
   }
 
@@ -181,6 +186,10 @@ export class SourceWriter {
   }
 }
 
-function bytesOf({ key, value }: EncodedRecord): number {
-  return (key?.length ?? 0) + (value?.length ?? 0);
+/** An upper bound of the size of a batch with only this record. */
+function bytesOf({ key, value, headers }: EncodedRecord): number {
+  let bytes = framingBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  if (headers === undefined) return bytes;
+  for (const [name, content] of headers) bytes += headerFramingBytes + 3 * name.length + (content?.length ?? 0);
+  return bytes;
 }

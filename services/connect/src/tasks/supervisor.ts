@@ -18,7 +18,7 @@ import {
 
 /** A restarted task counts as running when it has delivered a record, or has not failed again for this time. */
 const probationMs = 5_000;
-/** A failure is not consecutive if the task has committed since the previous one, or has run for this time. */
+/** A failure is not consecutive if the task has committed records since the last one, or has run this long. */
 const stableMs = 300_000;
 
 export interface SupervisorParts {
@@ -87,18 +87,20 @@ export class Supervisor implements RunningTask {
         await this.#wait();
         continue;
       }
-      const commits = this.spec.counters[counter.commits];
+      const before = [...this.spec.counters];
       const startMs = clock.monotonicMs();
       const failure = await this.#runOnce();
       if (this.#isStopping && failure !== undefined) log.warn({ err: failure.error }, 'the task failed as it stopped');
       if (this.#isStopping || failure === undefined) continue;
-      if (this.spec.counters[counter.commits] !== commits || clock.monotonicMs() - startMs > stableMs) failures = 0;
+      const hasAdvanced = [counter.written, counter.commits].every((i) => this.spec.counters[i] !== before[i]);
+      if (hasAdvanced || clock.monotonicMs() - startMs > stableMs) failures = 0;
       if (failures === 0) sinceMs = clock.wallMs();
-      const isFinal = restartsMax >= 0 && failures >= restartsMax && !failure.isRetriable;
+      const isAtLimit = restartsMax >= 0 && failures >= restartsMax;
+      const isFinal = failure.restart === 'never' || (failure.restart === 'limited' && isAtLimit);
       const delayMs = backoffMs(failures++, config['errors.restart.delay.max.ms']);
       this.#report({ state: isFinal ? 'FAILED' : 'RESTARTING', trace: failure.error.stack as string, sinceMs });
       if (isFinal) {
-        log.error({ err: failure.error }, 'the task has failed, and errors.restart.max allows no further restart');
+        log.error({ err: failure.error }, 'the task has failed and will not restart by itself');
         while (!this.#isStopping) await this.#wait();
       } else {
         log.error({ err: failure.error, failures, delayMs }, 'the task has failed and will restart');

@@ -1,5 +1,6 @@
-import type { Client, ClientLogger } from '@naru/client';
+import { type Client, type ClientLogger, RetriableError as RetriableClientError } from '@naru/client';
 import type { TaskContext } from '../api/connector.ts';
+import { ConnectError, RetriableError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
 import type { StoredOffset } from '../offsets/store.ts';
 import type { ClientSettings } from '../plugins/clients.ts';
@@ -21,7 +22,7 @@ export interface TaskSpec {
   readonly counters: Float64Array;
 }
 
-/** `started` and `paused` confirm that the task runs or rests. `delivered` is the first success after a start or retry. */
+/** `started` and `paused` confirm the task's state. `delivered` is the first success after a start or retry. */
 export type TaskEvent = 'started' | 'paused' | 'delivered';
 
 /** What a task asks of the main thread. Arguments and results can be copied between threads. */
@@ -40,7 +41,8 @@ export interface TaskHost {
 export interface TaskFailure {
   /** Has no secrets, and its stack includes the causes. */
   readonly error: Error;
-  readonly isRetriable: boolean;
+  /** Whether the task restarts. `limited` is subject to `errors.restart.max`. */
+  readonly restart: 'always' | 'limited' | 'never';
 }
 
 export type TaskCommand = 'pause' | 'resume' | 'resetTopics' | 'stop';
@@ -79,13 +81,14 @@ export function transactionalId({ groupId }: Environment, connector: string, tas
   return `${groupId}-${connector}-${task}`;
 }
 
-/** Compares names, because a plugin may have its own copy of the class. The SDK's transient errors match as well. */
+/** Also compares the name, because a plugin may have its own copy of the class. */
 export function isRetriable(error: unknown): boolean {
-  for (let type = error; type instanceof Object; type = Object.getPrototypeOf(type)) {
-    if (type.constructor?.name === 'RetriableError') return true;
-  }
-  return false;
+  if (error instanceof RetriableError || error instanceof RetriableClientError) return true;
+  return error instanceof Error && error.name === 'RetriableError';
 }
+
+/** A failure after which an automatic restart would do harm. */
+export class FinalError extends ConnectError {}
 
 /** Doubles with each attempt, starting with attempt 0. */
 export function backoffMs(attempt: number, maxMs: number): number {

@@ -36,6 +36,8 @@ export class Tolerance {
   skip({ at, error }: StageFailure, subject: Subject): void {
     const { plan, log } = this.#scope;
     const { errors } = plan;
+    // A converter that is refused by its registry would otherwise skip every valid record.
+    if (at.stage.endsWith('CONVERTER') && error instanceof Error && error.name === 'ConnectError') throw error;
     this.#scope.count(counter.errors);
     const position = subject !== undefined && 'offset' in subject ? subject : undefined;
     if (errors['errors.tolerance'] === 'none') {

@@ -1,9 +1,10 @@
 // The program of a connector's thread.
+import process from 'node:process';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { createClientRuntime } from '@naru/runtime/node';
 import { inspections } from '../plugins/inspection.ts';
-import { runTask } from '../tasks/run-task.ts';
-import type { TaskHost, TaskRun } from '../tasks/task.ts';
+import { type LocalRun, runTask } from '../tasks/run-task.ts';
+import type { TaskHost } from '../tasks/task.ts';
 import { createEnvironment, type WorkerSetup } from '../worker/environment.ts';
 import { Channel, type MainCalls } from './channel.ts';
 
@@ -14,7 +15,11 @@ if (workerData?.naruConnect !== undefined) serve(workerData.naruConnect, parentP
 
 function serve(setup: WorkerSetup, port: MessagePort): void {
   const environment = createEnvironment(setup, createClientRuntime());
-  const runs = new Map<number, TaskRun>();
+  const runs = new Map<number, LocalRun>();
+  // Only this thread knows which settings its plugins define as secret. The rethrown error ends the thread.
+  process.on('uncaughtException', (error) => {
+    throw [...runs.values()].reduce((redacted, run) => run.redact(redacted), error);
+  });
   const channel: Channel<MainCalls> = new Channel(port, {
     ping: () => {},
     inspect: ({ question, config, partitions }) => inspections[question](config, environment, partitions),

@@ -16,7 +16,7 @@ export class Threads {
   readonly #setup: WorkerSetup;
   readonly #environment: Environment;
   readonly #program: URL;
-  /** By connector. The inspections of all configurations share the thread with the empty name. */
+  /** The tasks of a connector share a thread, and so do the inspections of the same plugins. */
   readonly #threads = new Map<string, Thread>();
   #lastRun = 0;
 
@@ -26,8 +26,8 @@ export class Threads {
     this.#program = new URL(program);
   }
 
-  inspect(inquiry: Inquiry): Promise<unknown> {
-    const thread = this.#threadOf('');
+  inspect(inquiry: Inquiry, plugins: readonly string[]): Promise<unknown> {
+    const thread = this.#threadOf(`plugins ${plugins}`);
     return thread.use(thread.channel.call('inspect', inquiry)).catch((error) => {
       throw thread.hasFailed ? this.#secretsOf(inquiry.config).error(error) : error;
     });
@@ -35,13 +35,13 @@ export class Threads {
 
   run(spec: TaskSpec, host: TaskHost): TaskRun {
     const { runtime, settings } = this.#environment;
-    const thread = this.#threadOf(spec.connector);
+    const thread = this.#threadOf(`connector ${spec.connector}`);
     const id = ++this.#lastRun;
     let deadline: Timer | undefined;
     thread.hosts.set(id, host);
     const ended = thread
       .use(thread.channel.call('run', id, spec))
-      .catch((error) => ({ error: this.#secretsOf(spec.config).error(error), isRetriable: false }))
+      .catch((error) => ({ error: this.#secretsOf(spec.config).error(error), restart: 'limited' as const }))
       .finally(() => {
         deadline?.cancel();
         thread.hosts.delete(id);
@@ -70,7 +70,7 @@ export class Threads {
     return thread;
   }
 
-  /** The last error of a thread has not passed the redaction in that thread. */
+  /** The last error of a thread may not have passed the redaction in that thread. */
   #secretsOf(config: Properties): Secrets {
     const secrets = new Secrets(this.#environment.secrets);
     this.#environment.references.resolve(config, secrets);

@@ -35,7 +35,7 @@ const pluginKey = /^(connector\.class|(key|value|header)\.converter|(transforms|
 export async function createWorker(options: WorkerOptions): Promise<Worker> {
   const { properties, groupId, runtime, logger } = options;
   const environment = createEnvironment(options, runtime, options.connectors);
-  await checkSettings(environment, properties);
+  await checkSettings(environment, properties, logger);
   const store = await openStore(environment, logger);
   const offsets = new OffsetsApi(store, environment, environment.secrets.logger(logger));
   const { threadProgram } = await import('../threads/thread-main.ts');
@@ -48,7 +48,7 @@ export async function createWorker(options: WorkerOptions): Promise<Worker> {
     partitions: readonly TopicPartition[] = [],
   ) =>
     (isIsolated(config, environment)
-      ? threads.inspect({ question, config, partitions })
+      ? threads.inspect({ question, config, partitions }, userPlugins(config, environment))
       : inspections[question](config, environment, partitions)) as ReturnType<Inspections[Question]>;
 
   return {
@@ -95,15 +95,17 @@ export async function createWorker(options: WorkerOptions): Promise<Worker> {
   };
 }
 
-function isIsolated(config: Properties, { settings, properties }: Environment): boolean {
-  const isolation = config.isolation?.trim() || settings.isolation;
-  if (isolation === 'thread' || isolation === 'none') return isolation === 'thread';
-  return Object.entries({ ...properties, ...config }).some(
-    ([key, name]) => pluginKey.test(key) && isUserCode(name.trim()),
-  );
+function isIsolated(config: Properties, environment: Environment): boolean {
+  const isolation = config.isolation?.trim() || environment.settings.isolation;
+  return isolation === 'thread' || (isolation !== 'none' && userPlugins(config, environment).length > 0);
 }
 
-async function checkSettings(environment: Environment, written: Properties): Promise<void> {
+function userPlugins(config: Properties, { properties }: Environment): string[] {
+  const named = Object.entries({ ...properties, ...config }).filter(([key]) => pluginKey.test(key));
+  return named.map(([, name]) => name.trim()).filter(isUserCode);
+}
+
+async function checkSettings(environment: Environment, written: Properties, logger: Logger): Promise<void> {
   const { settings, groupId, connection } = environment;
   const form = new Form(written, environment.references, environment.secrets);
   await readConverters(form, environment);
@@ -115,7 +117,9 @@ async function checkSettings(environment: Environment, written: Properties): Pro
   if (groupId === undefined && settings['exactly.once.source.support'] === 'enabled') {
     form.reject('exactly.once.source.support', 'transactions need an offsets topic: run a distributed worker');
   }
+  const ignored = form.unknownKeys().filter((key) => /^(\w+\.converter|producer|consumer|admin)\./.test(key));
   form.throwIfInvalid();
+  if (ignored.length > 0) logger.warn({ settings: ignored }, 'these settings are unknown or have no effect');
 }
 
 async function openStore(environment: Environment, logger: Logger): Promise<OffsetStore> {

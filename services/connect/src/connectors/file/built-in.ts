@@ -12,4 +12,5 @@ export const fileConnectors: readonly BuiltIn<Connector>[] = [
     aliases: ['org.apache.kafka.connect.file.FileStreamSinkConnector'],
     load: async () => (await import('./file-sink.ts')).FileStreamSink,
   },
+  { name: 'DirectorySource', aliases: [], load: async () => (await import('./directory-source.ts')).DirectorySource },
 ];

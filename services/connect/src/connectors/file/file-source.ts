@@ -1,34 +1,53 @@
-import { createReadStream, existsSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
-import { type SourceConnector, source } from '../../api/connector.ts';
+import process from 'node:process';
+import { PassThrough } from 'node:stream';
+import { type SourceConnector, type SourceItem, source } from '../../api/connector.ts';
+import { DataError } from '../../api/errors.ts';
 import type { Schema } from '../../data/schema.ts';
+import { type Chunk, follow } from './follow.ts';
+import { LineSplitter, type TextConfig, textSettings } from './lines.ts';
 
 const valueSchema: Schema = { type: 'string' };
 
 /** Writes each line of a file to a topic, and follows the file as it grows. */
 export const FileStreamSource: SourceConnector = source({
   config: {
-    file: { type: 'string', required: true, doc: 'The file to read.' },
+    file: { type: 'string', doc: "The file to read. The default is the worker's standard input." },
     topic: { type: 'string', required: true, doc: 'The topic to write to.' },
     'batch.size': { type: 'int', default: 2_000, min: 1, doc: 'The maximum number of lines in one poll.' },
+    ...textSettings,
   },
-  supportsExactlyOnce: () => true,
-  async *read({ config, offsets, signal }) {
-    const partition = { filename: config.file };
-    let position = Number(offsets.get(partition)?.position ?? 0);
-    for (; ; await delay(100, undefined, { signal })) {
-      if (!existsSync(config.file)) continue;
-      let rest = Buffer.alloc(0);
-      for await (const chunk of createReadStream(config.file, { start: position })) {
-        rest = Buffer.concat([rest, chunk]);
-        const records = [];
-        for (let end = rest.indexOf(10); end >= 0; end = rest.indexOf(10)) {
-          position += end + 1;
-          records.push({ partition, offset: { position }, value: rest.toString('utf8', 0, end), valueSchema });
-          rest = rest.subarray(end + 1);
+  supportsExactlyOnce: ({ file }) => Boolean(file),
+  async *read(context) {
+    const { config, offsets, errors, log, signal } = context;
+    const partition = { filename: config.file || 'standard input' };
+    const chunks = config.file ? follow(config.file, offsets.get(partition), context) : readInput(config, signal);
+    let hasWarned = false;
+    for await (const { lines, file } of chunks) {
+      const poll: SourceItem[] = [];
+      for (const { text: value, isMalformed, end } of lines) {
+        if (isMalformed && !hasWarned) {
+          log.warn(
+            { ...partition, position: end },
+            "bytes that are not UTF-8 are replaced with U+FFFD: set 'encoding'",
+          );
+          hasWarned = true;
         }
-        yield records;
+        if (value === undefined || poll.length === config['batch.size']) yield poll.splice(0);
+        const offset = file?.offsetAt(end);
+        if (value !== undefined) poll.push(offset ? { partition, offset, value, valueSchema } : { value, valueSchema });
+        else {
+          errors.report(new DataError(`the line before byte ${end} of ${partition.filename} exceeds line.max.bytes`));
+          if (offset) poll.push({ partition, offset });
+        }
       }
+      yield poll;
     }
   },
 });
+
+async function* readInput(config: TextConfig, signal: AbortSignal): AsyncIterable<Chunk> {
+  const splitter = new LineSplitter(config);
+  // The signal destroys only the copy, so that the next task can read on.
+  for await (const bytes of process.stdin.pipe(new PassThrough({ signal }))) yield { lines: splitter.push(bytes) };
+  yield { lines: splitter.end() };
+}

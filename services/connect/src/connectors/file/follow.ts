@@ -1,0 +1,88 @@
+import { readdir, stat } from 'node:fs/promises';
+import { join, parse, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { TaskContext } from '../../api/connector.ts';
+import type { SourceFields } from '../../api/record.ts';
+import type { Line, TextConfig } from './lines.ts';
+import { TextFile, unlessMissing } from './text-file.ts';
+
+const pollMs = 200;
+
+type Context = Pick<TaskContext<TextConfig>, 'config' | 'log' | 'signal'>;
+
+/** Lines with the file that they come from. Standard input has no file. */
+export interface Chunk {
+  readonly lines: readonly Line[];
+  readonly file?: TextFile;
+}
+
+/** Yields the lines of a path after an offset, while its file grows, is rotated, replaced or truncated. */
+export async function* follow(path: string, from: SourceFields | undefined, context: Context): AsyncIterable<Chunk> {
+  const { config, signal } = context;
+  for (let offset = from; ; ) {
+    const file = await openAt(path, offset, context);
+    try {
+      let isReplaced = false;
+      for (let lines = await file.read(); lines !== undefined; lines = await file.read()) {
+        const last = lines.at(-1);
+        if (last !== undefined) {
+          offset = file.offsetAt(last.end);
+          yield { lines, file };
+        } else if (isReplaced) {
+          // An editor saves a file by replacing it with one that has the same beginning.
+          if ((await file.stat()).nlink === 0 && (await continues(path, offset, config))) break;
+          yield { lines: file.end(), file };
+          offset = undefined;
+          break;
+        } else {
+          // The writer may append to a rotated file until it has begun the new one, so one more read follows.
+          const [own, named] = [await file.stat(), await stat(path).catch(unlessMissing)];
+          isReplaced = named !== undefined && named.size > 0 && (named.ino !== own.ino || named.dev !== own.dev);
+          if (!isReplaced) await delay(pollMs, undefined, { signal });
+        }
+      }
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+/** Opens the file that the offset belongs to. If that file is gone, it opens the path at its beginning. */
+async function openAt(path: string, offset: SourceFields | undefined, context: Context): Promise<TextFile> {
+  const { config, log, signal } = context;
+  for (let attempt = 0; ; attempt++) {
+    const rotated = (await continues(path, offset, config)) ? undefined : await findRotated(path, offset, config);
+    const file = await TextFile.open(rotated ?? path, config);
+    if (file !== undefined) {
+      if (rotated !== undefined) {
+        log.warn({ file: path, rotated }, 'reading the rest of the rotated file, and then only the current file');
+      }
+      if (await file.seek(offset)) return file;
+      log.warn({ file: path }, 'the file was truncated or replaced, and is read from its beginning');
+      return file;
+    }
+    if (attempt === 0) log.warn({ file: resolve(path) }, 'the file does not exist; waiting for it');
+    await delay(pollMs, undefined, { signal });
+  }
+}
+
+async function continues(path: string, offset: SourceFields | undefined, config: TextConfig): Promise<boolean> {
+  const file = await TextFile.open(path, config);
+  return file !== undefined && (await file.seek(offset).finally(() => file.close()));
+}
+
+/** Searches the files with a number or a date in their name, such as `app.log.1` and `app-2030-01-31.log`. */
+async function findRotated(
+  path: string,
+  offset: SourceFields | undefined,
+  config: TextConfig,
+): Promise<string | undefined> {
+  if (offset?.__head === undefined) return undefined;
+  const { dir, name: stem, ext } = parse(resolve(path));
+  for (const entry of (await readdir(dir, { withFileTypes: true }).catch(unlessMissing)) ?? []) {
+    const { name } = entry;
+    const isRotated = name.startsWith(stem) && /^[._-]\d[\d._T-]*$/.test(name.slice(stem.length).replace(ext, ''));
+    if (isRotated && entry.isFile() && (await continues(join(dir, name), offset, config))) return join(dir, name);
+  }
+  return undefined;
+}

@@ -1,0 +1,132 @@
+import { isAscii, isUtf8 } from 'node:buffer';
+import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+
+/** The settings of all sources that read text. */
+export const textSettings = {
+  encoding: {
+    type: 'string',
+    default: 'UTF-8',
+    oneOf: ['UTF-8', 'UTF-16LE', 'UTF-16BE', 'windows-1252', 'ISO-8859-1'],
+    anyCase: true,
+    doc: 'The character set of files without a byte-order mark.',
+  },
+  'line.max.bytes': {
+    type: 'int',
+    default: 1_048_576,
+    min: 1,
+    max: 67_108_864,
+    doc: 'The maximum size of a line. A longer line is an error that follows `errors.tolerance`.',
+  },
+} as const satisfies PluginSettings;
+
+export type TextConfig = PluginConfig<typeof textSettings>;
+type Encoding = TextConfig['encoding'];
+
+export interface Line {
+  /** Undefined if the line exceeds `line.max.bytes`. */
+  readonly text: string | undefined;
+  /** Whether invalid bytes were replaced with U+FFFD. */
+  readonly isMalformed: boolean;
+  /** The line break, which is empty at the end of the file. */
+  readonly ending: string;
+  /** The position in the file after the line break. */
+  readonly end: number;
+}
+
+const byteOrderMarks = [
+  { encoding: 'UTF-8', mark: Buffer.of(0xef, 0xbb, 0xbf) },
+  { encoding: 'UTF-16LE', mark: Buffer.of(0xff, 0xfe) },
+  { encoding: 'UTF-16BE', mark: Buffer.of(0xfe, 0xff) },
+] as const;
+
+const noBytes: Buffer = Buffer.alloc(0);
+
+/** Splits the bytes of a file at LF, CRLF and CR. It holds at most `line.max.bytes` between calls. */
+export class LineSplitter {
+  readonly #bytesMax: number;
+  #encoding: Encoding;
+  /** The bytes of the incomplete line, and their position in the file. */
+  #rest = noBytes;
+  #position: number;
+  #isTooLong = false;
+
+  /** To start in the middle of a file, pass its first bytes as well, because they may name the encoding. */
+  constructor(config: TextConfig, position = 0, head = noBytes) {
+    this.#bytesMax = config['line.max.bytes'];
+    this.#encoding = markOf(head)?.encoding ?? config.encoding;
+    this.#position = position;
+  }
+
+  /** Returns the lines that these bytes complete. */
+  push(bytes: Buffer): Line[] {
+    this.#rest = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
+    return this.#split(false);
+  }
+
+  /** Returns the last line if it has no complete line break. */
+  end(): Line[] {
+    return this.#split(true);
+  }
+
+  #split(isAtEnd: boolean): Line[] {
+    const marked = this.#position === 0 ? markOf(this.#rest) : undefined;
+    if (marked !== undefined) {
+      this.#encoding = marked.encoding;
+      this.#drop(marked.mark.length);
+    }
+    const bytes = this.#rest;
+    const width = this.#encoding.startsWith('UTF-16') ? 2 : 1;
+    // The string has one character for each code unit, so its indexes give positions in the file.
+    const units = codeUnits(bytes, this.#encoding);
+    const needsDecoding = this.#encoding === 'UTF-8' && !isAscii(bytes);
+    const lines: Line[] = [];
+    let start = 0;
+    const add = (stop: number, ending: string, end: number): void => {
+      const text = needsDecoding ? bytes.toString('utf8', start, stop) : units.slice(start, stop);
+      const isTooLong = this.#isTooLong || (stop - start) * width > this.#bytesMax;
+      const isMalformed =
+        !isTooLong && needsDecoding && text.includes('\ufffd') && !isUtf8(bytes.subarray(start, stop));
+      lines.push({ text: isTooLong ? undefined : text, isMalformed, ending, end: this.#position + end * width });
+      this.#isTooLong = false;
+      start = end;
+    };
+    for (let cr = -1, lf = -1; ; ) {
+      if (cr < start) cr = indexOrEnd(units, '\r', start);
+      if (lf < start) lf = indexOrEnd(units, '\n', start);
+      if (lf < cr) add(lf, '\n', lf + 1);
+      else if (lf === cr + 1 && lf < units.length) add(cr, '\r\n', lf + 1);
+      // A final CR may be the first half of a CRLF.
+      else if (cr < units.length - (isAtEnd ? 0 : 1)) add(cr, '\r', cr + 1);
+      else break;
+    }
+    if (isAtEnd && start < units.length) add(units.length, '', units.length);
+    if ((units.length - 1 - start) * width > this.#bytesMax) {
+      this.#isTooLong = true;
+      start = units.length - 1;
+    }
+    this.#drop(start * width);
+    return lines;
+  }
+
+  #drop(count: number): void {
+    this.#rest = count === this.#rest.length ? noBytes : this.#rest.subarray(count);
+    this.#position += count;
+  }
+}
+
+function markOf(head: Buffer): (typeof byteOrderMarks)[number] | undefined {
+  return byteOrderMarks.find(({ mark }) => mark.equals(head.subarray(0, mark.length)));
+}
+
+function codeUnits(bytes: Buffer, encoding: Encoding): string {
+  // Without `stream`, some releases of Node decode this character set as ISO-8859-1.
+  if (encoding === 'windows-1252') return new TextDecoder(encoding).decode(bytes, { stream: true });
+  if (encoding !== 'UTF-16BE') return bytes.toString(encoding === 'UTF-16LE' ? 'utf16le' : 'latin1');
+  const pairs = Buffer.from(bytes.subarray(0, bytes.length & ~1));
+  return pairs.swap16().toString('utf16le');
+}
+
+function indexOrEnd(text: string, character: string, from: number): number {
+  const index = text.indexOf(character, from);
+  return index < 0 ? text.length : index;
+}
