@@ -231,7 +231,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/connect/src/transforms': { packages: [], within: ['api', 'data'] },
   'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
   'services/connect/src/connectors': {
-    packages: ['client', 'config', 'runtime'],
+    packages: ['client', 'config', 'runtime', 'http'],
     within: ['api', 'data', 'converters'],
     node: 'anything',
   },

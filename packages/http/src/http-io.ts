@@ -75,10 +75,22 @@ function refusalOf({ code }: NodeJS.ErrnoException): readonly [string, string] {
 }
 
 /** Fails with status 400, 413 or 415. */
-export async function readJson(incoming: IncomingMessage, bodyBytesMax = 1_048_576): Promise<unknown> {
+export async function readJson(incoming: IncomingMessage, bodyBytesMax?: number): Promise<unknown> {
   // A cross-origin page can submit a form without a preflight request, but it cannot send JSON that way.
   if (!/^application\/(?:(?:[\w.-]+\+)?json|octet-stream)\b/i.test(incoming.headers['content-type'] ?? ''))
     throw new HttpError(415, 'the body must be JSON, with content-type: application/json');
+  const bytes = await readBody(incoming, bodyBytesMax);
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch (error) {
+    // The message may quote the body, which may contain passwords.
+    const reason = (error as Error).message.replace(/, (\.{3})?".*/s, '');
+    throw new HttpError(400, `the body is not valid JSON: ${reason}`);
+  }
+}
+
+/** Fails with status 400 or 413. */
+export async function readBody(incoming: IncomingMessage, bodyBytesMax = 1_048_576): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   try {
@@ -90,9 +102,5 @@ export async function readJson(incoming: IncomingMessage, bodyBytesMax = 1_048_5
   } catch (error) {
     throw error instanceof HttpError ? error : new HttpError(400, 'the connection closed before the body was complete');
   }
-  try {
-    return JSON.parse(new TextDecoder().decode(Buffer.concat(chunks)));
-  } catch (error) {
-    throw new HttpError(400, `the body is not valid JSON: ${(error as Error).message}`);
-  }
+  return Buffer.concat(chunks);
 }

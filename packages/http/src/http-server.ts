@@ -4,7 +4,7 @@ import type { Address, AdmitConnection } from '@naru/runtime';
 import { admitConnections } from './admit-connections.ts';
 import { ChangeGuard, type ChangePolicy, type ChangeRequest } from './change-guard.ts';
 import { HttpError } from './http-error.ts';
-import { boundAddress, close, limits, listen, readJson, send } from './http-io.ts';
+import { boundAddress, close, limits, listen, readBody, readJson, send } from './http-io.ts';
 import { isLoopback, isOwnName } from './own-name.ts';
 import { type HttpRequest, type HttpResponse, type Method, type Route, RouteTable } from './route-table.ts';
 
@@ -86,6 +86,7 @@ export class HttpServer {
         headers: incoming.headers,
         signal: gone.signal,
         json: () => readJson(incoming),
+        bytes: () => readBody(incoming),
         audit,
       };
       const response = await route.handle(request);

@@ -14,6 +14,8 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
   /** Reads the body as JSON. Fails with status 400, or 413 if it is too large. */
   json(): Promise<unknown>;
+  /** Reads a body of any content type instead. Fails like `json`. */
+  bytes(): Promise<Buffer>;
   /**
    * Writes the audit entry for this request immediately, with the given details. If this is not called, the entry for a
    * request other than GET is written after the route returns.

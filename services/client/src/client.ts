@@ -23,6 +23,7 @@ import {
   GuardedDeserializers,
 } from './consumer/deserialization.ts';
 import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
+import { GroupMember, type GroupMemberOptions } from './consumer/groups/group-member.ts';
 import type { DeadLetterWriter } from './consumer/record-runner.ts';
 import { ConfigError, IllegalStateError } from './errors.ts';
 import { type ClientLogger, loggerOf } from './logger.ts';
@@ -174,6 +175,13 @@ export class Client {
     this.#review.log('admin', settings, this.#settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     return this.#opened(new Admin(cluster), cluster);
+  }
+
+  /** Creates a member of a group that does not consume. It has the group settings of a consumer. @internal */
+  groupMember(settings: ConsumerConfigInput, options: GroupMemberOptions): GroupMember {
+    const config = parseConsumerConfig(this.#settings, settings);
+    const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
+    return this.#opened(new GroupMember(cluster, config, options), cluster);
   }
 
   /**

@@ -9,12 +9,12 @@ import type { RestValues } from './rest-settings.ts';
 export class Authentication {
   readonly #file: string | undefined;
   readonly #token: string | undefined;
-  readonly #logger: Logger;
+  readonly #logger: Pick<Logger, 'error'>;
   #users: ReadonlyMap<string, string> = new Map();
   #stamp = '';
 
   /** Throws `ConfigError` if the file of users cannot be read. */
-  constructor(values: RestValues, logger: Logger) {
+  constructor(values: RestValues, logger: Pick<Logger, 'error'>) {
     this.#file = values['rest.users.file'] || undefined;
     this.#token = values['rest.bearer.token']?.trim() || undefined;
     this.#logger = logger;

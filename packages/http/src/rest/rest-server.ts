@@ -7,7 +7,7 @@ import { formatAddress, type Timer, type Timers, type TlsSettings } from '@naru/
 import type { RenewableTls } from '@naru/runtime/certificates';
 import { allowPartialTrustChain, contextOptions } from '@naru/runtime/node';
 import { HttpError, RestError } from '../http-error.ts';
-import { boundAddress, close, limits, listen, readJson, send } from '../http-io.ts';
+import { boundAddress, close, limits, listen, readBody, readJson, send } from '../http-io.ts';
 import { metricsRoute } from '../metrics-route.ts';
 import { isLoopback } from '../own-name.ts';
 import { type HttpResponse, type Method, type Route, RouteTable } from '../route-table.ts';
@@ -24,9 +24,9 @@ export interface RestServerOptions {
   readonly properties: Readonly<Record<string, unknown>>;
   /** The port on the loopback interface if `listeners` is not set. */
   readonly defaultPort: number;
-  readonly logger: Logger;
+  readonly logger: Omit<Logger, 'child'>;
   /** Served at `/metrics` without authentication. */
-  readonly metrics: Metrics;
+  readonly metrics?: Metrics;
   readonly timers: Timers;
   /** The content type of errors. The default is `application/json`. */
   readonly contentType?: string;
@@ -51,7 +51,7 @@ export class RestServer {
     this.#options = options;
     this.#authentication = new Authentication(options.values, options.logger);
     this.#ownNames = [hostname(), ...options.values['rest.host.names']];
-    this.add([{ ...metricsRoute(options.metrics), isPublic: true }]);
+    if (options.metrics !== undefined) this.add([{ ...metricsRoute(options.metrics), isPublic: true }]);
   }
 
   /** Fails with a `ConfigError` or an `SslError`, or with a `NetworkError` when a port is in use. */
@@ -157,6 +157,7 @@ export class RestServer {
       headers,
       signal: gone.signal,
       json: () => readJson(incoming, values['rest.request.max.bytes']),
+      bytes: () => readBody(incoming, values['rest.request.max.bytes']),
       audit: (details) => logger.info({ user, host: socket.remoteAddress, method, path, ...details }, 'REST request'),
     });
   }

@@ -109,7 +109,7 @@ export class Herder {
   async #rebalance(signal: AbortSignal): Promise<void> {
     const { group, configLog, changes, workerId, url } = this.parts;
     this.isRebalancing = true;
-    const configOffset = await configLog.catchUp(signal);
+    const configOffset = await configLog.catchUp();
     // Joining declares that all revoked, replaced and lost tasks have stopped. The session may end during the wait.
     for (this.#reconcile(); this.tasks.isStopping; this.#reconcile()) {
       await changes.until(() => !this.tasks.isStopping, signal);
@@ -118,7 +118,7 @@ export class Herder {
     const existing = new Set(this.#allTasks().map(({ id }) => id));
     const tasks = this.round?.tasks.filter((id) => existing.has(id)) ?? [];
     this.#mustRejoin = false;
-    const round = await group.join({ workerId, url, configOffset, tasks }, (members) => this.#assign(members, signal));
+    const round = await group.join({ workerId, url, configOffset, tasks }, (members) => this.#assign(members));
     this.round = round;
     if (round !== undefined) {
       this.#mustRejoin ||= tasks.some((id) => !round.tasks.includes(id));
@@ -137,9 +137,9 @@ export class Herder {
     );
   }
 
-  async #assign(members: readonly Member[], signal: AbortSignal): Promise<Assignment[]> {
+  async #assign(members: readonly Member[]): Promise<Assignment[]> {
     const { status, statusLog, settings, runtime, url } = this.parts;
-    await statusLog.catchUp(signal);
+    await statusLog.catchUp();
     const tasks = this.#allTasks().map((task) => {
       const last = status.statuses.get(statusKeys.task(task.id));
       return { ...task, holder: last?.state !== 'UNASSIGNED' || last.starting ? last?.worker_id : undefined };

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { sleep } from '@naru/runtime';
 import type { Properties } from '../api/plugin.ts';
 import { configEntries, type Restart } from '../storage/config-state.ts';
-import type { Entry } from '../storage/state-log.ts';
+import { type Entry, NotLeaderError } from '../storage/state-log.ts';
 import { statusKeys, taskId } from '../storage/status-state.ts';
 import type { HerderParts } from './parts.ts';
 import type { Report, StatusWriter } from './status-writer.ts';
@@ -10,11 +10,6 @@ import { unlessAborted } from './waiting.ts';
 
 const retryMsMin = 250;
 const retryMsMax = 30_000;
-
-/** Nothing was written, so the request can be repeated at the next leader. */
-export class NotLeaderError extends Error {
-  override readonly name = 'NotLeaderError';
-}
 
 /** Keeps the tasks of one connector in accordance with one configuration. */
 interface Job {
@@ -78,13 +73,15 @@ export class Leader {
   change(name: string, signal: AbortSignal, decide: () => Entry[] | Promise<Entry[]>): Promise<void> {
     const { configLog } = this.#parts;
     const done = (this.#queues.get(name) ?? Promise.resolve()).then(async () => {
-      await configLog.catchUp(signal);
+      this.#checkTerm(signal);
+      const write = await configLog.claim(this);
+      await configLog.catchUp();
       this.#checkTerm(signal);
       const entries = await unlessAborted(Promise.resolve(decide()), signal);
       if (entries.length === 0) return;
       this.#checkTerm(signal);
-      await configLog.writeAsLeader(entries, this);
-      await configLog.catchUp(signal);
+      await write(entries);
+      await configLog.catchUp();
     });
     const release = (): void => void (this.#queues.get(name) === last && this.#queues.delete(name));
     const last: Promise<void> = done.then(release, release);

@@ -106,7 +106,7 @@ export class LocalTasks {
         this.#writer.write([topicEntry(connector, task, topic, runtime.clock.wallMs())]);
       },
       confirm: async () => {
-        await configLog.catchUp(stop.signal);
+        await configLog.catchUp();
         if (group.isLost() || config.tasksOf(connector) !== set) throw new ConnectError('the task has been replaced');
       },
     });

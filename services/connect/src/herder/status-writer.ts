@@ -73,7 +73,7 @@ export class StatusWriter {
       const entries = [...this.#unwritten];
       try {
         await statusLog.write(entries);
-        await statusLog.catchUp(this.#signal);
+        await statusLog.catchUp();
         for (const [key, value] of entries) if (this.#unwritten.get(key) === value) this.#unwritten.delete(key);
         changes.notify();
       } catch (err) {

@@ -5,6 +5,7 @@ import type { Logger } from '@naru/observability';
 import { commit, version } from '@naru/observability/version';
 import { type Address, formatAddress, type Runtime, sleep } from '@naru/runtime';
 import type { NodeEdges, RunningNode } from '@naru/service-process';
+import { distributedBacking } from '../herder/distributed.ts';
 import { Herder } from '../herder/herder.ts';
 import type { HerderBasics } from '../herder/parts.ts';
 import { standaloneBacking } from '../herder/standalone.ts';
@@ -34,10 +35,11 @@ const root: Endpoint = {
 /** Resolves when the worker has joined its group. The REST API listens earlier, and reports the start at `/health`. */
 export async function startWorker(
   runtime: Runtime,
-  { settings, properties, written, groupId }: WorkerConfig,
+  config: WorkerConfig,
   { logger, logThreshold, metrics }: NodeEdges,
   files: readonly string[],
 ): Promise<RunningNode> {
+  const { settings, properties, written, groupId } = config;
   const { timers, clock, disk } = runtime;
   const worker = await createWorker({ properties: written, groupId, runtime, logger, metrics });
   const connectors = await readConnectorFiles(files, disk, worker);
@@ -55,10 +57,14 @@ export async function startWorker(
   const join = async (): Promise<Started> => {
     const admin = client.admin();
     const { clusterId } = await retrying(runtime, logger, () => admin.describeCluster());
-    const backing = standaloneBacking(basics);
+    const backing =
+      groupId === undefined
+        ? standaloneBacking(basics)
+        : await retrying(runtime, logger, () => distributedBacking(basics, config, client, admin));
+    await admin.close();
     const herder = new Herder({ ...basics, ...backing });
     await retrying(runtime, logger, async () => {
-      await backing.configLog.catchUp(failure.signal);
+      await Promise.all([backing.configLog.catchUp(), backing.statusLog.catchUp()]);
       await backing.configLog.write(entriesOf(connectors, state.config));
     });
     state.config.requests = { restart: (restart) => herder.restart(restart), logLevel: (level) => loggers.set(level) };

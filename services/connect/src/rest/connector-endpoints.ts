@@ -69,9 +69,7 @@ export const connectorEndpoints: readonly Endpoint[] = [
 function read(path: string, view: (call: Call) => unknown): Endpoint {
   const handle = async (call: Call): Promise<HttpResponse> => {
     const { runtime, configLog, statusLog } = call.herder.parts;
-    await attempt(runtime.timers, catchUpMs, (signal) =>
-      Promise.all([configLog.catchUp(signal), statusLog.catchUp(signal)]),
-    );
+    await attempt(runtime.timers, catchUpMs, () => Promise.all([configLog.catchUp(), statusLog.catchUp()]));
     return jsonResponse(await view(call));
   };
   return { method: 'GET', path, handle };
@@ -190,7 +188,7 @@ async function resetTopics(call: Call): Promise<HttpResponse> {
   const { settings, status, statusLog } = call.herder.parts;
   checkTracking(call);
   if (!settings['topic.tracking.allow.reset']) throw new HttpError(403, 'Topic tracking reset is disabled.');
-  await statusLog.catchUp(call.signal);
+  await statusLog.catchUp();
   await statusLog.write(status.topicReset(call.name));
   return { status: 202, body: '' };
 }

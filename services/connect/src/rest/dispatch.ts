@@ -4,8 +4,9 @@ import { HttpError, type HttpRequest, type HttpResponse, type Method, type Route
 import { sleep, type Timers, type TlsSettings } from '@naru/runtime';
 import { ConnectError } from '../api/errors.ts';
 import type { Herder } from '../herder/herder.ts';
-import { type Leader, NotLeaderError } from '../herder/leader.ts';
+import type { Leader } from '../herder/leader.ts';
 import { unlessAborted } from '../herder/waiting.ts';
+import { NotLeaderError } from '../storage/state-log.ts';
 import { forward, notLeaderHeader } from './forward.ts';
 import type { Views } from './views.ts';
 

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import type { HttpRequest, HttpResponse } from '@naru/http';
 import type { TlsSettings } from '@naru/runtime';
 import { contextOptions } from '@naru/runtime/node';
-import { NotLeaderError } from '../herder/leader.ts';
+import { NotLeaderError } from '../storage/state-log.ts';
 
 /** Distinguishes the status 409 of a worker that is not the leader from that for an existing connector. */
 export const notLeaderHeader = 'x-connect-not-leader';

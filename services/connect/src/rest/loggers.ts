@@ -45,7 +45,7 @@ export class Loggers {
     return jsonResponse(this.#root);
   }
 
-  async #put({ herder, name, body, query, signal }: Call): Promise<HttpResponse> {
+  async #put({ herder, name, body, query }: Call): Promise<HttpResponse> {
     checkName(name);
     if (!isObject(body) || typeof body.level !== 'string') {
       throw new HttpError(400, "Desired 'level' parameter was not specified in request.");
@@ -57,7 +57,7 @@ export class Loggers {
       return jsonResponse(['root']);
     }
     await herder.parts.configLog.write([configEntries.logLevel(level)]);
-    await herder.parts.configLog.catchUp(signal);
+    await herder.parts.configLog.catchUp();
     return { status: 204, body: '' };
   }
 }

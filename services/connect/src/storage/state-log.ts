@@ -10,10 +10,15 @@ export interface LogState {
 /** A sequence of entries that all workers apply in the same order. */
 export interface StateLog {
   write(entries: readonly Entry[]): Promise<void>;
-  /** Like `write`. With exactly-once sources, the first write of a term fences all previous leaders. */
-  writeAsLeader(entries: readonly Entry[], term: object): Promise<void>;
+  /** Returns the `write` of a leader. With exactly-once sources, the first call of a term fences earlier leaders. */
+  claim(term: object): Promise<StateLog['write']>;
   /** Applies all entries that were written before the call. Returns the offset after them. */
-  catchUp(signal: AbortSignal): Promise<number>;
+  catchUp(): Promise<number>;
+}
+
+/** The request should be repeated when the group has a leader that can be reached. */
+export class NotLeaderError extends Error {
+  override readonly name = 'NotLeaderError';
 }
 
 /** The log of a standalone worker, which keeps only the state. */
@@ -23,7 +28,7 @@ export function memoryLog(state: LogState, onChange: () => void): StateLog {
     for (const [key, value] of entries) state.apply(key, value, end++);
     onChange();
   };
-  return { write, writeAsLeader: write, catchUp: async () => end };
+  return { write, claim: async () => write, catchUp: async () => end };
 }
 
 export function isObject(value: unknown): value is Record<string, unknown> {

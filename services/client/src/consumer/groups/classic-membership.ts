@@ -53,6 +53,10 @@ export interface ClassicMembershipParts {
   readonly sincePollMs: () => number;
   /** Called when the member must rejoin the group. */
   readonly onRejoin: (reason: string) => void;
+  /** Called when the membership ends, also during a join. */
+  readonly onLost?: () => void;
+  /** The default is that of consumers. */
+  readonly protocolType?: string;
 }
 
 /**
@@ -71,6 +75,8 @@ export class ClassicMembership implements GroupMembership {
   readonly #config: ConsumerConfig;
   readonly #link: CoordinatorLink;
   readonly #onRejoin: (reason: string) => void;
+  readonly #onLost: (() => void) | undefined;
+  readonly #protocolType: string;
   readonly #sincePollMs: () => number;
   readonly #closing = new AbortController();
   /** Cancels the current join when the membership that it is based on has ended. */
@@ -94,6 +100,8 @@ export class ClassicMembership implements GroupMembership {
     this.#config = config;
     this.#link = parts.link;
     this.#onRejoin = parts.onRejoin;
+    this.#onLost = parts.onLost;
+    this.#protocolType = parts.protocolType ?? consumerProtocolType;
     this.#sincePollMs = parts.sincePollMs;
   }
 
@@ -240,6 +248,7 @@ export class ClassicMembership implements GroupMembership {
     this.#isLost = true;
     this.#joining?.abort(new DisconnectError(reason));
     this.#cluster.logger.warn({ group: this.#config['group.id'], reason }, 'no longer a member of the group');
+    this.#onLost?.();
     this.#requestRejoin(reason);
   }
 
@@ -253,7 +262,7 @@ export class ClassicMembership implements GroupMembership {
       rebalanceTimeoutMs: this.#rebalanceTimeoutMs(),
       memberId: this.#memberId,
       groupInstanceId: this.#config['group.instance.id'],
-      protocolType: consumerProtocolType,
+      protocolType: this.#protocolType,
       protocols: [...plan.protocols],
       clientId: config['client.id'],
       reason: attempt === 1 ? plan.reason : `${plan.reason} (attempt ${attempt})`,
@@ -293,7 +302,7 @@ export class ClassicMembership implements GroupMembership {
       generationId: joined.generationId,
       memberId: joined.memberId,
       groupInstanceId: this.#config['group.instance.id'],
-      protocolType: consumerProtocolType,
+      protocolType: this.#protocolType,
       protocolName: joined.protocolName,
       assignments: [...assignments],
     };
