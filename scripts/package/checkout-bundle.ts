@@ -27,7 +27,8 @@ const likeSources: Plugin = {
   // The stamp is taken before the file is read, so an edit during the build makes the bundle outdated.
   load: (id) => void (isAbsolute(id) && inputs.set(id, stampOf(id))),
   transform: {
-    filter: { code: 'import.meta.' },
+    // The threads of Connect run the chunk of this module, which needs less time and memory than its sources.
+    filter: { code: 'import.meta.', id: { exclude: /connect\/src\/threads\/thread-main\.ts$/ } },
     handler: (code, id) =>
       code
         .replaceAll("import.meta.resolve('#naru')", () => urlLiteral(join(service, 'src/main.ts')))

@@ -16,9 +16,10 @@ rmSync(dist, { recursive: true, force: true });
 // The bundles are separate, so that an application that bundles the SDK does not include the broker's store.
 for (const name of ['client', 'testing']) {
   const service = join(root, 'services', name);
-  // Streams share the SDK's modules, so that each class exists once.
-  const streams = name === 'client' ? { './streams': '../streams/src/index.ts' } : {};
-  const sources = { ...sourcesOf(readManifest(service)), ...streams };
+  // The libraries on top of the SDK share its modules, so that each class exists once.
+  const libraries = name === 'client' ? ['streams', 'connect', 'schema-registry'] : [];
+  const entries = libraries.map((library) => [`./${library}`, `../${library}/src/index.ts`]);
+  const sources = { ...sourcesOf(readManifest(service)), ...Object.fromEntries(entries) };
   await writeBundles({ service, sources, dist: join(dist, name), formats: ['es', 'cjs'], manifest });
   writeDeclarations(service, sources, join(dist, name));
 }

@@ -17,6 +17,8 @@ export async function freePortOffset(brokers: number, coordinators: number): Pro
   const ports = [
     ...Array.from({ length: coordinators }, (_, i) => [2181, 2888, 9405].map((base) => base + 10 * i)),
     ...Array.from({ length: brokers }, (_, i) => [9092, 9093, 9404].map((base) => base + 10 * i)),
+    // The schema registry and Connect.
+    [8081, 8083],
   ].flat();
   for (let attempt = 0; attempt < 50; attempt++) {
     // The ports stay below the range that is used for outgoing connections, which starts at 32768 on Linux.

@@ -128,6 +128,10 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Run one Connect worker',
     load: () => import('./commands/connect.ts').then((m) => ({ command: m.connectCommand })),
   },
+  'schema-registry': {
+    summary: 'Run one instance of the schema registry',
+    load: () => import('./commands/connect.ts').then((m) => ({ command: m.schemaRegistryCommand })),
+  },
 };
 
 /**
@@ -135,6 +139,8 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
  * `bin/NAME.sh` for each entry, and lists both in package.json.
  */
 export const tools: Readonly<Record<string, string>> = {
+  'connect-distributed': 'connect distributed',
+  'connect-standalone': 'connect standalone',
   'kafka-acls': 'acls',
   'kafka-broker-api-versions': 'broker-api-versions',
   'kafka-cluster': 'kafka-cluster',
@@ -164,6 +170,7 @@ export const tools: Readonly<Record<string, string>> = {
   'kafka-transactions': 'transactions',
   'kafka-verifiable-consumer': 'verifiable-consumer',
   'kafka-verifiable-producer': 'verifiable-producer',
+  'schema-registry-start': 'schema-registry',
   'zookeeper-server-start': 'coordinator start',
   'zookeeper-server-stop': 'coordinator stop',
   'zookeeper-shell': 'zookeeper-shell',

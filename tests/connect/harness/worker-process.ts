@@ -16,6 +16,8 @@ export interface WorkerOptions {
   readonly settings?: Settings | undefined;
   /** Connectors with their `name`. They are passed as files, so a standalone worker keeps them across restarts. */
   readonly connectors?: readonly Settings[];
+  /** The program that receives the files. The default is `naru connect`. */
+  readonly command?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -113,7 +115,7 @@ export class WorkerProcess extends ServerProcess {
       writeProperties(join(this.directory, `${i === 0 ? 'worker' : `connector-${i}`}.properties`), file),
     );
     const isReady = async (): Promise<boolean> => (await this.request('GET', '/health')).status === 200;
-    await this.start({ command: [launcher('naru'), 'connect', ...files], env, isReady });
+    await this.start({ command: [...(options.command ?? [launcher('naru'), 'connect']), ...files], env, isReady });
   }
 
   /** Sends a request to the REST API. */

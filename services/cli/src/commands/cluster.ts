@@ -10,8 +10,10 @@ import {
   coordinatorsMax,
   defaultDataDirectory,
   readLayout,
+  serviceNames,
 } from '../local-cluster/layout.ts';
 import { clientSettingsText, isSecured } from '../local-cluster/security-files.ts';
+import { serviceLine } from '../local-cluster/services.ts';
 import { Supervisor } from '../local-cluster/supervisor.ts';
 
 const flags = {
@@ -37,6 +39,8 @@ const flags = {
     doc: 'With start: added to every port, such as 9092 and 2181 (default: as at the last start, or 0)',
   },
   secure: { kind: 'switch', doc: 'With start: enable TLS and client authentication; only for a new data directory' },
+  connect: { kind: 'switch', doc: 'With start: also run a Connect worker, on port 8083' },
+  'schema-registry': { kind: 'switch', doc: 'With start: also run a schema registry, on port 8081' },
   rolling: { kind: 'switch', doc: 'With restart: every node, one at a time, without an interruption for clients' },
   override: { kind: 'list', value: 'key=value', doc: 'With start: a setting of every broker' },
 } as const;
@@ -45,6 +49,7 @@ export const command: Command<typeof flags> = {
   name: 'cluster',
   summary: 'Runs a cluster on this machine, with a process for each node.',
   usage: `naru cluster start [--brokers 3] [--coordinators 3] [--data-dir .naru] [--port-offset 0] [--secure]
+                          [--connect] [--schema-registry]
        naru cluster status [--data-dir .naru]
        naru cluster restart <node> [--data-dir .naru]     for example broker-2; all restarts every node that is down
        naru cluster restart --rolling [--data-dir .naru]
@@ -85,6 +90,7 @@ export const command: Command<typeof flags> = {
 async function start(values: FlagValues<typeof flags>): Promise<number> {
   const dataDirectory = values['data-dir'];
   const { brokers = 3, coordinators = 3, portOffset = 0 } = readLayout(dataDirectory) ?? {};
+  const services = serviceNames.filter((name) => values[name]);
   const layout: ClusterLayout = {
     version: 1,
     brokers: wholeNumber('brokers', values.brokers ?? `${brokers}`, 1, brokersMax),
@@ -92,6 +98,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
     portOffset: wholeNumber('port-offset', values['port-offset'] ?? `${portOffset}`, 0, 50_000),
     // A cluster that was created with `--secure` remains secure without the flag.
     ...(values.secure || isSecured(dataDirectory) ? { isSecure: true } : {}),
+    ...(services.length > 0 ? { services } : {}),
   };
   for (const line of remarksOnEnvironment(process.env)) process.stderr.write(`${line}\n`);
   const began = performance.now();
@@ -126,6 +133,7 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
       ? clientSettingsText(dataDirectory, bootstrapServers(layout))
       : `Web console: ${consoleUrl(layout)}\n`,
   );
+  for (const name of services) process.stdout.write(serviceLine(dataDirectory, name, layout));
   const requested = await Promise.race([signal, stopRequest]);
   if (requested !== undefined) process.stderr.write(`${requested}: stopping\n`);
   await supervisor.stop();

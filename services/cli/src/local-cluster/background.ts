@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, fstatSync, mkdirSync, openSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readProperties } from '@naru/config';
 import { CommandError } from '../command.ts';
@@ -53,15 +53,32 @@ export async function startCoordinatorInBackground(
   return detach('coordinator', config['node.id'], config['data.dir'], argv);
 }
 
-/** Starts a node, and returns when it is ready, has failed or has printed the condition that it is waiting for. */
+/** Runs a service without a directory of its own, with its log where Kafka's `LOG_DIR` says. */
+export async function startServiceInBackground(service: string, argv: readonly string[]): Promise<number> {
+  const output = resolve(process.env.LOG_DIR || 'logs', `${service}.out`);
+  const pid = await spawnDetached([service, ...argv], output);
+  if (pid === undefined) return 1;
+  process.stdout.write(`${service} runs in the background; its output is ${output}; kill ${pid} stops it\n`);
+  return 0;
+}
+
 async function detach(kind: Kind, id: number, folder: string, argv: readonly string[]): Promise<number> {
-  const directory = resolve(folder);
-  mkdirSync(directory, { recursive: true });
-  const output = join(directory, 'node.out');
+  const output = resolve(folder, 'node.out');
+  const pid = await spawnDetached([kind, ...argv], output);
+  if (pid === undefined) return 1;
+  process.stdout.write(
+    `${kind} ${id} runs in the background (pid ${pid}); its log is ${resolve(folder, 'node.log')}, its output ${output}; ${stopTools[kind]} stops it\n`,
+  );
+  return 0;
+}
+
+/** Returns the id of the process when it is ready or has printed what it is waiting for, or undefined if it fails. */
+async function spawnDetached(argv: readonly string[], output: string): Promise<number | undefined> {
+  mkdirSync(dirname(output), { recursive: true });
   const file = openSync(output, 'a');
   const sizeBefore = fstatSync(file).size;
   const newOutput = (): string => readFileSync(output).subarray(sizeBefore).toString();
-  const child = spawn(process.execPath, [...process.execArgv, program(), kind, ...argv], {
+  const child = spawn(process.execPath, [...process.execArgv, program(), ...argv], {
     stdio: ['ignore', file, file],
     detached: true,
   });
@@ -76,12 +93,8 @@ async function detach(kind: Kind, id: number, folder: string, argv: readonly str
     await sleep(pollMs);
   }
   process.stderr.write(newOutput().replace(/^ready .*\n/m, ''));
-  if (hasEnded) return 1;
   child.unref();
-  process.stdout.write(
-    `${kind} ${id} runs in the background (pid ${child.pid}); its log is ${join(directory, 'node.log')}, its output ${output}; ${stopTools[kind]} stops it\n`,
-  );
-  return 0;
+  return hasEnded ? undefined : child.pid;
 }
 
 const stopFlags = {

@@ -11,7 +11,12 @@ export interface ClusterLayout {
   readonly portOffset: number;
   /** Connections use TLS, and clients must authenticate. */
   readonly isSecure?: boolean;
+  /** They start in this order after the brokers. */
+  readonly services?: readonly ServiceName[];
 }
+
+export const serviceNames = ['schema-registry', 'connect'] as const;
+export type ServiceName = (typeof serviceNames)[number];
 
 export interface NodeLayout {
   /** For example `broker-2`. It is also the name of the directory. */

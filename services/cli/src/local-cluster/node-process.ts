@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Condition, Notice } from '@naru/observability';
-import type { NodeLayout } from './layout.ts';
+import type { NodeLayout, ServiceName } from './layout.ts';
 
 export type NodeState = 'starting' | 'running' | 'down';
 
@@ -17,7 +17,7 @@ export interface NodeStatus {
 }
 
 export interface NodeStart {
-  readonly node: NodeLayout;
+  readonly node: { readonly name: string; readonly kind: NodeLayout['kind'] | ServiceName };
   readonly properties: string;
   /** The node has exited unexpectedly. */
   readonly onDeath: (status: NodeStatus) => void;

@@ -8,6 +8,7 @@ import { askControl, successOf } from './control.ts';
 import { bootstrapServers, coordinatorAddresses } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 import { clientFile } from './security-files.ts';
+import { serviceUrl } from './services.ts';
 
 /** How long to wait for the response of a node, in milliseconds. */
 const responseTimeoutMs = 2_000;
@@ -22,9 +23,12 @@ export async function printStatus(dataDirectory: string): Promise<number> {
   const file = layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined;
   const coordinators = await coordinatorLines(coordinatorAddresses(layout), nodes, file);
   const brokers = await brokerReport(bootstrapServers(layout), nodes, file);
-  process.stdout.write(`${[...coordinators.lines, ...brokers.lines].join('\n')}\n`);
+  const { services = [] } = layout;
+  const serviceLines = services.map((name) => `${name}: ${serviceUrl(name, layout)}, ${processText(nodes, name)}`);
+  process.stdout.write(`${[...coordinators.lines, ...brokers.lines, ...serviceLines].join('\n')}\n`);
   const hasConditions = nodes.some(({ conditions }) => conditions.length > 0);
-  return coordinators.healthy && brokers.healthy && !hasConditions ? 0 : 1;
+  const servicesRun = services.every((name) => nodes.some((node) => node.name === name && node.state === 'running'));
+  return coordinators.healthy && brokers.healthy && servicesRun && !hasConditions ? 0 : 1;
 }
 
 interface Report {

@@ -15,8 +15,9 @@ import {
   writeLayout,
 } from './layout.ts';
 import { prepareCertificates } from './node-certificates.ts';
-import { NodeProcess, type NodeStatus } from './node-process.ts';
+import { NodeProcess, type NodeStart, type NodeStatus } from './node-process.ts';
 import { isSecured } from './security-files.ts';
+import { writeServiceProperties } from './services.ts';
 import { updateFile } from './update-file.ts';
 
 export interface SupervisorOptions {
@@ -99,11 +100,12 @@ export class Supervisor {
     await node.start();
   }
 
-  /** Stops the brokers first: they need the coordinators to hand over their partitions and to deregister. */
+  /** Services need the brokers to stop, and brokers need the coordinators to hand over their partitions. */
   stop(): Promise<void> {
     this.#stopped ??= (async () => {
       const stopAll = (kind: string) =>
         Promise.all([...this.#nodes.values()].filter((node) => node.name.startsWith(kind)).map((node) => node.stop()));
+      for (const name of [...(this.#options.layout.services ?? [])].reverse()) await stopAll(name);
       await stopAll('broker');
       await stopAll('coordinator');
       this.#control?.close();
@@ -112,7 +114,7 @@ export class Supervisor {
   }
 
   async #startAll(): Promise<void> {
-    const { layout, onDeath } = this.#options;
+    const { dataDirectory, layout, onDeath } = this.#options;
     let failuresAllowed = this.#hasRunBefore ? Math.ceil(layout.coordinators / 2) - 1 : 0;
     const start = async (node: NodeProcess): Promise<void> => {
       try {
@@ -127,6 +129,21 @@ export class Supervisor {
     const started = nodes.map(start);
     const coordinators = started.filter((_, i) => nodes[i]?.name.startsWith('coordinator'));
     await Promise.all([...started, Promise.all(coordinators).then(() => this.#prepareFirstUser())]);
+    for (const name of layout.services ?? []) {
+      if (this.#stopped !== undefined) return;
+      await this.#add({ name, kind: name }, writeServiceProperties(dataDirectory, name, layout)).start();
+    }
+  }
+
+  #add(node: NodeStart['node'], properties: string): NodeProcess {
+    const added = new NodeProcess({
+      node,
+      properties,
+      onDeath: (status) => this.#options.onDeath?.(status),
+      onNotice: (name, notice) => this.#noticed(name, notice),
+    });
+    this.#nodes.set(node.name, added);
+    return added;
   }
 
   async #prepareFirstUser(): Promise<void> {
@@ -158,25 +175,18 @@ export class Supervisor {
     try {
       await this.#disk.makeDirectory(dataDirectory);
       checkLayout(dataDirectory, layout);
-      ignoreInGit(dataDirectory, ['broker-*', 'coordinator-*', 'security', 'client.properties', 'cluster.json']);
+      const { services = [] } = layout;
+      const generated = ['broker-*', 'coordinator-*', 'security', 'client.properties', 'cluster.json', ...services];
+      ignoreInGit(dataDirectory, generated);
       this.#hasRunBefore = readLayout(dataDirectory) !== undefined;
       const nodes = nodesOf(layout);
       if (layout.isSecure) {
-        const names = nodes.map(({ name }) => name);
+        const names = [...nodes.map(({ name }) => name), ...services];
         prepareCertificates(dataDirectory, names, Date.now());
       }
       for (const node of nodes) {
         await this.#writeProperties(node);
-        const properties = propertiesFile(dataDirectory, node);
-        this.#nodes.set(
-          node.name,
-          new NodeProcess({
-            node,
-            properties,
-            onDeath: (status) => this.#options.onDeath?.(status),
-            onNotice: (name, notice) => this.#noticed(name, notice),
-          }),
-        );
+        this.#add(node, propertiesFile(dataDirectory, node));
       }
       writeLayout(dataDirectory, layout);
     } catch (error) {
