@@ -1,0 +1,87 @@
+import { readFile } from 'node:fs/promises';
+import type { ConnectionOptions } from 'node:tls';
+import type pg from 'pg';
+import { ConnectError, RetriableError } from '../../api/errors.ts';
+import { loadDriver } from '../driver.ts';
+
+export const sslModes = ['disable', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+
+/** How to reach a database server. The TLS parameters have libpq's names and meanings. */
+export interface Login {
+  readonly host: string;
+  readonly port: number;
+  readonly database: string;
+  readonly user: string | undefined;
+  readonly password: string | undefined;
+  readonly sslmode: (typeof sslModes)[number];
+  readonly sslrootcert?: string | undefined;
+  readonly sslcert?: string | undefined;
+  readonly sslkey?: string | undefined;
+  readonly sslpassword?: string | undefined;
+}
+
+export const connectTimeoutMs = 30_000;
+
+/** Values are parsed from their text, whose format must not depend on the defaults of the server or of the role. */
+const sessionSettings = `SET TimeZone = 'UTC'; SET DateStyle = 'ISO'; SET IntervalStyle = 'iso_8601';
+  SET bytea_output = 'hex'; SET extra_float_digits = 3; SET lc_monetary = 'C'; SET standard_conforming_strings = on`;
+
+export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+export const quoteText = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+
+export async function tlsOptions(login: Login): Promise<ConnectionOptions> {
+  const { sslmode, sslrootcert, sslcert, sslkey, sslpassword: passphrase } = login;
+  const [ca, cert, key] = await Promise.all(
+    [sslrootcert, sslcert, sslkey].map((path) => (path ? readFile(path) : undefined)),
+  );
+  const rejectUnauthorized = sslmode.startsWith('verify') || ca !== undefined;
+  const anyName = sslmode !== 'verify-full' && { checkServerIdentity: () => undefined };
+  return { ca, cert, key, passphrase, rejectUnauthorized, ...anyName };
+}
+
+/** Opens a session, which ends when the signal is aborted at the latest. */
+export async function connect(
+  login: Login,
+  signal: AbortSignal,
+  options: pg.ClientConfig & { readonly replication?: 'database' } = {},
+): Promise<pg.Client> {
+  const { Client } = (await loadDriver<{ default: typeof pg }>('pg')).default;
+  const { host, port, database, user, password = '', sslmode } = login;
+  const client = new Client({
+    host,
+    port,
+    database,
+    user,
+    // An empty string would make the driver send the password from the worker's environment.
+    password: () => password,
+    ssl: sslmode !== 'disable' && (await tlsOptions(login)),
+    application_name: 'naru-connect',
+    connectionTimeoutMillis: connectTimeoutMs,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: connectTimeoutMs,
+    ...options,
+  });
+  signal.throwIfAborted();
+  const destroy = (): void => void client.connection.stream.destroy();
+  signal.addEventListener('abort', destroy);
+  // The error of an idle session is reported by its next query.
+  client.on('error', () => {}).once('end', () => signal.removeEventListener('abort', destroy));
+  try {
+    await client.connect();
+    await client.query(sessionSettings);
+    return client;
+  } catch (cause) {
+    destroy();
+    const { message, code } = cause as pg.DatabaseError;
+    if (sslmode === 'prefer' && message.includes('does not support SSL'))
+      return connect({ ...login, sslmode: 'disable' }, signal, options);
+    const Failure = isTransient(cause) ? RetriableError : ConnectError;
+    throw new Failure(`cannot connect to PostgreSQL at ${host}:${port}: ${message || code}`, { cause });
+  }
+}
+
+/** Whether the connection has failed, or the server reports a conflict, a shortage, a shutdown or a failover. */
+export function isTransient(error: unknown): boolean {
+  const { severity, code = '' } = error as pg.DatabaseError;
+  return severity === undefined || /^(?:08|40|53|57|55P03|25006)/.test(code);
+}

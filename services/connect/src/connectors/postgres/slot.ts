@@ -1,0 +1,73 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { ConnectError } from '../../api/errors.ts';
+import type { Capture } from './capture.ts';
+import { formatLsn } from './pgoutput.ts';
+import { hasPublication } from './publication.ts';
+
+export interface Slot {
+  readonly confirmedLsn: number;
+  readonly serverLsn: number;
+  readonly retainedBytes: number | null;
+  readonly isLost: boolean | null;
+  readonly isCompatible: boolean | null;
+  /** The server process that reads the slot. */
+  readonly pid: number | null;
+}
+
+const releaseMsMax = 10_000;
+const firstWarningBytes = 2 ** 30;
+
+async function readSlot({ withCatalog, config }: Capture): Promise<Slot | undefined> {
+  const sql = `
+    SELECT (confirmed_flush_lsn - '0/0')::float8 AS "confirmedLsn", (lsn - '0/0')::float8 AS "serverLsn",
+      (lsn - restart_lsn)::float8 AS "retainedBytes", wal_status = 'lost' AS "isLost", active_pid AS pid,
+      plugin = 'pgoutput' AND database = current_database() AS "isCompatible"
+    FROM pg_replication_slots, pg_current_wal_insert_lsn() lsn WHERE slot_name = $1`;
+  return (await withCatalog((client) => client.query<Slot>(sql, [config['slot.name']]))).rows[0];
+}
+
+export async function checkServer({ withCatalog, log }: Capture): Promise<void> {
+  const sql = "SELECT current_setting('wal_level') AS level, current_setting('max_slot_wal_keep_size', true) AS size";
+  const [{ level, size }] = (await withCatalog((client) => client.query(sql))).rows;
+  if (size === null) throw new ConnectError('change capture needs PostgreSQL 13 or later');
+  if (level !== 'logical')
+    throw new ConnectError(`wal_level is ${level}: run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL`);
+  if (size === '-1')
+    log.warn({}, "set PostgreSQL's max_slot_wal_keep_size, or the slot can fill its disk while the connector is down");
+}
+
+/** Returns the slot if it exists. The server releases a slot shortly after its previous reader has disconnected. */
+export async function idleSlot(capture: Capture): Promise<Slot | undefined> {
+  for (const deadline = performance.now() + releaseMsMax; ; await delay(50, undefined, { signal: capture.signal })) {
+    const slot = await readSlot(capture);
+    if (slot === undefined || (slot.isCompatible && slot.pid === null)) return slot;
+    if (slot.isCompatible && performance.now() < deadline) continue;
+    const user = slot.isCompatible ? `the server process ${slot.pid}` : 'another database or plugin';
+    const name = capture.config['slot.name'];
+    throw new ConnectError(`the replication slot ${name} is used by ${user}: give each connector its own slot.name`);
+  }
+}
+
+/** Returns why the slot cannot deliver all changes after the stored position, or undefined if it can. */
+export async function gapAfter(capture: Capture, slot: Slot | undefined, lsn: number): Promise<string | undefined> {
+  const name = `the replication slot ${capture.config['slot.name']}`;
+  if (slot === undefined) return `${name} does not exist`;
+  if (slot.isLost) return `the server has invalidated ${name}`;
+  if (slot.confirmedLsn > lsn) return `${name} was recreated or advanced to ${formatLsn(slot.confirmedLsn)}`;
+  if (slot.serverLsn < lsn) return `the server's log ends at ${formatLsn(slot.serverLsn)}, as after a restore`;
+  if (await hasPublication(capture)) return undefined;
+  return `the publication ${capture.config['publication.name']} does not exist`;
+}
+
+/** Requests commits and reports the size of the slot. Rejects when the task ends or the server does not answer. */
+export async function watchSlot(capture: Capture, intervalMs: number): Promise<never> {
+  for (let warningBytes = firstWarningBytes; ; await delay(intervalMs, undefined, { signal: capture.signal })) {
+    capture.requestCommit();
+    const bytes = (await readSlot(capture))?.retainedBytes ?? 0;
+    capture.gauge('slot_retained_bytes', bytes);
+    if (bytes >= warningBytes) {
+      capture.log.warn({ slot: capture.config['slot.name'], bytes }, 'the replication slot retains much log');
+      warningBytes = 2 * bytes;
+    } else if (bytes < firstWarningBytes) warningBytes = firstWarningBytes;
+  }
+}

@@ -1,0 +1,219 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { checkSource, contractTimeoutMs, type Item } from '../harness/contract.ts';
+import { PostgresServer } from './postgres-server.ts';
+import { type Json, json, Stage } from './stage.ts';
+
+const stage = new Stage(PostgresServer.start);
+const query = (sql: string, values?: unknown[]): Promise<Json[]> => stage.database.query(sql, values);
+
+/** The connector, its slot, its publication and its table have the same name. */
+const configOf = (name: string, settings: Record<string, string> = {}): Record<string, string> => ({
+  ...stage.database.captureSettings,
+  'connector.class': 'PostgresSource',
+  'topic.prefix': 'db',
+  'slot.name': name,
+  'publication.name': name,
+  'publication.autocreate.mode': 'filtered',
+  'table.include.list': `public.${name}`,
+  ...settings,
+});
+const capture = (name: string, settings?: Record<string, string>) => stage.start({ name, ...configOf(name, settings) });
+const create = (name: string, type = 'text') =>
+  query(`CREATE TABLE ${name} (id int PRIMARY KEY, v ${type}); INSERT INTO ${name} VALUES (1)`);
+const events = async (name: string, count: number): Promise<Json[]> =>
+  (await stage.read(`db.public.${name}`, count)).map(({ key, value }) => ({ key: json(key), ...json(value) }));
+/** Each event as its operation and its key. A tombstone has a dash. */
+const summary = async (name: string, count: number): Promise<string> =>
+  (await events(name, count)).map(({ op = '-', key }) => op + key.id).join(' ');
+const untilSlot = (name: string, condition: string) =>
+  stage.until(
+    async () =>
+      (await query(`SELECT FROM pg_replication_slots WHERE slot_name = '${name}' AND ${condition}`)).length > 0,
+  );
+
+/** Writes to the log outside of all captured tables, and waits until the connector has confirmed that position. */
+async function untilConfirmed(name: string): Promise<void> {
+  await untilSlot(name, 'confirmed_flush_lsn IS NOT NULL');
+  const [{ lsn }] = await query("SELECT pg_logical_emit_message(true, 'test', '') AS lsn");
+  await untilSlot(name, `confirmed_flush_lsn >= '${lsn}'`);
+}
+
+async function captureAndStop(name: string, settings?: Record<string, string>): Promise<void> {
+  await capture(name, settings);
+  await untilConfirmed(name);
+  await stage.stopTasks();
+  await untilSlot(name, 'NOT active');
+}
+
+afterEach(() => expect(stage.worker?.logs() ?? '').not.toContain('pass-of-naru'));
+
+describe('snapshots', () => {
+  it('continue with exactly the next change of a table that is being written', async () => {
+    await query('CREATE TABLE busy (id int PRIMARY KEY, v int); INSERT INTO busy VALUES (1, 0)');
+    const session = await stage.database.connect();
+    let [isWriting, last] = [true, 0];
+    const writing = (async () => {
+      while (isWriting) await session.query(`UPDATE busy SET v = ${++last}; SELECT pg_sleep(0.002)`);
+    })();
+    await capture('busy');
+    await untilConfirmed('busy').finally(() => (isWriting = false));
+    await writing.finally(() => session.end());
+    let all: Json[] = [];
+    await stage.until(async () => {
+      all = await events('busy', 1);
+      return all.at(-1).after.v === last;
+    });
+    expect(all.filter(({ op }) => op === 'r')).toHaveLength(1);
+    for (let i = 1; i < all.length; i++) expect(all[i].after.v - all[i - 1].after.v).toBe(all[i].op === 'r' ? 0 : 1);
+  });
+
+  it('report the deletes between an interrupted snapshot and its repetition', async () => {
+    await create('again', 'numeric');
+    await query("INSERT INTO again VALUES (2, 'NaN')");
+    expect(await stage.failureOf(await capture('again'))).toMatch(/public.again.v .* NaN needs decimal.handling.mode/);
+    await query('DELETE FROM again WHERE id = 1');
+    await capture('again', { 'decimal.handling.mode': 'string' });
+    expect(await summary('again', 4)).toBe('r1 d1 -1 r2');
+  });
+
+  it.for([
+    ['initial', 'r1 c2'],
+    ['no_data', 'c2'],
+    ['always', 'r1 c2 r1 r2'],
+  ] as const)('follow snapshot.mode=%s across a restart', async ([mode, expected]) => {
+    await create(mode);
+    await captureAndStop(mode, { 'snapshot.mode': mode });
+    await query(`INSERT INTO ${mode} VALUES (2)`);
+    await captureAndStop(mode, { 'snapshot.mode': mode });
+    expect(await summary(mode, expected.split(' ').length)).toBe(expected);
+  });
+
+  it('leave no slot with snapshot.mode=initial_only', async () => {
+    await create('once');
+    await capture('once', { 'snapshot.mode': 'initial_only' });
+    expect(await summary('once', 1)).toBe('r1');
+    expect(await query("SELECT FROM pg_replication_slots WHERE slot_name = 'once'")).toEqual([]);
+  });
+
+  it('have the rows and columns of the publication, as changes do', async () => {
+    await query(`CREATE TABLE part (id int PRIMARY KEY, "a""b" text, secret text) PARTITION BY LIST (id);
+      CREATE TABLE part_rest PARTITION OF part DEFAULT; INSERT INTO part VALUES (1, 'x', 's'), (-1, 'x', 's');
+      CREATE PUBLICATION "it's ""P""" FOR TABLE part (id, "a""b") WHERE (id > 0) WITH (publish_via_partition_root)`);
+    await capture('part', { 'publication.name': `it's "P"`, format: 'row' });
+    await events('part', 1);
+    await query("INSERT INTO part VALUES (-2, 'y', 's'), (2, 'y', 's'); DELETE FROM part WHERE id = 1");
+    expect(await events('part', 3)).toEqual([
+      { key: { id: 1 }, id: 1, 'a"b': 'x' },
+      { key: { id: 2 }, id: 2, 'a"b': 'y' },
+      { key: { id: 1 } },
+    ]);
+  });
+});
+
+describe('changes', () => {
+  it('are in commit order, also for a transaction that began before a restart', async () => {
+    await create('mixed');
+    await captureAndStop('mixed');
+    const slow = await stage.database.connect();
+    await slow.query('BEGIN; INSERT INTO mixed VALUES (2)');
+    await query('BEGIN; INSERT INTO mixed VALUES (9); ROLLBACK; INSERT INTO mixed VALUES (3)');
+    await captureAndStop('mixed');
+    await slow.query('COMMIT').finally(() => slow.end());
+    await capture('mixed');
+    expect(await summary('mixed', 3)).toBe('r1 c3 c2');
+  });
+
+  it('keep the columns that the table had at their time', async () => {
+    await create('altered');
+    await captureAndStop('altered');
+    await query(`INSERT INTO altered VALUES (2); DELETE FROM altered WHERE id = 1; UPDATE altered SET v = '7';
+      ALTER TABLE altered ALTER v SET NOT NULL, ALTER v TYPE int USING v::int; ALTER TABLE altered RENAME id TO k;
+      INSERT INTO altered VALUES (3, 8)`);
+    await capture('altered', { 'skipped.operations': 'd' });
+    expect((await events('altered', 4)).slice(1).map(({ key, after }) => [key, after.v])).toEqual([
+      [{ id: 2 }, null],
+      [{ id: 2 }, '7'],
+      [{ k: 3 }, 8],
+    ]);
+  });
+
+  it('are skipped by errors.tolerance if they have no representation', async () => {
+    await create('matrix', 'int[]');
+    await captureAndStop('matrix');
+    await query("INSERT INTO matrix VALUES (2, '{{1},{2}}'), (3, '{1}')");
+    expect(await stage.failureOf(await capture('matrix'))).toContain('several dimensions');
+    await capture('matrix', { 'errors.tolerance': 'all' });
+    expect(await summary('matrix', 2)).toBe('r1 c3');
+  });
+});
+
+describe('the slot', () => {
+  it('releases the log of other databases while the captured tables are quiet', async () => {
+    await create('quiet');
+    await capture('quiet');
+    await events('quiet', 1);
+    await query('CREATE DATABASE other');
+    const [{ lsn }] = await query('SELECT pg_current_wal_lsn() AS lsn');
+    const released = `CHECKPOINT; SELECT FROM pg_replication_slots WHERE slot_name = 'quiet' AND restart_lsn >= '${lsn}'`;
+    await stage.until(async () => (await query(released)).length === 1);
+  });
+
+  const drop = (name: string): string => `SELECT pg_drop_replication_slot('${name}')`;
+  const limit = (size: number): string[] => [
+    `ALTER SYSTEM SET max_slot_wal_keep_size = ${size}`,
+    'SELECT pg_reload_conf()',
+  ];
+  const fill = ['SELECT pg_switch_wal()', 'CHECKPOINT'];
+  it.for([
+    ['dropped', 'does not exist', [drop('dropped')]],
+    ['renewed', 'was recreated', [drop('renewed'), "SELECT pg_create_logical_replication_slot('renewed', 'pgoutput')"]],
+    ['overrun', 'has invalidated', [...limit(0), ...fill, ...fill, ...limit(-1)]],
+  ] as const)('is an error if it is %s, unless snapshot.mode is when_needed', async ([name, reason, statements]) => {
+    await create(name);
+    await captureAndStop(name);
+    for (const sql of [`INSERT INTO ${name} VALUES (2)`, ...statements]) await query(sql);
+    expect(await stage.failureOf(await capture(name))).toMatch(new RegExp(`cannot be read, because .*${reason}`));
+    await capture(name, { 'snapshot.mode': 'when_needed' });
+    expect(await summary(name, 3)).toBe('r1 r1 r2');
+  });
+
+  it('is not created for a table outside of the publication, or with a wrong password', async () => {
+    await create('absent');
+    await query('CREATE PUBLICATION absent');
+    const failure = async (settings: Record<string, string>) => stage.failureOf(await capture('absent', settings));
+    expect(await failure({ 'publication.autocreate.mode': 'disabled' })).toContain('selects public.absent');
+    expect(await failure({ 'database.password': 'incorrect' })).toContain('password authentication failed');
+    expect(await failure({ 'database.sslmode': 'require' })).toContain('does not support SSL');
+    expect(await query("SELECT FROM pg_replication_slots WHERE slot_name = 'absent'")).toEqual([]);
+  });
+});
+
+it.for([
+  ['standalone', 'allowed'],
+  ['distributed', 'none'],
+] as const)(
+  'keeps the contract on a %s worker, duplicates: %s',
+  { timeout: contractTimeoutMs },
+  async ([name, duplicates]) => {
+    await query(`CREATE TABLE ${name} (id int PRIMARY KEY, key text, text text)`);
+    let ready: Promise<void> | undefined;
+    await checkSource(stage.cluster, {
+      name,
+      config: configOf(name, { 'key.converter': 'JsonConverter', 'message.key.columns': `public.${name}:key` }),
+      worker: { mode: name, settings: duplicates === 'none' ? { 'exactly.once.source.support': 'enabled' } : {} },
+      topic: `db.public.${name}`,
+      partitions: 3,
+      duplicates,
+      server: stage.database,
+      async write(items) {
+        // The rows of a snapshot may be repeated even with exactly-once delivery.
+        if (duplicates === 'none') ready ??= untilConfirmed(name);
+        await ready;
+        await query(`INSERT INTO ${name} SELECT * FROM json_populate_recordset(NULL::${name}, $1)`, [
+          JSON.stringify(items),
+        ]);
+      },
+      decode: ({ value }) => JSON.parse(String(value)).after as Item,
+    });
+  },
+);

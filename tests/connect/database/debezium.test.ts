@@ -1,0 +1,65 @@
+import type { ConsumerRecord } from '@naru/client';
+import { expect, it } from 'vitest';
+import { ConnectWorker } from '../../conformance/connect-worker.ts';
+import { ifAvailable, Unavailable } from '../../harness/installed.ts';
+import { createTopic } from '../../harness/topics.ts';
+import { installTimeoutMs } from '../harness/programs.ts';
+import { changes, counts, debezium, setup, tables, variants } from './debezium-scenario.ts';
+import { PostgresServer } from './postgres-server.ts';
+import { json, Stage } from './stage.ts';
+
+// Java's worker replicates its topics three times.
+const stage = new Stage(PostgresServer.start, 3);
+
+/** Leaves out what depends on the time of reading, and the differences that docs/connect/postgresql.md lists. */
+function comparable(record: ConsumerRecord): unknown {
+  const [key, value] = [record.key, record.value].map((bytes) => json(String(bytes).replaceAll('"java_', '"naru_')));
+  const headers = record.headers.filter(([name]) => !name.startsWith('__debezium.context.')).map(String);
+  if (value === null) return { key, headers };
+  const { payload } = value;
+  const times = { ts_ms: 0, ts_us: 0, ts_ns: 0 };
+  Object.assign(payload, times);
+  Object.assign(payload.source, { version: '', sequence: '' }, payload.op === 'r' && { ...times, txId: 0, lsn: 0 });
+  if (payload.source.snapshot.startsWith('first')) payload.source.snapshot = 'true';
+  // With binary.handling.mode=base64, Debezium writes null for an unchanged large value.
+  if (record.topic === 'java_texts.public.notes' && payload.after) payload.after.data ??= payload.after.body;
+  return { key, value, headers };
+}
+
+it('writes the same keys, values, schemas and headers as Debezium', { timeout: installTimeoutMs }, async ({ skip }) => {
+  const { database, cluster } = stage;
+  const started = await ifAvailable(() =>
+    ConnectWorker.start(cluster.brokers.bootstrapServers, debezium.name, debezium.kafka, [debezium.artifact]),
+  );
+  if (started instanceof Unavailable) return skip(started.message);
+  await using java = started;
+  await database.query(`${setup}; CREATE PUBLICATION dbz_publication FOR ALL TABLES`);
+  const topics: string[] = [];
+  for (const [variant, settings] of Object.entries(variants))
+    for (const name of [`java_${variant}`, `naru_${variant}`]) {
+      for (const topic of tables.map((table) => `${name}.public.${table}`)) {
+        await createTopic(cluster.client, { name: topic, partitions: 1 });
+        topics.push(topic);
+      }
+      const config = {
+        ...database.captureSettings,
+        ...settings,
+        name,
+        'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
+        'plugin.name': 'pgoutput',
+        'topic.prefix': name,
+        'slot.name': name,
+        'skipped.operations': 'none',
+        'key.converter': 'org.apache.kafka.connect.json.JsonConverter',
+        'value.converter': 'org.apache.kafka.connect.json.JsonConverter',
+      };
+      await (name.startsWith('java') ? java.run(name, config) : stage.start(config));
+    }
+  const connectors = topics.length / tables.length;
+  await stage.read(topics, connectors * counts.snapshot);
+  for (const sql of changes) await database.query(sql);
+  const records = await stage.read(topics, connectors * counts.all);
+  const eventsOf = (name: string): unknown[] => records.filter(({ topic }) => topic === name).map(comparable);
+  for (const topic of topics.filter((name) => name.startsWith('naru')))
+    expect.soft(eventsOf(topic), topic).toEqual(eventsOf(topic.replace('naru', 'java')));
+});

@@ -1,0 +1,77 @@
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import pg from 'pg';
+import { freePort } from '../../harness/ports.ts';
+import { obtainProgram } from '../harness/programs.ts';
+import { ServerProcess } from '../harness/server-process.ts';
+
+const login = { host: '127.0.0.1', user: 'naru', password: 'pass-of-naru', database: 'postgres' };
+
+/** A PostgreSQL server with logical decoding. It keeps its data after `kill`, because only its processes die. */
+export class PostgresServer extends ServerProcess {
+  readonly port: number;
+
+  private constructor(port: number) {
+    super('postgres', { isUnprivileged: true });
+    this.port = port;
+  }
+
+  /** Throws `Unavailable` if PostgreSQL cannot be installed. */
+  static async start(): Promise<PostgresServer> {
+    const bin = dirname(await obtainProgram('initdb', { debian: 'postgresql', conda: 'postgresql' }));
+    const server = new PostgresServer(await freePort());
+    try {
+      writeFileSync(join(server.directory, 'password'), login.password);
+      const authentication = ['-U', login.user, '--auth=scram-sha-256', '--pwfile=password'];
+      await server.run([join(bin, 'initdb'), 'data', ...authentication, '-E', 'UTF8', '--locale=C', '--no-sync']);
+      const network = [`--port=${server.port}`, `--listen_addresses=${login.host}`, '--unix_socket_directories='];
+      // A killed server would leave its files in /dev/shm.
+      const storage = ['--fsync=off', '--dynamic_shared_memory_type=mmap', '--max_replication_slots=50'];
+      await server.start({
+        command: [join(bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage],
+        isReady: async () => (await server.query('SELECT 1')).length === 1,
+      });
+      return server;
+    } catch (error) {
+      await server[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** The settings of a capture connector for this server. */
+  get captureSettings(): Record<string, string> {
+    return {
+      'database.hostname': login.host,
+      'database.port': String(this.port),
+      'database.user': login.user,
+      'database.password': login.password,
+      'database.dbname': login.database,
+    };
+  }
+
+  /** The settings of an SQL connector for this server. */
+  get sqlSettings(): Record<string, string> {
+    return {
+      'connection.url': `jdbc:postgresql://${login.host}:${this.port}/${login.database}`,
+      'connection.user': login.user,
+      'connection.password': login.password,
+    };
+  }
+
+  /** Opens a session, which the caller must end. */
+  async connect(): Promise<pg.Client> {
+    const client = new pg.Client({ ...login, port: this.port }).on('error', () => {});
+    await client.connect();
+    return client;
+  }
+
+  /** Runs statements in a new session, and returns the rows of the last one. */
+  async query<Row = Record<string, unknown>>(sql: string, values?: unknown[]): Promise<Row[]> {
+    const client = await this.connect();
+    try {
+      return [await client.query(sql, values)].flat().at(-1)?.rows ?? [];
+    } finally {
+      await client.end();
+    }
+  }
+}
