@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { connectPages } from './generate/connect-pages.ts';
 import { dashboardFiles } from './generate/dashboards/index.ts';
 import { kafkaApisPage } from './generate/kafka-apis-page.ts';
 import { metricsPage } from './generate/metrics-page.ts';
@@ -44,6 +45,7 @@ const { values } = parseArgs({ options: { check: { type: 'boolean', default: fal
 const files = new Map([
   ...rpcTypes(root),
   ...settingsPages(),
+  ...(await connectPages()),
   ['docs/reference/kafka-apis.md', kafkaApisPage()],
   ['docs/reference/metrics.md', await metricsPage()],
   ...dashboardFiles(),

@@ -124,12 +124,12 @@ and rejected if they require an [unsupported feature](../concepts/kafka-compatib
   );
 }
 
-function page(title: string, introduction: string, source: string, ...parts: readonly string[]): string {
+export function page(title: string, introduction: string, source: string, ...parts: readonly string[]): string {
   const origin = `\`npm run generate\` writes this page from \`${source}\`.`;
   return `${[`# ${title}`, introduction, origin, ...parts].join('\n\n')}\n`;
 }
 
-function table(settings: Settings, markOf: (name: string) => string = () => ''): string {
+export function table(settings: Settings, markOf: (name: string) => string = () => ''): string {
   const rows = Object.entries(settings).map(([name, setting]) => [
     `\`${name}\`${markOf(name)}`,
     defaultOf(name, setting),

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { clientKeysWithoutEffect, closest, librdkafkaNames, refusedClientKeys, streamsKeys } from '@naru/config';
 import { dynamicConfigDefinition } from '../../services/broker/src/config/dynamic-config.ts';
 import { pluginReason } from '../../services/broker/src/config/unsupported-settings.ts';
@@ -51,8 +52,22 @@ function problemOf(name: string): string | undefined {
   if (ownSettings.has(name) || (parts.length === 2 && !endsLikeOne)) return undefined;
   const near = closest(name, ownSettings);
   const looksLikeOne = parts.length > 2 && endsLikeOne && firstParts.has(parts[0]);
-  if ((near === undefined && !looksLikeOne) || isOfKafka(name)) return undefined;
+  if ((near === undefined && !looksLikeOne) || isOfKafka(name) || isOfConnect(name)) return undefined;
   return near === undefined ? 'correct the name' : `did you mean ${near}?`;
+}
+
+/** The first column of the generated pages. Reading them is faster than loading every plugin. */
+const connectSettings = new Set(
+  ['connect', 'connector', 'converter', 'transform', 'schema-registry'].flatMap((kind) => {
+    const text = readFileSync(new URL(`../../docs/reference/${kind}-settings.md`, import.meta.url), 'utf8');
+    return (text.match(/^\|[^|]+/gm) ?? []).flatMap((cell) => cell.match(/(?<=`)[\w.]+(?=`)/g) ?? []);
+  }),
+);
+const connectPrefix = /^(?:(?:producer|consumer|admin)(?:\.override)?|\w+\.converter|topic\.creation\.\w+)\./;
+
+function isOfConnect(name: string): boolean {
+  const inner = name.replace(connectPrefix, '');
+  return connectSettings.has(name) || connectSettings.has(inner) || ownSettings.has(inner);
 }
 
 /** The names of these settings contain a provider name that the operator chooses. */
