@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bundleName, publishedEntries, readManifest } from '../../scripts/package/manifest.ts';
 import { freePortOffset } from '../harness/ports.ts';
+import { checkInstalledConnect } from './installed-connect.ts';
 import { copyRepository, emptyProject, install, nodes, packNaru, root, run, runOrThrow } from './packed.ts';
 
 let project: string;
@@ -33,8 +34,8 @@ describe('the package.json of the repository, which is that of the package naru'
     const ofClient = readManifest(join(root, 'services/client'));
     const ofTesting = readManifest(join(root, 'services/testing'));
     const client = Object.keys(ofClient.exports).map((path) => [path, `./dist/client/${bundleName(path)}`]);
-    const streams = { './streams': './dist/client/streams' };
-    const entries = { ...Object.fromEntries(client), ...streams, './testing': './dist/testing/index' };
+    const libraries = ['streams', 'connect', 'schema-registry'].map((name) => [`./${name}`, `./dist/client/${name}`]);
+    const entries = { ...Object.fromEntries([...client, ...libraries]), './testing': './dist/testing/index' };
     const { dependencies, optionalDependencies } = ofTesting;
     const { peerDependencies } = ofClient;
     expect(manifest).toMatchObject({
@@ -100,6 +101,18 @@ test('the SDK and the test cluster load with require and with import', async ({ 
     );
   }
 });
+
+test('Connect and the schema registry run and load on Node 20 and on the pinned version', async ({ skip }) => {
+  skip(missing !== undefined, missing);
+  const check = "console.log(typeof connect.sink, Object.keys(registry).includes('SchemaRegistryClient'))";
+  const required = `const connect = require('naru/connect'), registry = require('naru/schema-registry'); ${check}`;
+  const imported = `import * as connect from 'naru/connect'; import * as registry from 'naru/schema-registry'; ${check}`;
+  for (const node of await nodes()) {
+    expect(await runOrThrow(node, ['-e', required], project)).toBe('function true\n');
+    expect(await runOrThrow(node, ['--input-type=module', '-e', imported], project)).toBe('function true\n');
+    await checkInstalledConnect(command('naru'), project, node);
+  }
+}, 300_000);
 
 const topologyModule = `
 import { StreamsBuilder, serdes } from 'naru/streams';

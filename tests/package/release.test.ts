@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { writeArchive } from '../../scripts/release/archive.ts';
+import { checkInstalledConnect } from './installed-connect.ts';
 import { pinnedNode, root, run, runOrThrow } from './packed.ts';
 
 interface Component {
@@ -65,6 +66,11 @@ describe('the release', () => {
       expect.arrayContaining(['@node-rs/crc32-linux-x64-gnu', '@node-rs/crc32-linux-arm64-gnu']),
     );
   });
+
+  test('runs Connect and the schema registry', async ({ skip }) => {
+    skip(missing !== undefined, missing);
+    await checkInstalledConnect(join(release, 'bin/naru'), directory, pinnedNode);
+  }, 200_000);
 
   test('starts, and writes nothing into the folder of another user', async ({ skip }) => {
     skip(missing !== undefined, missing);

@@ -15,12 +15,13 @@ export class Authentication {
 
   /** Throws `ConfigError` if the file of users cannot be read. */
   constructor(values: RestValues, logger: Pick<Logger, 'error'>) {
-    this.#file = values['rest.users.file'] || undefined;
-    this.#token = values['rest.bearer.token']?.trim() || undefined;
+    this.#file = values['rest.users.file'];
+    this.#token = values['rest.bearer.token']?.trim();
     this.#logger = logger;
     // An unset variable in a template must not open the API.
-    if (values['rest.bearer.token'] !== undefined && this.#token === undefined) {
-      throw new ConfigError('rest.bearer.token', "'rest.bearer.token' is empty: set a token or remove the setting");
+    for (const key of ['rest.users.file', 'rest.bearer.token'] as const) {
+      if (values[key]?.trim() === '')
+        throw new ConfigError(key, `'${key}' is empty: set a value or remove the setting`);
     }
     const problem = this.#refresh();
     if (problem !== undefined) throw new ConfigError('rest.users.file', problem);

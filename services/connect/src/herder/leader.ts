@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { sleep } from '@naru/runtime';
+import { ConnectError } from '../api/errors.ts';
 import type { Properties } from '../api/plugin.ts';
 import { configEntries, type Restart } from '../storage/config-state.ts';
 import { type Entry, NotLeaderError } from '../storage/state-log.ts';
@@ -131,12 +132,11 @@ export class Leader {
     const { worker, config, changes, settings } = this.#parts;
     const { signal } = job.end;
     const configs = job.isStopped ? [] : await worker.taskConfigs(job.properties);
+    const isStored = (): boolean =>
+      !config.isIncomplete(name) && isDeepStrictEqual(config.tasksOf(name).configs, configs);
     for (;;) {
-      const isStored = (): boolean =>
-        !config.isIncomplete(name) && isDeepStrictEqual(config.tasksOf(name).configs, configs);
-      while (!isStored()) {
-        await this.change(name, signal, () => configEntries.tasks(name, configs, config.tasksOf(name)));
-      }
+      if (!isStored()) await this.change(name, signal, () => configEntries.tasks(name, configs, config.tasksOf(name)));
+      if (!isStored()) throw new ConnectError('another worker has written different tasks to the config topic');
       const set = config.tasksOf(name);
       if (settings['exactly.once.source.support'] !== 'disabled' && !config.isFenced(name)) {
         // Fencing earlier would abort the last transactions of the tasks that are stopping.

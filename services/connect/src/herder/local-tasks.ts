@@ -46,10 +46,12 @@ export class LocalTasks {
       if (!assigned.has(id) || config.tasksOf(connector) !== set) stop.abort();
       else running?.setPaused(config.targetOf(connector) !== 'STARTED');
     }
-    for (const connector of config.connectors.keys()) {
+    for (const [connector, properties] of config.connectors) {
       const set = config.tasksOf(connector);
       if (assignment === undefined || set.version >= assignment.configOffset) continue;
       if (settings['exactly.once.source.support'] === 'enabled' && !config.isFenced(connector)) continue;
+      // The tasks that a Java worker has stored may lack settings. The leader replaces them.
+      if (set.configs[0]?.['task.class'] !== properties['task.class']) continue;
       for (const task of set.configs.keys()) {
         const id = taskId(connector, task);
         if (!assigned.has(id) || this.#slots.has(id)) continue;

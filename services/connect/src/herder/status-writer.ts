@@ -1,3 +1,4 @@
+import { version } from '@naru/observability/version';
 import { sleep } from '@naru/runtime';
 import type { Entry } from '../storage/state-log.ts';
 import type { Status } from '../storage/status-state.ts';
@@ -43,6 +44,7 @@ export class StatusWriter {
       trace: trace?.slice(0, traceLengthMax) ?? null,
       worker_id: this.#parts.workerId,
       generation: this.generation,
+      version,
       since: sinceMs === undefined ? undefined : new Date(sinceMs).toISOString(),
       starting,
     };

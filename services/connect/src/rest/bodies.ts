@@ -13,6 +13,7 @@ export interface NewConnector {
 
 /** The entry of a configuration must fit into a record batch with the brokers' default limit. */
 const configBytesMax = 1_000_000;
+const nameLengthMax = 1_000;
 
 /** Numbers and booleans become text, as in Kafka Connect. Null removes a setting of `base`. */
 export function propertiesIn(body: unknown, base: Properties = {}): Properties {
@@ -27,6 +28,13 @@ export function propertiesIn(body: unknown, base: Properties = {}): Properties {
 }
 
 export function withName(name: string, properties: Properties): Properties {
+  // No URL could address such a connector, so it could not be deleted.
+  if (name.length > nameLengthMax || !name.isWellFormed() || name === '.' || name === '..') {
+    throw new HttpError(
+      400,
+      `A name must be valid Unicode of at most ${nameLengthMax} characters, and not '.' or '..'`,
+    );
+  }
   if ((properties.name?.trim() ?? name) === name) return { ...properties, name };
   const message = `Connector name configuration (${properties.name}) doesn't match connector name in the URL (${name})`;
   throw new HttpError(400, message);
@@ -67,7 +75,7 @@ export async function checkConnector(worker: Worker, properties: Properties): Pr
   }
   const { settings } = await worker.validate(properties);
   const lines = settings.flatMap(({ name, errors }) =>
-    errors.map((error) => (error.includes(`'${name}'`) ? error : `${name}: ${error}`)),
+    errors.map((error) => (error.replaceAll('"', "'").includes(`'${name}'`) ? error : `${name}: ${error}`)),
   );
   if (lines.length === 0) return;
   const heading = `Connector configuration is invalid and contains the following ${lines.length} error(s):`;

@@ -19,7 +19,8 @@ async function list({ herder, query }: Call): Promise<HttpResponse> {
 
 async function describe({ herder, name }: Call): Promise<HttpResponse> {
   const settings = await herder.parts.worker.settingsOf(name);
-  if (settings === undefined) throw new HttpError(404, `Unknown plugin ${name}.`);
+  if (settings === undefined)
+    throw new HttpError(400, `Invalid plugin class ${name}. GET /connector-plugins lists the plugins.`);
   return jsonResponse(settings.map(definitionOf));
 }
 
@@ -43,6 +44,7 @@ async function validate({ herder, name, body }: Call): Promise<HttpResponse> {
 }
 
 function definitionOf({ name, setting, group }: CheckedSetting, index: number, all: readonly CheckedSetting[]): object {
+  const order = all.slice(0, index + 1).filter((other) => other.group === group).length;
   return {
     name,
     type: setting?.isSecret ? 'PASSWORD' : (setting?.type ?? 'string').toUpperCase(),
@@ -54,7 +56,9 @@ function definitionOf({ name, setting, group }: CheckedSetting, index: number, a
     width: 'MEDIUM',
     display_name: name,
     dependents: [],
-    order: all.slice(0, index + 1).filter((other) => other.group === group).length,
+    // The name of this field depends on the version of Kafka Connect.
+    order,
+    order_in_group: order,
   };
 }
 

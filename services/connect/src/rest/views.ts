@@ -58,7 +58,13 @@ export class Views {
     const status = parts.status.statuses.get(key);
     const worker_id = status?.worker_id ?? parts.workerId;
     if (!status || !round?.workerIds.includes(worker_id)) return { state: 'UNASSIGNED', worker_id, version };
-    return { state: status.state, worker_id, version, trace: status.trace ?? undefined, since: status.since };
+    return {
+      state: status.state,
+      worker_id,
+      version: status.version ?? version,
+      trace: status.trace ?? undefined,
+      since: status.since,
+    };
   }
 
   #typeOf(properties: Properties): Promise<string> {

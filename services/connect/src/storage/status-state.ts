@@ -6,6 +6,7 @@ export interface Status {
   readonly trace: string | null;
   readonly worker_id: string;
   readonly generation: number;
+  readonly version?: string;
   /** The time of the first of the consecutive failures. */
   readonly since?: string | undefined;
   /** The worker is about to run the task, although the state is still `UNASSIGNED`. */
