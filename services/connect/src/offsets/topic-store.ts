@@ -1,8 +1,5 @@
 import { type Admin, Client, type ClientLogger, type Consumer, type Producer, type ProducerRecord } from '@naru/client';
-import { ConnectError } from '../api/errors.ts';
-import { withoutPrefix } from '../plugins/form.ts';
-import { unlessDefault } from '../plugins/topic-settings.ts';
-import { ensureTopic } from '../tasks/topics.ts';
+import { ensureStorageTopic } from '../storage/storage-topic.ts';
 import type { Environment } from '../worker/environment.ts';
 import { coalesced, type OffsetStore, OffsetTable, type StoredOffset } from './store.ts';
 
@@ -54,24 +51,8 @@ export class TopicStore implements OffsetStore {
   }
 
   async #startOver(): Promise<void> {
-    const { settings, properties } = this.#environment;
-    const name = this.#topic;
-    const configs = Object.entries(withoutPrefix(properties, 'offset.storage.')).filter(
-      ([key]) => !Object.hasOwn(settings, `offset.storage.${key}`),
-    );
-    const count = await ensureTopic(this.#admin, {
-      name,
-      partitions: unlessDefault(settings['offset.storage.partitions']),
-      replicationFactor: unlessDefault(settings['offset.storage.replication.factor']),
-      configs: { ...Object.fromEntries(configs), 'cleanup.policy': 'compact' },
-    });
-    // Without the permission to describe the topic's settings, the check is omitted, as in Kafka Connect.
-    const [described] = await this.#admin.describeConfigs([{ type: 'topic', name }]);
-    const policy = described?.entries.find((entry) => entry.name === 'cleanup.policy')?.value ?? 'compact';
-    if (policy !== 'compact') {
-      throw new ConnectError(`the offsets topic ${name} would lose offsets: set its cleanup.policy to compact`);
-    }
-    this.#consumer.assign(Array.from({ length: count }, (_, partition) => ({ topic: name, partition })));
+    const count = await ensureStorageTopic(this.#admin, 'offset', this.#environment);
+    this.#consumer.assign(Array.from({ length: count }, (_, partition) => ({ topic: this.#topic, partition })));
     this.#consumer.seekToBeginning(this.#consumer.assignment());
     this.#table = new OffsetTable();
   }

@@ -18,7 +18,7 @@ import {
 import { Form, type Section, withoutPrefix } from './form.ts';
 import type { PluginKind, PluginOfKind, Plugins } from './plugins.ts';
 import { messageOf, Secrets } from './secrets.ts';
-import { readSinkTopics, readTopicCreation } from './topic-settings.ts';
+import { isTopicName, readSinkTopics, readTopicCreation, topicNameProblem } from './topic-settings.ts';
 
 export type Part = 'key' | 'value' | 'header';
 
@@ -87,6 +87,9 @@ export async function readPlan(
   }
   const unsupported = { 'offsets.storage.topic': "all connectors store their offsets in the worker's topic or file" };
   const source = form.read('Common', '', { config: sourceSettings, unsupported }).config;
+  if (source.topic && !isTopicName(source.topic) && common.transforms.length === 0) {
+    form.reject('topic', topicNameProblem(source.topic));
+  }
   const newTopic = readTopicCreation(form, source['topic.creation.groups']);
   const own = form.read('Connector', '', connector);
   const plan = { ...shared, ...own, type: 'source', connector, source, newTopic, ignored: form.unknownKeys() } as const;

@@ -91,9 +91,12 @@ async function provideInterface(): Promise<{ deregister(): void } | undefined> {
   const source = `export const { ${Object.keys(api).join(', ')} } = globalThis[Symbol.for('naru/connect')];`;
   const url = `data:text/javascript,${encodeURIComponent(source)}`;
   return nodeModule.registerHooks?.({
-    resolve: (specifier, context, next) =>
-      /^@?naru\/connect$/.test(specifier) && context.conditions.includes('import')
-        ? { url, shortCircuit: true }
-        : next(specifier, context),
+    resolve: (specifier, context, next) => {
+      if (/^@?naru\/connect$/.test(specifier) && [...context.conditions].includes('import'))
+        return { url, shortCircuit: true };
+      const found = next(specifier, context);
+      // TypeScript is written with `import` even below a package.json of the type commonjs, which `npm init` creates.
+      return found.url.endsWith('.ts') ? { ...found, format: 'module-typescript' } : found;
+    },
   });
 }

@@ -15,7 +15,8 @@ export class Origin implements TopicOffset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: bigint;
-  #raw: ConsumerRecord | undefined;
+  readonly #raw: ConsumerRecord | undefined;
+  #isSkipped = false;
 
   constructor(raw: ConsumerRecord, keepsBytes: boolean) {
     this.topic = raw.topic;
@@ -24,12 +25,11 @@ export class Origin implements TopicOffset {
     this.#raw = keepsBytes ? raw : undefined;
   }
 
-  /** Returns the consumed record only once, so that a repeated `put` does not write a second dead letter. */
-  static take(origin: TopicOffset): ConsumerRecord | undefined {
+  /** Calls `skip` only once for a record, so that a repeated `put` does not write a second dead letter. */
+  static skipOnce(origin: TopicOffset, skip: (raw: ConsumerRecord | undefined) => void): void {
     if (!(#raw in origin)) throw new ConnectError('errors.report needs a record with the origin that put has received');
-    const raw = origin.#raw;
-    origin.#raw = undefined;
-    return raw;
+    if (!origin.#isSkipped) skip(origin.#raw);
+    origin.#isSkipped = true;
   }
 }
 
@@ -56,9 +56,7 @@ export class DeadLetters {
     this.#topic = topic;
   }
 
-  write(origin: TopicOffset, failure: StageFailure): void {
-    const raw = Origin.take(origin);
-    if (raw === undefined) return;
+  write(raw: ConsumerRecord, failure: StageFailure): void {
     const { client, plan, spec } = this.#scope;
     this.#producer ??= client.producer({
       ...patientProducer,

@@ -112,6 +112,8 @@ class SinkRun {
         if (this.#nowMs() >= this.#commitAtMs) await this.#retrying(() => this.#commit());
       } catch (error) {
         if (error !== interrupted) throw error;
+        // The status still has the error of the abandoned retries.
+        hasDelivered = false;
       }
     }
   }
@@ -171,8 +173,10 @@ class SinkRun {
   }
 
   #skip(origin: TopicOffset, failure: StageFailure): void {
-    this.#tolerance.skip(failure, origin);
-    this.#deadLetters?.write(origin, failure);
+    Origin.skipOnce(origin, (raw) => {
+      this.#tolerance.skip(failure, origin);
+      if (raw !== undefined) this.#deadLetters?.write(raw, failure);
+    });
   }
 
   #report({ origin }: SinkRecord, error: unknown): void {

@@ -10,9 +10,9 @@ import type { RunningTask, TaskAssignment, TaskStatus, Worker } from '../worker/
 
 export interface TestWorkerOptions {
   readonly properties?: Properties;
-  readonly groupId?: string;
+  readonly groupId?: string | undefined;
   /** Connectors by the name that `connector.class` uses. */
-  readonly connectors?: Readonly<Record<string, Connector>>;
+  readonly connectors?: Readonly<Record<string, Connector>> | undefined;
 }
 
 export interface ObservedTask extends RunningTask {

@@ -101,7 +101,11 @@ class Thread {
     this.channel = new Channel(this.#thread, {
       host: (run, method, values) => Reflect.apply((this.hosts.get(run) as TaskHost)[method], undefined, values),
     });
-    this.#watch();
+    // The time that the thread needs to load the worker's own code does not count.
+    this.channel.call('ping').then(
+      () => this.#onEnd && this.#watch(),
+      () => {},
+    );
   }
 
   /** Keeps the thread until this call and all others have ended. */

@@ -1,0 +1,121 @@
+import { appendFileSync, copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import type { SourceConnector } from '../../api/connector.ts';
+import type { SourceFields, SourceRecord } from '../../api/record.ts';
+import { DirectorySource } from './directory-source.ts';
+import { FileStreamSource } from './file-source.ts';
+
+let directory: string;
+let file: string;
+const stored = new Map<unknown, SourceFields | undefined>();
+const reported: string[] = [];
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'naru-files-'));
+  file = join(directory, 'app.log');
+  stored.clear();
+  reported.length = 0;
+  return () => rmSync(directory, { recursive: true });
+});
+
+/** Starts a source at the stored offsets. The result reads until it has a number of values, and stores offsets. */
+function start(connector: SourceConnector, settings: object = {}): (count: number) => Promise<unknown[]> {
+  const defaults = Object.fromEntries(Object.entries(connector.config).map(([key, one]) => [key, one.default]));
+  const context = {
+    config: { ...defaults, file, 'input.path': directory, 'poll.interval.ms': 1, ...settings },
+    offsets: { get: ({ filename }: SourceFields) => stored.get(filename) },
+    errors: { report: ({ message }: Error) => reported.push(message.replace(`${directory}/`, '')) },
+    log: { info() {}, warn() {} },
+  };
+  const polls = connector.read(context as never)[Symbol.asyncIterator]();
+  onTestFinished(async () => void (await polls.return?.()));
+  return async (count) => {
+    const values: unknown[] = [];
+    do {
+      for (const { partition, offset, value } of [(await polls.next()).value].flat() as SourceRecord[]) {
+        stored.set(partition?.filename, offset ?? undefined);
+        if (value !== undefined) values.push(value);
+      }
+    } while (values.length < count);
+    return values;
+  };
+}
+
+describe('FileStreamSource', () => {
+  const rotate = (move: (from: string, to: string) => void) => () => {
+    appendFileSync(file, 'rest\nlast');
+    move(file, `${file}.1`);
+    writeFileSync(file, 'a longer line\n');
+  };
+  const replace = (text: string) => () => {
+    writeFileSync(`${file}.tmp`, text);
+    renameSync(`${file}.tmp`, file);
+  };
+
+  describe.each(['running', 'stopped'])('while it is %s', (state) => {
+    it.each<[string, () => void, string[]]>([
+      ['grows', () => appendFileSync(file, 'three\n'), ['three']],
+      ['is renamed', rotate(renameSync), ['rest', 'last', 'a longer line']],
+      ['is copied and truncated', rotate(copyFileSync), ['rest', 'last', 'a longer line']],
+      ['is truncated', () => writeFileSync(file, 'x\n'), ['x']],
+      ['is overwritten with the same size', () => writeFileSync(file, 'ONE\nTWO\n'), ['ONE', 'TWO']],
+      ['is replaced', replace('a longer line\n'), ['a longer line']],
+      ['is extended by an editor', replace('one\ntwo\nthree\n'), ['three']],
+    ])('follows a file that %s', async (_, change, expected) => {
+      writeFileSync(file, 'one\ntwo\n');
+      const read = start(FileStreamSource);
+      expect(await read(2)).toEqual(['one', 'two']);
+      change();
+      expect(await (state === 'running' ? read : start(FileStreamSource))(expected.length)).toEqual(expected);
+    });
+  });
+
+  it("continues at Java's offset, waits for a line break, and reports a long line", async () => {
+    writeFileSync(file, 'one\ntwo\r\nthr');
+    stored.set(file, { position: 4 });
+    const read = start(FileStreamSource, { 'line.max.bytes': 5 });
+    expect(await read(1)).toEqual(['two']);
+    appendFileSync(file, 'ee\ntoo long\n\n');
+    expect(await read(2)).toEqual(['three', '']);
+    expect(reported).toEqual(['the line before byte 24 of app.log exceeds line.max.bytes']);
+  });
+
+  it('refuses a directory', async () => {
+    await expect(start(FileStreamSource, { file: directory })(1)).rejects.toThrow('use DirectorySource');
+  });
+});
+
+describe('DirectorySource', () => {
+  const append = (name: string, text: string | Buffer): void => appendFileSync(join(directory, name), text);
+
+  it('reads files by name, and names the lines that it cannot read', async () => {
+    append('.hidden.csv', 'id\n0\n');
+    append('a.CSV', '\ufeffid;name\r\n1;"x\r\ny"\r\n2\r\n3;\r\n4;"open\r\n5;z');
+    append('b.csv', Buffer.from('größe\n1\n', 'latin1'));
+    append('c.jsonl', '{"id":9007199254740993}\n\n{\n[6]');
+    const values = await start(DirectorySource, { 'file.complete.ms': 0 })(4);
+    expect(values).toEqual([{ id: '1', name: 'x\r\ny' }, { id: '3', name: null }, { id: 9007199254740993n }, [6]]);
+    expect(reported).toEqual([
+      expect.stringContaining('a.CSV, line 4: the row has'),
+      'a.CSV, lines 6 to 7: a quotation mark is not closed',
+      expect.stringMatching(/b.csv, line 1: .*'encoding'.*no row/),
+      expect.stringContaining('c.jsonl, line 3: the text is not valid JSON'),
+    ]);
+  });
+
+  it('continues in a growing file after a restart, and forgets a deleted file', async () => {
+    const patient = { 'file.complete.ms': 600_000 };
+    append('a.csv', 'id\n1\n2');
+    expect(await start(DirectorySource, patient)(1)).toEqual([{ id: '1' }]);
+    append('a.csv', '2\n');
+    const read = start(DirectorySource, patient);
+    expect(await read(1)).toEqual([{ id: '22' }]);
+    writeFileSync(join(directory, 'a.csv'), 'other\n333\n');
+    expect(await read(1)).toEqual([{ other: '333' }]);
+    rmSync(join(directory, 'a.csv'));
+    await read(0);
+    expect([...stored.values()]).toEqual([undefined]);
+  });
+});

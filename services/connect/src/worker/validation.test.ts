@@ -1,0 +1,101 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: references to config providers have this notation
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { sink } from '../api/connector.ts';
+import type { Properties } from '../api/plugin.ts';
+import { Secrets } from '../plugins/secrets.ts';
+import { startTestWorker, type TestWorker } from '../testing/test-worker.ts';
+
+const Target = sink({
+  config: {
+    hosts: { type: 'list', required: true },
+    'batch.size': { type: 'int', default: 1, min: 1 },
+    pin: { type: 'int', isSecret: true },
+  },
+  unsupported: { 'kerberos.': 'use a pin' },
+  tasks: ({ hosts }) => hosts.map((host) => ({ hosts: [host] })),
+  start: () => ({ put() {} }),
+});
+const valid = { name: 'a', 'connector.class': 'Target', topics: 't', hosts: 'h' };
+let test: TestWorker;
+
+beforeAll(async () => {
+  const properties = {
+    'config.providers': 'file',
+    'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
+    'value.converter.colour': 'red',
+  };
+  test = await startTestWorker({ properties, connectors: { Target } });
+});
+afterAll(() => test[Symbol.asyncDispose]());
+
+async function errorsOf(config: Properties): Promise<Properties> {
+  const { settings } = await test.worker.validate(config);
+  return Object.fromEntries(settings.flatMap(({ name, errors }) => errors.map((error) => [name, error])));
+}
+
+it('reports all errors of a configuration at once, by field', async () => {
+  const faults: Record<string, [value: string, message: string]> = {
+    hosts: ['', 'Missing required'],
+    topics: ['a b', 'not a topic name'],
+    'tasks.max': ['0', 'from 1 to'],
+    'batch.sise': ['5', "did you mean 'batch.size'"],
+    'kerberos.keytab': ['k', 'use a pin'],
+    'errors.tolerance': ['some', 'none'],
+    'key.converter': ['JsonConvertor', "did you mean 'JsonConverter'"],
+    'transforms.a.type': ['com.example.Anonymize', 'Java classes cannot be loaded'],
+    'transforms.a.predicate': ['p', "not listed in 'predicates'"],
+    'consumer.override.max.poll.records': ['many', 'many'],
+    pin: ['${env:PIN}', "add it to the worker's 'config.providers'"],
+  };
+  const entries = Object.entries(faults);
+  const config = { ...valid, transforms: 'a', ...Object.fromEntries(entries.map(([key, [value]]) => [key, value])) };
+  expect(await errorsOf(valid)).toEqual({});
+  expect(await errorsOf(config)).toEqual(
+    Object.fromEntries(entries.map(([key, [, message]]) => [key, expect.stringContaining(message)])),
+  );
+});
+
+it('refuses what a source cannot provide', async () => {
+  const faults = { topic: 'a b', 'exactly.once.support': 'required', 'transaction.boundary': 'connector' };
+  const errors = await errorsOf({ name: 'a', 'connector.class': 'FileStreamSource', ...faults });
+  expect(Object.keys(errors)).toEqual(Object.keys(faults));
+});
+
+it('keeps secrets and resolved values out of validations and stored task settings', async () => {
+  const path = join(test.directory, 'secrets');
+  writeFileSync(path, 'hosts=sesame1,sesame2');
+  const reference = `\${file:${path}:hosts}`;
+  const invalid = { ...valid, pin: 'sesame3', 'batch.size': reference };
+  expect(Object.keys(await errorsOf(invalid))).toEqual(['batch.size', 'pin']);
+  const tasks = await test.worker.taskConfigs({ ...valid, hosts: reference, 'tasks.max': '2' });
+  expect(tasks).toHaveLength(2);
+  expect(JSON.stringify([tasks, await test.worker.validate(invalid)])).not.toContain('sesame');
+});
+
+it.each([
+  ['connection.url', 'postgres://ann:ses%40me@db/shop'],
+  ['connection.url', 'jdbc:mysql://db/shop?password=ses@me&user=ann'],
+  ['sasl.jaas.config', 'PlainLoginModule required username="ann" password="ses@me";'],
+  ['database.password', 'ses@me'],
+])('recognizes the password in %s=%s', (key, value) => {
+  const secrets = new Secrets();
+  secrets.addSetting(key, value);
+  expect(secrets.redact('ann: ses@me, ses%40me')).toBe('ann: [hidden], [hidden]');
+});
+
+it("names the worker's invalid and ignored settings", async () => {
+  const properties = { 'key.converter': 'Nothing', 'producer.acks': '7', 'exactly.once.source.support': 'enabled' };
+  await expect(startTestWorker({ properties })).rejects.toThrow(/key.converter.*producer.acks.*distributed/s);
+  expect(test.logs()).toContain('value.converter.colour');
+});
+
+it.each([
+  [Buffer.from('[[["a",{}],{"posi'), 'is damaged'],
+  [Buffer.from('aced0005', 'hex'), 'written by a Java worker'],
+])('does not start with an unreadable offsets file (%#)', async (bytes, message) => {
+  const path = join(test.directory, 'damaged');
+  writeFileSync(path, bytes);
+  await expect(startTestWorker({ properties: { 'offset.storage.file.filename': path } })).rejects.toThrow(message);
+});

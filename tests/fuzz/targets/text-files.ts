@@ -1,0 +1,22 @@
+import assert from 'node:assert';
+import { DataError } from '../../../services/connect/src/api/errors.ts';
+import { CsvParser } from '../../../services/connect/src/connectors/file/csv.ts';
+import { LineSplitter } from '../../../services/connect/src/connectors/file/lines.ts';
+import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
+
+const text = { encoding: 'UTF-8', 'line.max.bytes': 64 } as const;
+
+/** The files that Connect's sources read. Their lines must not depend on how the bytes arrive. */
+export const target: FuzzTarget = {
+  seeds: [...textSeeds('a,b\n1,"x\n""y"""\n', '\ufeffsep=;\r\na;b\r\nä;'), Buffer.from('\ufeffa\tb\r1\t2', 'utf16le')],
+  check: (input) => {
+    const linesOf = (...chunks: Buffer[]) => {
+      const splitter = new LineSplitter(text);
+      return [...chunks.flatMap((chunk) => splitter.push(chunk)), ...splitter.end()];
+    };
+    const lines = linesOf(input);
+    assert.deepStrictEqual(linesOf(input.subarray(0, input.length / 2), input.subarray(input.length / 2)), lines);
+    const csv = new CsvParser({ ...text, 'csv.delimiter': 'auto', 'csv.columns': [], 'csv.skip.lines': 0 });
+    return decoded(() => lines.map((line) => csv.parse(line.text ?? '', line.ending)), DataError) !== undefined;
+  },
+};
