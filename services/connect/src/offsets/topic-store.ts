@@ -51,9 +51,9 @@ export class TopicStore implements OffsetStore {
   }
 
   async #startOver(): Promise<void> {
-    const count = await ensureStorageTopic(this.#admin, 'offset', this.#environment);
-    this.#consumer.assign(Array.from({ length: count }, (_, partition) => ({ topic: this.#topic, partition })));
-    this.#consumer.seekToBeginning(this.#consumer.assignment());
+    const partitions = await ensureStorageTopic(this.#admin, 'offset', this.#environment);
+    this.#consumer.assign(partitions);
+    this.#consumer.seekToBeginning(partitions);
     this.#table = new OffsetTable();
   }
 
