@@ -12,6 +12,7 @@ export interface Tier {
 /** The system tests that `npm test` runs in addition to the unit tests. */
 const smoke = [
   'tests/streams/golden.test.ts',
+  'tests/connect/formats/golden.test.ts',
   'tests/compatibility/formats/formats.test.ts',
   'tests/simulation/swarm.test.ts',
   'tests/processes/leader-failover.test.ts',
@@ -55,6 +56,6 @@ export const tiers: Readonly<Record<string, Tier>> = {
   // The script selects the whole folder, so it also repeats the short test of the data formats.
   compatibility: { script: 'test:compatibility', include: ['tests/compatibility/**/*.test.ts'], exclude: smoke },
   // Workers and registries as processes, and connectors against their real servers.
-  connect: { script: 'test:connect', include: ['tests/{connect,schema-registry}/**/*.test.ts'], exclude: [] },
+  connect: { script: 'test:connect', include: ['tests/{connect,schema-registry}/**/*.test.ts'], exclude: smoke },
   slow: { script: 'test:slow', include: slow, exclude: [] },
 };

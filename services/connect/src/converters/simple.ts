@@ -2,8 +2,8 @@
 import { serdes } from '@naru/client';
 import { type ConverterPlugin, converter } from '../api/converter.ts';
 import { DataError } from '../api/errors.ts';
-import { javaText, shortestFloat } from '../data/java-text.ts';
-import { toPhysical } from '../data/physical.ts';
+import { javaText } from '../data/java-text.ts';
+import { shortestFloat, toPhysical } from '../data/physical.ts';
 import type { Schema, SchemaType } from '../data/schema.ts';
 import { int64 } from '../data/values.ts';
 

@@ -1,3 +1,4 @@
+import { Decimal } from './decimal.ts';
 import { dateText, javaText } from './java-text.ts';
 import { dayMs } from './physical.ts';
 import { logicalSchemas, type Schema, type SchemaAndValue } from './schema.ts';
@@ -5,6 +6,7 @@ import { checkDepth, entriesOf, getField, int64, isFields } from './values.ts';
 
 const string: Schema = { type: 'string' };
 const boolean: Schema = { type: 'boolean' };
+const hugeInteger = logicalSchemas.decimal(0);
 const fractions: readonly Schema[] = [{ type: 'float' }, { type: 'double' }];
 const integers = ([8, 16, 32, 64] as const).map((bits) => ({ bits, schema: { type: `int${bits}` } satisfies Schema }));
 
@@ -20,7 +22,8 @@ function readingsOf(text: string): SchemaAndValue[] {
   if (/^-?\d+$/.test(text)) {
     const value = BigInt(text);
     const fitting = integers.find(({ bits }) => BigInt.asIntN(bits, value) === value);
-    return fitting === undefined ? [] : [{ schema: fitting.schema, value: int64(value) }];
+    if (fitting === undefined) return [{ schema: hugeInteger, value: new Decimal(value, 0) }];
+    return [{ schema: fitting.schema, value: int64(value) }];
   }
   if (!Number.isNaN(Number(text))) return fractions.map((schema) => ({ schema, value: Number(text) }));
   const isTime = text[2] === ':';

@@ -25,6 +25,8 @@ const numbers: Readonly<Record<string, (date: Date) => number>> = {
   Y: (date) => endOfWeek(date).getUTCFullYear(),
   M: (date) => date.getUTCMonth() + 1,
   w: (date) => Math.ceil(dayOfYear(endOfWeek(date)) / 7),
+  W: (date) => Math.ceil((date.getUTCDate() + 6 - date.getUTCDay()) / 7),
+  F: (date) => Math.ceil(date.getUTCDate() / 7),
   D: dayOfYear,
   d: (date) => date.getUTCDate(),
   u: (date) => date.getUTCDay() || 7,
@@ -44,7 +46,7 @@ export function javaDateFormat(pattern: string): DateFormat {
     ([token, quoted, letter]): Part => {
       if (token === "'") throw new ConnectError('the date pattern has a quote that is not closed');
       if (letter === undefined) return (quoted ?? token).replaceAll("''", "'");
-      if (!(letter in numbers || 'LEazZX'.includes(letter)) || token.startsWith('XXXX')) {
+      if (!(letter in numbers || 'GLEazZX'.includes(letter)) || token.startsWith('XXXX')) {
         throw new ConnectError(`'${token}' is not supported in a date pattern: put literal text in single quotes`);
       }
       return { letter: letter === 'L' ? 'M' : letter, count: token.length };
@@ -65,6 +67,7 @@ function formatted(date: Date, letter: string, count: number): string {
   const name = (full: string): string => (count < 4 ? full.slice(0, 3) : full);
   if (letter === 'M' && count > 2) return name(months[date.getUTCMonth()]!);
   if (letter === 'E') return name(weekdays[date.getUTCDay()]!);
+  if (letter === 'G') return 'AD';
   if (letter === 'a') return date.getUTCHours() < 12 ? 'AM' : 'PM';
   if (letter === 'z') return count < 4 ? 'UTC' : 'Coordinated Universal Time';
   if (letter === 'Z') return '+0000';
@@ -95,11 +98,10 @@ function fieldsOf(text: string, parts: readonly Part[], pattern: string): Partia
     const trimmed = available.replace(/^[ \t]+/, '');
     const [found, number] = (isNumeric(part) ? parsedNumber(trimmed) : parsedText(trimmed, letter, count)) ?? [];
     if (found === undefined) throw failure();
-    if ('Yw'.includes(letter)) throw failure(`cannot be parsed, because '${letter}' denotes weeks in`);
-    if (letter === 'y' && count <= 2 && found.length === 2) {
-      throw failure('has a two-digit year, whose century would depend on the current date, in');
-    }
-    fields['zX'.includes(letter) ? 'Z' : letter] = number;
+    if ('YwWF'.includes(letter)) throw failure(`cannot be parsed, because '${letter}' denotes weeks in`);
+    // Java's century moves with the current date, so a record could change when it is read again.
+    const century = letter === 'y' && count <= 2 && /^\d\d$/.test(found) ? (number! < 50 ? 2000 : 1900) : 0;
+    fields['zX'.includes(letter) ? 'Z' : letter] = century + number!;
     rest = rest.slice(available.length - trimmed.length + found.length);
   }
   return fields;
@@ -111,6 +113,11 @@ function parsedNumber(text: string): [string, number] | undefined {
 }
 
 const isoZones = [/^(?:Z|([+-])(\d\d))/, /^(?:Z|([+-])(\d\d)(\d\d))/, /^(?:Z|([+-])(\d\d):(\d\d))/];
+/** The abbreviations of North America and of most of Europe. Many others are ambiguous. */
+const zoneHours: Readonly<Record<string, number>> = {
+  ...{ EST: -5, EDT: -4, CST: -6, CDT: -5, MST: -7, MDT: -6, PST: -8, PDT: -7 },
+  ...{ WET: 0, WEST: 1, CET: 1, CEST: 2, EET: 2, EEST: 3 },
+};
 const generalZones = [
   /^([+-])(\d\d)(\d\d)/,
   /^GMT([+-])(\d\d?):(\d\d)/,
@@ -118,13 +125,15 @@ const generalZones = [
 ];
 
 function parsedText(text: string, letter: string, count: number): [string, number] | undefined {
-  const names = { M: months, E: weekdays, a: ['AM', 'PM'] }[letter];
+  const names = { M: months, E: weekdays, a: ['AM', 'PM'], G: ['AD'] }[letter];
   if (names !== undefined) {
     const start = text.slice(0, 9).toLowerCase();
     const forms = [...names, ...names.map((name) => name.slice(0, 3))];
     const index = forms.findIndex((form) => start.startsWith(form.toLowerCase()));
     return index < 0 ? undefined : [forms[index]!, (index % names.length) + 1];
   }
+  const [abbreviation = ''] = letter === 'X' ? [] : (/^[A-Z]+/.exec(text) ?? []);
+  if (abbreviation in zoneHours) return [abbreviation, zoneHours[abbreviation]! * 60];
   for (const zone of letter === 'X' ? [isoZones[count - 1]!] : generalZones) {
     const [found, sign, hours = 0, minutes = 0] = zone.exec(text) ?? [];
     if (found === undefined || Number(hours) > 23 || Number(minutes) > 59) continue;
@@ -133,21 +142,8 @@ function parsedText(text: string, letter: string, count: number): [string, numbe
   return undefined;
 }
 
-function dateOf({
-  y = 1970,
-  M = 1,
-  d,
-  D,
-  H,
-  k,
-  K,
-  h,
-  a = 1,
-  m = 0,
-  s = 0,
-  S = 0,
-  Z = 0,
-}: Partial<Record<string, number>>): Date {
+function dateOf(fields: Partial<Record<string, number>>): Date {
+  const { y = 1970, M = 1, d, D, H, k, K, h, a = 1, m = 0, s = 0, S = 0, Z = 0 } = fields;
   const date = new Date(0);
   if (D !== undefined && d === undefined) date.setUTCFullYear(y, 0, D);
   else date.setUTCFullYear(y, M - 1, d ?? 1);

@@ -1,5 +1,6 @@
 import { DataError } from '../api/errors.ts';
-import { dayMs } from './physical.ts';
+import { Decimal } from './decimal.ts';
+import { dayMs, shortestFloat } from './physical.ts';
 import type { Schema } from './schema.ts';
 import { bufferOf, checkDepth, entriesOf, getField, isFields } from './values.ts';
 
@@ -15,6 +16,7 @@ function textOf(value: unknown, schema: Schema | undefined, depth: number): stri
   if (typeof value === 'number') return numberText(value, schema);
   if (typeof value !== 'object' || value === null) return String(value ?? null);
   if (value instanceof Uint8Array) return bufferOf(value).toString('base64');
+  if (value instanceof Decimal) return decimalText(value);
   if (value instanceof Date)
     return value.toUTCString().replace(/^(\w+), (\d+) (\w+) (\S+) (\S+) GMT$/, '$1 $3 $2 $5 UTC $4');
   checkDepth(depth);
@@ -41,14 +43,12 @@ export function numberText(value: number, schema?: Schema): string {
   return `${digits}${digits.includes('.') ? '' : '.0'}E${Number(exponent)}`;
 }
 
-/** Rounds to 32 bits, and returns the number with the fewest digits that denotes the result: 0.1, not 0.10000000149. */
-export function shortestFloat(value: number): number {
-  const float = Math.fround(value);
-  if (float === 0 || !Number.isFinite(float)) return float;
-  for (let digits = 6; ; digits++) {
-    const candidate = Number(float.toPrecision(digits));
-    if (Math.fround(candidate) === float) return candidate;
-  }
+/** Returns a decimal as Java prints it: with an exponent if it is tiny or has a negative scale. */
+export function decimalText(decimal: Decimal): string {
+  const [, first = '', others = ''] = /^(-?\d)(.*)/.exec(String(decimal.unscaled))!;
+  const exponent = others.length - decimal.scale;
+  if (decimal.scale >= 0 && exponent >= -6) return decimal.toString();
+  return `${first}${others && `.${others}`}E${exponent > 0 ? '+' : ''}${exponent}`;
 }
 
 /** Returns ISO 8601 text as Connect does: only the time on the first day of 1970, and only the date at midnight. */

@@ -52,8 +52,9 @@ function textOf(value: unknown, depth: number): string {
 }
 
 /** These find a number that a double may not hold exactly. A match inside a string costs only time. */
-const longInteger = /(?:^|[\s:,[])-?\d{16}/;
+const longInteger = /(?:^|[\s:,[])-?(?:9|\d\d)\d{15}/;
 const longNumber = /(?:^|[\s:,[])-?\d[\d.]{15}/;
+const longTokens = /(^|[\s:,[])([-\d][\d.eE+-]{15,})/g;
 const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numberLengthMax = 1_000;
 
@@ -71,9 +72,17 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
   }
   if (text.length > 2 * depthMax) checkNesting(value, 0);
   if (!(keepsDecimals ? longNumber : longInteger).test(text)) return value;
-  // Node 20 does not pass the source text to a reviver, so the text is parsed again with its numbers in quotes.
-  const quoted = text.replace(stringsAndNumbers, (token) => (token[0] === '"' ? token : `"${token}"`));
-  return withExactNumbers(value, JSON.parse(quoted), keepsDecimals);
+  return withExactNumbers(value, parseQuoted(text), keepsDecimals);
+}
+
+/** Node 20 does not pass the source text to a reviver, so valid JSON is parsed again with its long numbers in quotes. */
+function parseQuoted(text: string): unknown {
+  try {
+    return JSON.parse(text.replace(longTokens, '$1"$2"'));
+  } catch {
+    // A match inside a string always breaks the syntax. Skipping the strings is slower.
+    return JSON.parse(text.replace(stringsAndNumbers, (token) => (token[0] === '"' ? token : `"${token}"`)));
+  }
 }
 
 function checkNesting(value: unknown, depth: number): void {
@@ -85,7 +94,8 @@ function checkNesting(value: unknown, depth: number): void {
 
 function withExactNumbers(value: unknown, source: unknown, keepsDecimals: boolean): unknown {
   if (typeof value === 'number' && typeof source === 'string' && source.length > 15) {
-    if (source.length > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
+    const digits = source.length + Math.abs(Number(source.split(/e/i)[1] ?? 0));
+    if (digits > numberLengthMax) throw new DataError(`a number has more than ${numberLengthMax} digits`);
     if (/^-?\d+$/.test(source)) return int64(BigInt(source));
     return keepsDecimals ? Decimal.parse(source) : value;
   }

@@ -28,6 +28,11 @@ export function withScale(decimal: Decimal, scale: number): Decimal | undefined 
   return decimal.unscaled % factor === 0n ? new Decimal(decimal.unscaled / factor, scale) : undefined;
 }
 
+/** Gives a decimal the scale of its schema, unless that would lose digits or turn a short input into a huge number. */
+export function towardScale(decimal: Decimal, scale: number): Decimal {
+  return (Math.abs(scale - decimal.scale) <= 100 && withScale(decimal, scale)) || decimal;
+}
+
 /** Returns the shortest big-endian two's complement of an integer, as Java's `BigInteger.toByteArray` does. */
 export function unscaledBytes(unscaled: bigint): Buffer {
   const size = ((unscaled < 0n ? ~unscaled : unscaled).toString(2).length >> 3) + 1;
@@ -41,6 +46,13 @@ export function decimalOfBytes(bytes: Uint8Array, scale: number): Decimal {
     throw new DataError(`a Decimal must have 1 to ${decimalBytesMax} bytes and a scale of at most ${scaleMax}`);
   }
   return new Decimal(BigInt.asIntN(bytes.length * 8, BigInt(`0x${bufferOf(bytes).toString('hex')}`)), scale);
+}
+
+/** Returns the name of a schema. Throws if it names a logical type that the physical type cannot hold. */
+function logicalTypeOf({ name, type }: Schema, path: string): string | undefined {
+  const isLogical = Object.values<unknown>(logicalTypes).includes(name);
+  if (!isLogical || (name === logicalTypes.decimal ? type === 'bytes' : type.startsWith('int'))) return name;
+  throw new DataError(`${placeOf(path)} has the logical type ${name}, which cannot be based on ${type}`);
 }
 
 /** Returns the check of a type that is not an array, a map or a struct. It ignores the logical type. */
@@ -78,7 +90,7 @@ export function toPhysical(schema: Schema, path: string): Conversion {
     if (value instanceof Date && !Number.isNaN(value.getTime())) return value.getTime();
     throw mismatch(path, 'a valid Date', value);
   };
-  switch (schema.name) {
+  switch (logicalTypeOf(schema, path)) {
     case logicalTypes.decimal: {
       const scale = scaleOf(schema);
       return (value) => {
@@ -111,7 +123,7 @@ export function fromPhysical(schema: Schema, path: string): Conversion {
     if (Number.isNaN(date.getTime())) throw new DataError(`${placeOf(path)} is outside the range of a Date`);
     return date;
   };
-  switch (schema.name) {
+  switch (logicalTypeOf(schema, path)) {
     case logicalTypes.decimal: {
       const scale = scaleOf(schema);
       const bytesOf = primitive({ type: 'bytes' }, path) as Conversion<Buffer>;
@@ -124,7 +136,17 @@ export function fromPhysical(schema: Schema, path: string): Conversion {
     case logicalTypes.timestamp:
       return (value) => dateOf(Number(checked(value)));
     default:
-      return checked;
+      return schema.type === 'float' ? (value) => shortestFloat(checked(value) as number) : checked;
+  }
+}
+
+/** Rounds to 32 bits, and returns the number with the fewest digits that denotes the result: 0.1, not 0.10000000149. */
+export function shortestFloat(value: number): number {
+  const float = Math.fround(value);
+  if (float === 0 || !Number.isFinite(float)) return float;
+  for (let digits = 6; ; digits++) {
+    const candidate = Number(float.toPrecision(digits));
+    if (Math.fround(candidate) === float) return candidate;
   }
 }
 

@@ -1,7 +1,7 @@
 import { ConnectError, DataError } from '../api/errors.ts';
 import { Decimal } from '../data/decimal.ts';
-import { dateText, javaText, shortestFloat } from '../data/java-text.ts';
-import { dayMs } from '../data/physical.ts';
+import { dateText, javaText } from '../data/java-text.ts';
+import { dayMs, shortestFloat } from '../data/physical.ts';
 import { logicalTypes, type Schema, type SchemaType } from '../data/schema.ts';
 import { int64, kindOf, problemOf } from '../data/values.ts';
 import { defaultSetting, editFields, type Replacement, replaceWhole, skippingNull, variants } from './parts.ts';

@@ -67,12 +67,9 @@ export const ExtractNewRecordState = transform({
       if (isDelete && (onDelete === 'drop' || getField(event, 'before') === null)) return null;
       const side = isDelete ? 'before' : 'after';
       const row = requireFields(event[side], undefined);
-      const tombstoneSchema = onDelete === 'tombstone' ? schemaOfField(valueSchema, 'after') : undefined;
       return {
         ...record,
-        ...(isDelete && onDelete !== 'rewrite'
-          ? { value: null, valueSchema: tombstoneSchema }
-          : rows[side](event, record)),
+        ...(isDelete && onDelete !== 'rewrite' ? { value: null, valueSchema: undefined } : rows[side](event, record)),
         topic: topicOf(row, config['route.by.field']) ?? record.topic,
         headers: [...record.headers, ...headers.flatMap((one) => one.headerOf(event, valueSchema))],
       };

@@ -15,7 +15,7 @@ export const AvroConverter = converter({
   create: (config, part) => registryConverter(avroMapping(config), config, part),
 });
 
-function avroMapping(options: AvroOptions): Mapping<'AVRO'> {
+export function avroMapping(options: AvroOptions): Mapping<'AVRO'> {
   return {
     type: 'AVRO',
     options: { wrapUnions: true },

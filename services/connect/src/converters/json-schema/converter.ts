@@ -28,7 +28,7 @@ const hasDecimals = byIdentity(({ json, dependencies }: JsonFormat) =>
 );
 
 /** The codec only validates, because it would round decimals. */
-function jsonSchemaMapping(options: JsonSchemaOptions): Mapping<'JSON'> {
+export function jsonSchemaMapping(options: JsonSchemaOptions): Mapping<'JSON'> {
   const validate = options['json.fail.invalid.schema'];
   const check = (format: JsonFormat, bytes: Buffer): void => {
     const problem = validate && problemOf(() => format.decode(bytes.subarray(frame.length)));

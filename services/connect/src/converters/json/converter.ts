@@ -50,7 +50,7 @@ export const JsonConverter = converter({
         return Buffer.from(hasEnvelope ? `{"schema":null,"payload":${jsonText(value)}}` : jsonText(value));
       },
       toConnect(_topic, bytes) {
-        if (bytes === null || (bytes.length === 0 && !hasEnvelope)) return { value: null };
+        if (bytes === null || (!hasEnvelope && isBlank(bytes))) return { value: null };
         return fixed === undefined ? envelopes.read(bytes) : readPayload(fixed, textOf(bytes));
       },
     };
@@ -70,6 +70,10 @@ function readerOf(text: string, format: PayloadFormat): Reader {
   if (json === null) return withoutSchema;
   const schema = schemaOfJson(json, format);
   return { schema, hasDecimals: text.includes(logicalTypes.decimal), read: payloadReader(schema, format) };
+}
+
+function isBlank(bytes: Buffer): boolean {
+  return (bytes[0] ?? 0) <= 0x20 && /^[ \t\r\n]*$/.test(bytes.toString('latin1'));
 }
 
 function readPayload({ schema, hasDecimals, read }: Reader, text: string): SchemaAndValue {

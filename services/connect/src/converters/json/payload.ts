@@ -1,7 +1,7 @@
 // The JSON form of values that have a schema. Each schema is compiled once into a tree of functions.
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
-import { numberText } from '../../data/java-text.ts';
+import { decimalText, numberText } from '../../data/java-text.ts';
 import {
   type Conversion,
   fromPhysical,
@@ -10,10 +10,10 @@ import {
   required,
   scaleOf,
   toPhysical,
-  withScale,
+  towardScale,
 } from '../../data/physical.ts';
 import { logicalTypes, type Schema } from '../../data/schema.ts';
-import { entriesOf, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
+import { arrayAt, entriesAt, type Fields, getField, isFields, mismatch, placeOf, setField } from '../../data/values.ts';
 
 export const decimalSetting = {
   'decimal.format': {
@@ -54,16 +54,12 @@ function writerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
   }
   if (schema.type === 'array') {
     const write = payloadWriter(schema.items!, format, path);
-    return (value) => {
-      if (!Array.isArray(value)) throw mismatch(path, 'an array', value);
-      return `[${Array.from(value, write).join()}]`;
-    };
+    return (value) => `[${Array.from(arrayAt(path, value), write).join()}]`;
   }
   if (schema.type !== 'map') return simpleWriter(schema, format, path);
   const [writeKey, write] = [payloadWriter(schema.keys!, format, path), payloadWriter(schema.values!, format, path)];
   return (value) => {
-    const entries = entriesOf(value);
-    if (entries === undefined) throw mismatch(path, 'an object or a Map', value);
+    const entries = entriesAt(path, value);
     return schema.keys!.type === 'string'
       ? `{${entries.map(([key, item]) => `${key === null ? '"null"' : writeKey(key)}:${write(item)}`).join()}}`
       : `[${entries.map(([key, item]) => `[${writeKey(key)},${write(item)}]`).join()}]`;
@@ -73,7 +69,7 @@ function writerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
 function simpleWriter(schema: Schema, format: PayloadFormat, path: string): Conversion<string> {
   if (schema.name === logicalTypes.decimal && format.hasNumericDecimals) {
     return (value) => {
-      if (value instanceof Decimal) return value.toString();
+      if (value instanceof Decimal) return decimalText(value);
       throw mismatch(path, 'a Decimal', value);
     };
   }
@@ -122,10 +118,7 @@ function readerOf(schema: Schema, format: PayloadFormat, path: string): Conversi
   }
   if (schema.type === 'array') {
     const read = payloadReader(schema.items!, format, path);
-    return (json) => {
-      if (!Array.isArray(json)) throw mismatch(path, 'an array', json);
-      return json.map(read);
-    };
+    return (json) => arrayAt(path, json).map(read);
   }
   if (schema.type !== 'map') return simpleReader(schema, path);
   const [readKey, read] = [payloadReader(schema.keys!, format, path), payloadReader(schema.values!, format, path)];
@@ -154,11 +147,12 @@ export function simpleReader(schema: Schema, path: string): Conversion {
   return (json) => {
     if (scale !== undefined && (typeof json === 'number' || typeof json === 'bigint' || json instanceof Decimal)) {
       const decimal = json instanceof Decimal ? json : Decimal.parse(String(json));
-      return withScale(decimal, scale) ?? decimal;
+      return towardScale(decimal, scale);
     }
     if (typeof json !== 'string') throw mismatch(path, 'base64 text', json);
     // Node skips invalid characters, which would silently change the bytes.
-    if (!/^[A-Za-z0-9+/\s]*={0,2}$/.test(json)) throw new DataError(`${placeOf(path)} is not valid base64`);
+    const isValid = /^[A-Za-z0-9+/\s]*={0,2}$/.test(json) && json.replace(/\s/g, '').length % 4 === 0;
+    if (!isValid) throw new DataError(`${placeOf(path)} is not valid base64`);
     return logical(Buffer.from(json, 'base64'));
   };
 }

@@ -4,17 +4,7 @@ import type { Field, Schema, SchemaType } from '../../data/schema.ts';
 import { checkDepth, isFields } from '../../data/values.ts';
 import { type PayloadFormat, payloadReader, payloadWriter } from './payload.ts';
 
-const simpleTypes: readonly unknown[] = [
-  'int8',
-  'int16',
-  'int32',
-  'int64',
-  'float',
-  'double',
-  'boolean',
-  'string',
-  'bytes',
-];
+const simpleTypes: readonly unknown[] = 'int8 int16 int32 int64 float double boolean string bytes'.split(' ');
 
 /** Returns the JSON text of a schema, with its properties in Java's order. */
 export function schemaText(schema: Schema, format: PayloadFormat, field?: string, depth = 0): string {

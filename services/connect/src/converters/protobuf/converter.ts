@@ -14,7 +14,7 @@ export const ProtobufConverter = converter({
   create: (config, part) => registryConverter(protobufMapping(config), config, part),
 });
 
-function protobufMapping(options: ProtobufOptions): Mapping<'PROTOBUF'> {
+export function protobufMapping(options: ProtobufOptions): Mapping<'PROTOBUF'> {
   return {
     type: 'PROTOBUF',
     schemaText: (schema) => protobufText(schema, options),

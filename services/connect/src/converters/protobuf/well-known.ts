@@ -1,6 +1,6 @@
 // The types of Protobuf that have a direct counterpart in Connect.
 import { Decimal } from '../../data/decimal.ts';
-import { dayMs, decimalOfBytes, scaleOf, unscaledBytes, withScale } from '../../data/physical.ts';
+import { dayMs, decimalOfBytes, scaleOf, towardScale, unscaledBytes } from '../../data/physical.ts';
 import { logicalSchemas, logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
 import { mismatch } from '../../data/values.ts';
 import { type Binding, bindSimple } from '../registry/binding.ts';
@@ -83,12 +83,12 @@ function bindDecimal(path: string, declaredScale: number): Binding {
     read(native) {
       const { value, scale } = native as { value: Uint8Array; scale: number };
       const decimal = decimalOfBytes(value.length === 0 ? Buffer.of(0) : value, scale);
-      return withScale(decimal, fieldScale) ?? decimal;
+      return towardScale(decimal, fieldScale);
     },
     write(given) {
       const decimal = typeof given === 'number' ? Decimal.parse(String(given)) : given;
       if (!(decimal instanceof Decimal)) throw mismatch(path, 'a Decimal', given);
-      const { unscaled, scale } = withScale(decimal, fieldScale) ?? decimal;
+      const { unscaled, scale } = towardScale(decimal, fieldScale);
       return { value: unscaledBytes(unscaled), precision: String(unscaled).replace('-', '').length, scale };
     },
   };

@@ -2,7 +2,6 @@
 // schema that the converter has derived and for one that `use.latest.version` selects.
 import { DataError } from '../../api/errors.ts';
 import { Decimal } from '../../data/decimal.ts';
-import { shortestFloat } from '../../data/java-text.ts';
 import { type Conversion, fromPhysical, pathOf, required, toPhysical } from '../../data/physical.ts';
 import { logicalTypes, type Schema } from '../../data/schema.ts';
 import { arrayAt, depthMax, entriesAt, type Fields, fieldsAt, getField, placeOf, setField } from '../../data/values.ts';
@@ -75,7 +74,6 @@ function forNull(schema: Schema, path: string): unknown {
 /** Binds a type that the library represents by its physical form. */
 export function bindSimple(schema: Schema, path: string): Binding {
   const [read, write] = [fromPhysical(schema, path), toPhysical(schema, path)];
-  if (schema.type === 'float') return { schema, read: (native) => shortestFloat(read(native) as number), write };
   if (schema.name === undefined) return { schema, read, write };
   // Plain JSON has numbers in the place of logical values.
   const logical = schema.name === logicalTypes.decimal ? (value: number) => Decimal.parse(String(value)) : read;
@@ -129,7 +127,8 @@ export function bindStruct(members: readonly Member[], path: string): Binding {
 
 /** Binds a union, which Connect represents as a struct with one field set. `write` returns the value of that branch. */
 export function bindUnion(name: string, branches: readonly Member[], path: string): Binding {
-  const members = branches.map((branch) => ({ ...annotated(branch, { optional: true }), name: branch.name }));
+  // A default would set a second branch.
+  const members = branches.map((one) => ({ ...one, schema: { ...one.schema, optional: true, default: undefined } }));
   const struct = annotated(bindStruct(members, path), { name });
   return {
     ...struct,

@@ -17,7 +17,7 @@ import { ConnectError, DataError, RetriableError } from '../../api/errors.ts';
 import type { PluginConfig } from '../../api/plugin.ts';
 import type { Conversion } from '../../data/physical.ts';
 import type { Schema, SchemaAndValue } from '../../data/schema.ts';
-import { byIdentity, bySchema } from '../../data/values.ts';
+import { byIdentity, bySchema, problemOf } from '../../data/values.ts';
 import { type Binding, describable, readPart } from './binding.ts';
 import { conformer } from './conform.ts';
 
@@ -29,7 +29,7 @@ const strictness = {
 
 export const registrySettings = {
   ...registryClientSettings,
-  'schema.registry.url': { ...registryClientSettings['schema.registry.url'], required: true },
+  'schema.registry.url': { ...registryClientSettings['schema.registry.url'], required: true, refuse: urlProblem },
   ...serializerSettings,
   'latest.compatibility.strict': strictness,
   'id.compatibility.strict': strictness,
@@ -40,6 +40,10 @@ export const registrySettings = {
   },
   'schemas.cache.config': { type: 'int', default: 1000, min: 1, doc: 'The number of converted schemas that are kept.' },
 } as const;
+
+function urlProblem(urls: readonly string[]): string | undefined {
+  return problemOf(() => new SchemaRegistryClient({ 'schema.registry.url': urls }));
+}
 
 type RegistryConfig = PluginConfig<typeof registrySettings>;
 
@@ -67,10 +71,10 @@ export function registryConverter<T extends SchemaType>(
   mapping: Mapping<T>,
   config: RegistryConfig,
   part: 'key' | 'value' | 'header',
+  client = clientOf(config),
 ): Converter {
   if (part === 'header') throw new ConnectError('headers have no subject in a registry: use SimpleHeaderConverter');
-  const own = Object.entries(config).filter(([key, value]) => key in registryClientSettings && value !== undefined);
-  const codecs = new Codecs(new SchemaRegistryClient(Object.fromEntries(own)), mapping.type, mapping.options);
+  const codecs = new Codecs(client, mapping.type, mapping.options);
   const { read = (reader, bytes) => reader.read(bytes), write = (writer, native) => writer.write(native) } = mapping;
   const capacity = config['schemas.cache.config'];
   const usesStored = !config['auto.register.schemas'] && (config['use.latest.version'] || config['use.schema.id'] >= 0);
@@ -113,6 +117,11 @@ export function registryConverter<T extends SchemaType>(
         ? { value: null }
         : translating(() => whenReady(codecs.reader(bytes), (reader) => decoderOf(reader)(bytes))),
   };
+}
+
+function clientOf(config: RegistryConfig): SchemaRegistryClient {
+  const own = Object.entries(config).filter(([key, value]) => key in registryClientSettings && value !== undefined);
+  return new SchemaRegistryClient(Object.fromEntries(own));
 }
 
 function whenReady<T, Result>(loading: T | Promise<T>, use: (loaded: T) => Result): Result | Promise<Result> {
