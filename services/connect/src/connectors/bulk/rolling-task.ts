@@ -1,0 +1,231 @@
+import type { TopicPartition } from '@naru/client';
+import type { SinkContext, SinkTask } from '../../api/connector.ts';
+import { ConnectError, DataError } from '../../api/errors.ts';
+import type { SinkRecord, TopicOffset } from '../../api/record.ts';
+import { type Encoder, sizeOf } from './encoder.ts';
+import type { Format, Row } from './formats.ts';
+import { type Commit, Journal } from './journal.ts';
+import { checkPath, Layout } from './layout.ts';
+import type { RollingConfig } from './settings.ts';
+import type { Store } from './store.ts';
+
+interface OpenFile {
+  readonly directory: string;
+  readonly encoder: Encoder;
+  readonly rows: unknown[];
+  readonly first: bigint;
+  /** Counts the earlier files with this first offset, which exist if a transform splits a record into several schemas. */
+  readonly part: number;
+  last: bigint;
+}
+
+/** The files with a range of offsets of one partition. They are committed together. */
+interface Batch {
+  readonly files: OpenFile[];
+  readonly lastFileIn: Map<string, OpenFile>;
+  readonly first: bigint;
+  readonly firstTimeMs: number;
+  readonly rollAtMs: number;
+  next: bigint;
+  records: number;
+  bytes: number;
+  staged?: Commit;
+}
+
+interface Partition extends TopicPartition {
+  readonly journal: Journal;
+  /** The batches that wait for their upload. */
+  readonly rolled: Batch[];
+  open: Batch | undefined;
+  /** The offset after the last committed batch. */
+  stored: bigint;
+}
+
+export interface RollingOptions {
+  readonly format: Format;
+  readonly store: Store;
+  /** Whether file names also have the last offset, as those of Java's HDFS connector do. */
+  readonly namesLastOffset: boolean;
+}
+
+/** Limits the duration of a commit, during which the consumer does not poll. */
+const batchFilesMax = 200;
+/** The worker commits no more than it has delivered, which includes the records that transforms have dropped. */
+const everything = 2n ** 63n - 1n;
+
+const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
+
+/** Collects records in memory, and commits them to a store as files. */
+export class RollingTask implements SinkTask {
+  readonly #context: SinkContext<RollingConfig>;
+  readonly #options: RollingOptions;
+  readonly #layout: Layout;
+  readonly #partitions = new Map<string, Partition>();
+
+  constructor(context: SinkContext<RollingConfig>, options: RollingOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#layout = new Layout(context.config);
+  }
+
+  async open(assigned: readonly TopicPartition[]): Promise<TopicOffset[]> {
+    const offsets: TopicOffset[] = [];
+    for (const one of assigned) {
+      const journal = new Journal(this.#options.store, this.#layout.journalOf(this.#context.connector, one));
+      const offset = await journal.recover();
+      this.#partitions.set(keyOf(one), { ...one, journal, rolled: [], open: undefined, stored: offset ?? 0n });
+      if (offset !== undefined) offsets.push({ ...one, offset });
+    }
+    return offsets;
+  }
+
+  async put(records: readonly SinkRecord[]): Promise<void> {
+    // Only this step can fail transiently. A repeated call thus adds no record twice, and an outage fills no memory.
+    await this.#upload();
+    const { config, errors } = this.#context;
+    const kept = records.filter((record) => {
+      if (record.value === null && config['behavior.on.null.values'] === 'fail') {
+        errors.report(record, new DataError('the record is a tombstone: set behavior.on.null.values=ignore'));
+      }
+      return record.value !== null;
+    });
+    const rows = await this.#options.format(kept);
+    const nowMs = Date.now();
+    for (const [index, record] of kept.entries()) {
+      const row = rows[index] as Row | DataError;
+      try {
+        if (row instanceof DataError) throw row;
+        this.#add(record, row, nowMs);
+      } catch (error) {
+        if (!(error instanceof DataError)) throw error;
+        errors.report(record, error);
+      }
+    }
+    this.#rollDue();
+  }
+
+  idle(): void {
+    this.#rollDue();
+  }
+
+  async flush(): Promise<TopicOffset[]> {
+    // If transforms drop all records that arrive, neither `put` nor `idle` is called.
+    this.#rollDue();
+    await this.#upload();
+    return Array.from(this.#partitions.values(), ({ topic, partition, open }) => {
+      return { topic, partition, offset: open?.first ?? everything };
+    });
+  }
+
+  close(revoked: readonly TopicPartition[]): void {
+    for (const partition of revoked) this.#partitions.delete(keyOf(partition));
+  }
+
+  stop(): void {
+    this.#options.store.close();
+  }
+
+  #add(record: SinkRecord, { encoder, data }: Row, nowMs: number): void {
+    const { offset } = record.origin;
+    const partition = this.#partitions.get(keyOf(record.origin)) as Partition;
+    if (offset < partition.stored) {
+      throw new ConnectError(
+        `${partition.topic}-${partition.partition} is at offset ${offset}, but its files reach ${partition.stored}; ` +
+          'if the topic was created again, use another topics.dir or reset the offsets of the connector',
+      );
+    }
+    const timeMs = this.#layout.timeOf(record, nowMs);
+    const directory = this.#layout.directoryOf(record, timeMs);
+    // The records that a transform has made of one record stay in one batch.
+    if (partition.open && offset >= partition.open.next && this.#isFull(partition.open, timeMs)) this.#roll(partition);
+    const batch: Batch = partition.open ?? {
+      files: [],
+      lastFileIn: new Map(),
+      first: offset,
+      firstTimeMs: timeMs,
+      rollAtMs: this.#layout.nextRollMs(nowMs),
+      next: offset,
+      records: 0,
+      bytes: 0,
+    };
+    let file = batch.lastFileIn.get(directory);
+    if (file?.encoder !== encoder) {
+      const part = file?.first === offset ? file.part + 1 : 0;
+      file = { directory, encoder, rows: [], first: offset, part, last: everything };
+      checkPath(this.#pathOf(partition, file));
+      batch.files.push(file);
+      batch.lastFileIn.set(directory, file);
+    }
+    file.rows.push(data);
+    file.last = offset;
+    batch.next = offset + 1n;
+    batch.records++;
+    batch.bytes += sizeOf(data);
+    partition.open = batch;
+  }
+
+  #isFull({ records, files, firstTimeMs }: Batch, timeMs: number): boolean {
+    const { 'flush.size': recordsMax, 'rotate.interval.ms': spanMs } = this.#context.config;
+    return records >= recordsMax || files.length >= batchFilesMax || (spanMs > 0 && timeMs - firstTimeMs >= spanMs);
+  }
+
+  #rollDue(): void {
+    const { config } = this.#context;
+    const nowMs = Date.now();
+    const smallestFirst = [...this.#partitions.values()].sort((a, b) => (a.open?.bytes ?? 0) - (b.open?.bytes ?? 0));
+    let bytes = 0;
+    for (const partition of smallestFirst) {
+      const { open } = partition;
+      if (open === undefined) continue;
+      const timeMs = config['timestamp.extractor'] === 'Wallclock' ? nowMs : open.firstTimeMs;
+      const isDue = nowMs >= open.rollAtMs || this.#isFull(open, timeMs);
+      if (isDue || bytes + open.bytes > config['rotate.buffer.bytes']) this.#roll(partition);
+      else bytes += open.bytes;
+    }
+    this.#context.gauge('open_file_bytes', bytes);
+  }
+
+  #roll(partition: Partition): void {
+    partition.rolled.push(partition.open as Batch);
+    partition.open = undefined;
+    this.#context.requestCommit();
+  }
+
+  async #upload(): Promise<void> {
+    for (const partition of this.#partitions.values()) {
+      for (const batch of [...partition.rolled]) {
+        await this.#context.errors.flush();
+        const files = batch.files.map((file) => ({
+          path: this.#pathOf(partition, file),
+          content: () => file.encoder.file(file.rows),
+        }));
+        batch.staged ??= await partition.journal.stage(files, batch.next);
+        await partition.journal.commit(batch.staged);
+        partition.stored = batch.next;
+        partition.rolled.shift();
+      }
+    }
+  }
+
+  #pathOf(partition: TopicPartition, { directory, encoder, first, last, part }: OpenFile): string {
+    const name = this.#layout.nameOf(partition, this.#options.namesLastOffset ? [first, last] : [first]);
+    return `${directory}/${name}${part === 0 ? '' : `_${part}`}${encoder.extension}`;
+  }
+}
+
+/** Makes the tasks continue from the offsets of their consumer group. Closes the store. */
+export async function forgetOffsets(
+  store: Store,
+  config: RollingConfig,
+  connector: string,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  try {
+    for (const partition of partitions) {
+      const journal = new Journal(store, new Layout(config).journalOf(connector, partition));
+      if ((await journal.recover()) !== undefined) await journal.commit(await journal.stage([], null));
+    }
+  } finally {
+    store.close();
+  }
+}

@@ -1,0 +1,16 @@
+import { jsonText } from '../data/json.ts';
+import { bufferOf, isFields } from '../data/values.ts';
+
+/** Returns bytes and text unchanged, a `Date` as ISO 8601 text, and any other value as JSON. */
+export function valueBytes(value: unknown): Buffer {
+  if (value instanceof Uint8Array) return bufferOf(value);
+  if (typeof value === 'string') return Buffer.from(value);
+  return Buffer.from(value instanceof Date ? jsonText(value).slice(1, -1) : jsonText(value));
+}
+
+/** Returns the identifier for a key, if it has one. A key with one field, such as a primary key, stands for its value. */
+export function keyBytes(key: unknown): Buffer | undefined {
+  const fields = isFields(key) ? Object.values(key) : [];
+  const id = fields.length === 1 ? fields[0] : key;
+  return id === null || id === undefined ? undefined : valueBytes(id);
+}

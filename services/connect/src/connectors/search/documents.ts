@@ -1,0 +1,86 @@
+import { isUtf8 } from 'node:buffer';
+import { DataError } from '../../api/errors.ts';
+import type { SinkRecord } from '../../api/record.ts';
+import { jsonText, parseJson } from '../../data/json.ts';
+import { logicalTypes, type Schema, type SchemaType } from '../../data/schema.ts';
+import { bufferOf, isFields, mismatch } from '../../data/values.ts';
+import { keyBytes } from '../key-bytes.ts';
+import type { SearchConfig } from './settings.ts';
+
+/** One operation of a bulk request. */
+export interface Action {
+  readonly record: SinkRecord;
+  readonly index: string;
+  readonly lines: string;
+}
+
+/** An empty or longer id would make the server refuse the whole request. */
+const idBytesMax = 512;
+
+/**
+ * Returns the operation for a record, or undefined if it needs none. `part` counts the earlier records that a transform
+ * has made of the same record. Throws a `DataError`.
+ */
+export function actionOf(record: SinkRecord, part: number, config: SearchConfig): Action | undefined {
+  const { topic, partition, offset } = record.origin;
+  const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(record.topic);
+  const onNull = config['behavior.on.null.values'];
+  if (record.value === null) {
+    if (onNull === 'fail') throw new DataError('the record is a tombstone: set behavior.on.null.values');
+    if (onNull === 'ignore' || ignoresKey) return undefined;
+  }
+  const index = indexOf(record.topic);
+  const id = ignoresKey ? `${topic}+${partition}+${offset}${part === 0 ? '' : `+${part}`}` : idOf(record.key);
+  const isUpsert = config['write.method'] === 'upsert';
+  // An equal version must be accepted, because the parts of a record have the same offset.
+  const isVersioned = config['external.version.enable'] && !isUpsert && !ignoresKey;
+  const version = isVersioned ? { version: offset, version_type: 'external_gte' } : {};
+  const target = jsonText({ _index: index, _id: id, ...version });
+  if (record.value === null) return { record, index, lines: `{"delete":${target}}\n` };
+  const document = documentOf(record.value);
+  const lines = isUpsert
+    ? `{"update":${target}}\n{"doc":${document},"doc_as_upsert":true}\n`
+    : `{"index":${target}}\n${document}\n`;
+  return { record, index, lines };
+}
+
+/** Refuses names that the server would read as a pattern, a list or an expression, or that are reserved for itself. */
+function indexOf(topic: string): string {
+  const index = topic.toLowerCase().replace(/^[-_+]+/, '');
+  if (/^(?!\.)[^\\/*?"<>|\s,#:\p{C}]{1,255}$/u.test(index)) return index;
+  throw new DataError(`the topic ${JSON.stringify(topic)} is not a valid index name: rename it with RegexRouter`);
+}
+
+function idOf(key: unknown): string {
+  const bytes = keyBytes(key) ?? Buffer.alloc(0);
+  // Decoding binary keys as text could give two of them the same id.
+  const id = bytes.toString(isUtf8(bytes) ? 'utf8' : 'base64');
+  if (id !== '' && Buffer.byteLength(id) <= idBytesMax) return id;
+  throw new DataError(`the key must have 1 to ${idBytesMax} bytes to be the id of a document: set key.ignore=true`);
+}
+
+function documentOf(value: unknown): string {
+  const text = value instanceof Uint8Array ? bufferOf(value).toString() : value;
+  const document = typeof text === 'string' ? parseJson(text, true) : text;
+  if (isFields(document)) return jsonText(document);
+  throw mismatch('', 'an object', document);
+}
+
+const fieldTypes: Partial<Record<SchemaType, string>> = {
+  int8: 'byte',
+  int16: 'short',
+  int32: 'integer',
+  int64: 'long',
+  bytes: 'binary',
+};
+
+/** Returns the mapping of a schema. The server would take a `double` whose first value is 1 for an integer. */
+export function mappingOf({ type, name, items, fields = [] }: Schema): object | undefined {
+  if (name === logicalTypes.decimal) return { type: 'double' };
+  if (Object.values<string | undefined>(logicalTypes).includes(name)) return { type: 'date' };
+  if (type === 'string') return { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } };
+  if (type === 'array') return mappingOf(items as Schema);
+  if (type === 'map') return undefined;
+  if (type !== 'struct') return { type: fieldTypes[type] ?? type };
+  return { properties: Object.fromEntries(fields.map((field) => [field.name, mappingOf(field.schema)])) };
+}
