@@ -9,6 +9,7 @@ export {
   SchemaRegistryClient,
   type SchemaRegistryConfig,
 } from './client/client.ts';
+export type { FormatOptions } from './codecs/format.ts';
 export { SchemaError, SchemaRegistryError } from './errors.ts';
 export type {
   CompatibilityLevel,
@@ -18,3 +19,4 @@ export type {
   SchemaType,
   SubjectVersion,
 } from './schema.ts';
+export * from './serdes.ts';

@@ -1,4 +1,4 @@
-import type { Client, Consumer } from '@naru/client';
+import type { Client, Consumer, ConsumerRecord } from '@naru/client';
 import { withoutServers } from '../bootstrap.ts';
 import { type Command, CommandError } from '../command.ts';
 import {
@@ -8,7 +8,8 @@ import {
   readPropertiesFile,
   withClient,
 } from '../connection.ts';
-import { formatPropertyNames, formatterNames, type RecordFormat, recordFormat } from '../console/record-format.ts';
+import { formatPropertyNames, formatterNames } from '../console/record-format.ts';
+import { type AsyncRecordFormat, loadFormat } from '../console/registry-format.ts';
 import { ConsumedOffsets } from '../consumed-offsets.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { createIfAllowed, topicsToRead } from '../missing-topic.ts';
@@ -86,7 +87,7 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     const { whitelist, ...given } = parseFlags(flags, argv).values;
     const values: Values = { ...given, include: given.include ?? whitelist };
-    const format = recordFormat(formatProperties(values), values.formatter);
+    const format = await loadFormat(formatProperties(values), values.formatter);
     const max =
       values['max-messages'] === undefined
         ? Number.POSITIVE_INFINITY
@@ -130,16 +131,21 @@ function formatProperties(values: Values): Record<string, string> {
 }
 
 /** A format that reports a record that cannot be printed: as an error or, if lenient, as a line on standard error. */
-function withErrors(format: RecordFormat, isLenient: boolean): RecordFormat {
+function withErrors(format: AsyncRecordFormat, isLenient: boolean): AsyncRecordFormat {
+  const report = (record: ConsumerRecord, error: unknown): [] => {
+    if (error instanceof CommandError) throw error;
+    const where = `${record.topic}-${record.partition} at offset ${record.offset}`;
+    const message = `Error processing message of ${where}: ${(error as Error).message}`;
+    if (!isLenient) throw new CommandError(message, { cause: error });
+    process.stderr.write(`${message}; skipped\n`);
+    return [];
+  };
   return (record) => {
     try {
-      return format(record);
+      const parts = format(record);
+      return parts instanceof Promise ? parts.catch((error) => report(record, error)) : parts;
     } catch (error) {
-      const where = `${record.topic}-${record.partition} at offset ${record.offset}`;
-      const message = `Error processing message of ${where}: ${(error as Error).message}`;
-      if (!isLenient) throw new CommandError(message, { cause: error });
-      process.stderr.write(`${message}; skipped\n`);
-      return [];
+      return report(record, error);
     }
   };
 }
@@ -207,7 +213,7 @@ interface PrintOptions {
   readonly printed: ConsumedOffsets;
 }
 
-async function print(consumer: Consumer, format: RecordFormat, options: PrintOptions): Promise<number> {
+async function print(consumer: Consumer, format: AsyncRecordFormat, options: PrintOptions): Promise<number> {
   const { max, timeoutMs, printed } = options;
   const output = new Output(process.stdout);
   let ended = false;
@@ -228,7 +234,8 @@ async function print(consumer: Consumer, format: RecordFormat, options: PrintOpt
     if (records.length > 0) idleSince = performance.now();
     for (const record of records) {
       if (count === max) break;
-      for (const part of format(record)) output.write(part);
+      const parts = format(record);
+      for (const part of parts instanceof Promise ? await parts : parts) output.write(part);
       printed.add(record);
       count++;
     }

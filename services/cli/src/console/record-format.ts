@@ -1,4 +1,5 @@
 import { type ConsumerRecord, type Deserializer, serdeNamed } from '@naru/client';
+import type { SchemaType } from '@naru/schema-registry';
 import { UsageError } from '../flags.ts';
 import { type GroupRecordText, groupRecordText } from '../group-record-text.ts';
 import { checkProperties } from './known-properties.ts';
@@ -38,7 +39,14 @@ const formatters: Readonly<Record<string, (property: FormatProperties) => Record
   GroupMetadataMessageFormatter: () => groupRecordFormat('group'),
 };
 
-export const formatterNames = Object.keys(formatters).join(', ');
+/** Confluent's formatters, which `loadFormat` creates. */
+export const registryFormatters: ReadonlyMap<string, SchemaType> = new Map([
+  ['AvroMessageFormatter', 'AVRO'],
+  ['ProtobufMessageFormatter', 'PROTOBUF'],
+  ['JsonSchemaMessageFormatter', 'JSON'],
+]);
+
+export const formatterNames = [...Object.keys(formatters), ...registryFormatters.keys()].join(', ');
 
 /** `formatter` is the name of Kafka's class, with any package. */
 export function recordFormat(given: Readonly<Record<string, string>>, formatter?: string): RecordFormat {

@@ -62,16 +62,16 @@ export class SchemaRegistryClient {
     return this.#cached('GET', `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${encodeURIComponent(id)}`);
   }
 
-  /** Returns a version of the subject. A version that is given by its number may have been deleted softly. */
+  /** Returns a version of the subject. A version that is given by its number may be soft-deleted. */
   version(subject: string, version: number | 'latest' = 'latest'): Promise<SubjectVersion> {
     const path = `${subjectPath(subject)}/versions/${version}`;
     const isLatest = version === 'latest' || version === -1;
     return isLatest ? this.#transport.request('GET', path) : this.#cached('GET', `${path}?deleted=true`);
   }
 
-  /** Returns the numbers of the subject's versions in ascending order. */
-  versions(subject: string): Promise<number[]> {
-    return this.#transport.request('GET', `${subjectPath(subject)}/versions`);
+  /** Returns the numbers of the subject's versions in ascending order, with `deleted` also the soft-deleted ones. */
+  versions(subject: string, options: { deleted?: boolean } = {}): Promise<number[]> {
+    return this.#transport.request('GET', `${subjectPath(subject)}/versions?deleted=${options.deleted ?? false}`);
   }
 
   /** Returns the names of all subjects. */
@@ -118,7 +118,7 @@ export class SchemaRegistryClient {
     await this.#transport.request('PUT', configPath(subject), { compatibility: level });
   }
 
-  /** Deletes one version, or all versions of the subject. Only what was deleted softly can be deleted permanently. */
+  /** Deletes one version, or all versions of the subject. Only what is soft-deleted can be deleted permanently. */
   async delete(subject: string, options: { version?: number; permanent?: boolean } = {}): Promise<void> {
     const { version, permanent = false } = options;
     const path = subjectPath(subject) + (version === undefined ? '' : `/versions/${version}`);

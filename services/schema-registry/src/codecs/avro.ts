@@ -18,7 +18,12 @@ export interface AvroFormat extends Format {
 export function compile({ text, dependencies: texts }: Source, options: FormatOptions): AvroFormat {
   const json = parseJson(text);
   const dependencies = [...new Set(texts.values())].map(parseJson);
-  const shared = { registry: Object.create(null), typeHook: typeHook(options), omitRecordMethods: true };
+  const shared = {
+    registry: Object.create(null),
+    typeHook: typeHook(options),
+    omitRecordMethods: true,
+    noAnonymousTypes: true,
+  };
   const typeOf = (schema: unknown): avsc.Type =>
     avsc.Type.forSchema(schema as avsc.Schema, { ...shared, wrapUnions: options.wrapUnions ? 'always' : 'auto' });
   dependencies.forEach(typeOf);
@@ -37,6 +42,11 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
     fromJson: (text) => type.fromString(quoteLongs(text)),
     resolve(writer) {
       const resolver = type.createResolver(writer.type);
+      if (type.equals(writer.type)) return writer.decode;
+      // Such a payload may lack the length, which only its own format knows.
+      if (writer.type.typeName === 'bytes') {
+        return (payload) => type.fromBuffer(writer.type.toBuffer(writer.decode(payload)), resolver);
+      }
       return (payload) => {
         // A resolver cannot use the bounded reader, so the payload is verified first.
         writer.decode(payload);
@@ -59,7 +69,8 @@ function reject(path: string[], value: unknown, type: avsc.Type): never {
   throw new Error(`${place} is ${kindOf(value)}, but it must be a valid ${expected.join(' or ')}${form}`);
 }
 
-function branchesOf(type: avsc.Type): avsc.Type[] | undefined {
+/** Returns the branches of a union, and undefined for other types. */
+export function branchesOf(type: avsc.Type): avsc.Type[] | undefined {
   return (type as { types?: avsc.Type[] }).types;
 }
 
@@ -73,6 +84,7 @@ function typeHook(options: FormatOptions): NonNullable<avsc.ForSchemaOptions['ty
       return bytes;
     },
     fromJSON(value: number | string) {
+      if (!/^-?\d+$/.test(String(value))) throw new Error('a long must be an integer');
       // JSON.parse rounds the largest long up to 2^63.
       return longOf(value === 2 ** 63 ? 2n ** 63n - 1n : BigInt(value), options);
     },
@@ -80,31 +92,82 @@ function typeHook(options: FormatOptions): NonNullable<avsc.ForSchemaOptions['ty
     isValid: (value: unknown) => isInteger(value, 64, true),
     compare: (a: bigint, b: bigint) => (a < b ? -1 : a > b ? 1 : 0),
   });
-  const nameOf = (schema: unknown): unknown => (isObject(schema) ? schema.type : schema);
   return (schema: unknown, context) => {
     if (nameOf(schema) === 'long') return long;
-    if (Array.isArray(schema)) {
-      const numbers = schema.map(nameOf).filter((name) => /^(int|long|float|double)$/.test(name as string));
-      if (numbers.length > 1) return new (avsc.types.WrappedUnionType as UnionClass)(schema, context);
-    } else if (isObject(schema) && Array.isArray(schema.fields) && schema.fields.some(hasLaterDefault)) {
-      const fields = schema.fields.map((field) => (hasLaterDefault(field) ? { ...field, default: undefined } : field));
-      return avsc.Type.forSchema({ ...schema, fields } as avsc.Schema, context);
-    }
-    return undefined;
+    if (Array.isArray(schema)) return unionOf(schema, context);
+    if (isObject(schema) && schema.type === 'map') return new ExactMap(schema, context);
+    if (!isObject(schema) || !Array.isArray(schema.fields)) return undefined;
+    if (schema.fields.some((field) => field?.name === '__proto__'))
+      throw new Error('the name __proto__ is not supported');
+    if (!schema.fields.some(hasStrayNull)) return undefined;
+    const fields = schema.fields.map((field) => (hasStrayNull(field) ? { ...field, default: undefined } : field));
+    return avsc.Type.forSchema({ ...schema, fields } as avsc.Schema, context);
   };
 }
 
-type UnionClass = new (schema: unknown, options: unknown) => avsc.Type;
+function nameOf(schema: unknown): unknown {
+  return isObject(schema) ? schema.type : schema;
+}
 
-/** avsc accepts only a default for the first branch of a union. */
-function hasLaterDefault({ type, default: value }: JsonObject): boolean {
-  return Array.isArray(type) && value !== undefined && (value === null) !== (type[0] === 'null');
+/** Confluent's registry accepts the default null for any type, so many schemas have it. It counts as no default. */
+function hasStrayNull(field: unknown): boolean {
+  return isObject(field) && field.default === null && ![field.type].flat().map(nameOf).includes('null');
+}
+
+type Copying = { _copy(value: unknown, options?: { wrap?: number }): unknown };
+type UnionClass = new (branches: unknown) => Copying & { readonly types: readonly (avsc.Type & Copying)[] };
+
+/** Since Avro 1.12, the default of a union may match any branch. avsc tries only the first one. */
+function withAnyDefault(base: unknown, isWrapped: boolean): UnionClass {
+  return class extends (base as UnionClass) {
+    override _copy(value: unknown, options?: { wrap?: number }): unknown {
+      const isDefault = options?.wrap === 2;
+      for (const branch of isDefault ? this.types : []) {
+        try {
+          const copy = branch._copy(value, options);
+          return isWrapped ? branch.wrap(copy) : copy;
+        } catch {
+          // If no branch matches, the base class reports it.
+        }
+      }
+      return super._copy(value, options);
+    }
+  };
+}
+
+const WrappedUnion = withAnyDefault(avsc.types.WrappedUnionType, true);
+const UnwrappedUnion = withAnyDefault(avsc.types.UnwrappedUnionType, false);
+
+function unionOf(schema: readonly unknown[], context: avsc.ForSchemaOptions): avsc.Type {
+  const branches = schema.map((branch) => avsc.Type.forSchema(branch as avsc.Schema, context));
+  const { typeName } = avsc.Type.forSchema(branches as avsc.Schema, { wrapUnions: context.wrapUnions });
+  // avsc does not know that our long is a number.
+  const numbers = branches.filter(({ branchName }) => /^(int|long|float|double)$/.test(branchName!));
+  const Union = typeName === 'union:wrapped' || numbers.length > 1 ? WrappedUnion : UnwrappedUnion;
+  return new Union(branches) as unknown as avsc.Type;
 }
 
 interface Tap {
   readonly buf: Buffer;
   readonly pos: number;
   readLong(): number;
+  readString(): string;
+}
+
+type Reading = { _read(tap: Tap): unknown };
+
+/** avsc assigns the entries of a map to an object, which loses the key `__proto__`. */
+class ExactMap extends avsc.types.MapType {
+  _read(tap: Tap): unknown {
+    const entries: [string, unknown][] = [];
+    for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
+      // A negative count is followed by the size of the block.
+      if (count < 0) tap.readLong();
+      for (let i = Math.abs(count); i > 0; i--)
+        entries.push([tap.readString(), (this.valuesType as Reading)._read(tap)]);
+    }
+    return Object.fromEntries(entries);
+  }
 }
 
 /**
@@ -125,7 +188,7 @@ class BoundedTap extends (utils.Tap as new (bytes: Buffer) => Tap) {
 
 function decode(type: avsc.Type, payload: Buffer): unknown {
   const tap = new BoundedTap(payload);
-  const value = (type as unknown as { _read(tap: Tap): unknown })._read(tap);
+  const value = (type as unknown as Reading)._read(tap);
   if (tap.pos > payload.length) throw new Error('it is truncated');
   if (tap.pos < payload.length) throw new Error(`${payload.length - tap.pos} bytes follow the value`);
   return value;

@@ -1,3 +1,4 @@
+import type { DeserializeContext } from '@naru/client';
 import type { ConfigValues } from '@naru/config';
 import { LoadCache } from '../client/cache.ts';
 import type { SchemaRegistryClient } from '../client/client.ts';
@@ -34,9 +35,24 @@ export async function compileFormat<T extends SchemaType>(
   return asSchemaError(`${label} cannot be used`, () => compile(source, options) as Formats[T]);
 }
 
+/** Confluent's serdes write a value of the Avro schema "bytes" without its length. */
+const rawBytes: Pick<AvroFormat, 'encode' | 'decode' | 'resolve'> = {
+  encode(value) {
+    if (value instanceof Uint8Array) return value;
+    throw new Error('it must be a Buffer');
+  },
+  decode: (payload) => Buffer.from(payload),
+  resolve(writer) {
+    if (!/^(bytes|string)$/.test(writer.type.typeName)) throw new Error('only a string can be read as bytes');
+    return (payload) => Buffer.from(writer.decode(payload) as string);
+  },
+};
+
 /** Writes the keys or values of one registered schema. */
 export interface Writer<T extends SchemaType> {
   readonly id: number;
+  /** Undefined with `use.schema.id`. */
+  readonly subject: string | undefined;
   /** The schema that has this id. With `use.latest.version` or `use.schema.id`, it is not the given one. */
   readonly format: Formats[T];
   /** Returns the framed bytes. Throws `SchemaError`. */
@@ -47,8 +63,14 @@ export interface Writer<T extends SchemaType> {
 export interface Reader<T extends SchemaType> {
   readonly id: number | string;
   readonly format: Formats[T];
-  /** Returns the value of the framed bytes. Throws `SchemaError`. */
-  read(bytes: Buffer): unknown;
+  /** Returns the value of the framed bytes. `decode` replaces that of the format. Throws `SchemaError`. */
+  read(bytes: Buffer, decode?: (payload: Buffer) => unknown): unknown;
+}
+
+/** Returns the header in which newer clients may send the schema of a key or value. */
+export function schemaHeader({ part, headers }: Omit<DeserializeContext, 'topic'>): Buffer | null | undefined {
+  const wanted = part === 'key' ? '__key_schema_id' : '__value_schema_id';
+  return headers.findLast(([name]) => name === wanted)?.[1];
 }
 
 /** What a writer is needed for. */
@@ -102,8 +124,8 @@ export class Codecs<T extends SchemaType> {
     const subject = (): string => request.subject ?? subjectOf(request, name, config);
     if (given && own && (registers || (fixedId < 0 && !config['use.latest.version']))) {
       const options = { normalize: config['normalize.schemas'] };
-      if (registers) return writerOf(await this.#client.register(subject(), given, options), own);
-      return writerOf((await this.#client.lookup(subject(), given, options)).id, own);
+      if (registers) return writerOf(await this.#client.register(subject(), given, options), own, subject());
+      return writerOf((await this.#client.lookup(subject(), given, options)).id, own, subject());
     }
     const stored =
       fixedId < 0 ? await this.#client.version(subject()) : { ...(await this.#client.schema(fixedId)), id: fixedId };
@@ -111,7 +133,8 @@ export class Codecs<T extends SchemaType> {
     if (Object.values(stored.ruleSet ?? {}).some((rules) => rules?.length > 0)) {
       throw new SchemaError(`the schema ${stored.id} has rules of a data contract, which this client cannot execute`);
     }
-    return writerOf(stored.id, await this.compile(stored, name, `the schema ${stored.id}`));
+    const format = await this.compile(stored, name, `the schema ${stored.id}`);
+    return writerOf(stored.id, format, fixedId < 0 ? subject() : undefined);
   }
 
   /** Fetches the references of a schema and compiles it. `label` names the schema in errors. */
@@ -119,7 +142,8 @@ export class Codecs<T extends SchemaType> {
     const { schemaType = 'AVRO', schema: text } = schema;
     if (schemaType !== this.#type) throw new SchemaError(`${label} has the type ${schemaType}, not ${this.#type}`);
     const source = { text, dependencies: await this.#client.dependencies(schema), message };
-    return compileFormat(this.#type, source, this.#options, label);
+    const format = await compileFormat(this.#type, source, this.#options, label);
+    return 'resolve' in format && format.type.typeName === 'bytes' ? { ...format, ...rawBytes } : format;
   }
 
   async #createReader({ id, indexes }: Frame, start: number): Promise<Reader<T>> {
@@ -133,13 +157,22 @@ export class Codecs<T extends SchemaType> {
 
 function readerOf<T extends SchemaType>(id: number | string, format: Formats[T], start: number): Reader<T> {
   const problem = `the data does not match the schema ${id}`;
-  return { id, format, read: (bytes) => asSchemaError(problem, () => format.decode(bytes.subarray(start))) };
+  return {
+    id,
+    format,
+    read: (bytes, decode = format.decode) => asSchemaError(problem, () => decode(bytes.subarray(start))),
+  };
 }
 
-function writerOf<T extends SchemaType>(id: number, format: Formats[T]): Writer<T> {
+function writerOf<T extends SchemaType>(id: number, format: Formats[T], subject: string | undefined): Writer<T> {
   const frame = writeFrame(id, format.indexes);
   const problem = `the value does not match the schema ${id}`;
-  return { id, format, write: (value) => Buffer.concat([frame, asSchemaError(problem, () => format.encode(value))]) };
+  return {
+    id,
+    subject,
+    format,
+    write: (value) => Buffer.concat([frame, asSchemaError(problem, () => format.encode(value))]),
+  };
 }
 
 function subjectOf({ topic, part }: WriterRequest, name: string | undefined, config: SerializerConfig): string {

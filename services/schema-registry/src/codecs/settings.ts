@@ -2,9 +2,6 @@ import type { Settings } from '@naru/config';
 
 const strategies = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'] as const;
 
-/** Determines the subject: `TOPIC-key` or `TOPIC-value`, the name of the record, or `TOPIC-NAME`. */
-export type SubjectNameStrategy = (typeof strategies)[number];
-
 const strategy = {
   type: 'string',
   default: 'TopicNameStrategy',

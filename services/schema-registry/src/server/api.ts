@@ -1,0 +1,193 @@
+import { HttpError, type HttpRequest, type Method } from '@naru/http';
+import { version as release } from '@naru/observability/version';
+import { schemaTypes } from '../rules/parsed-schema.ts';
+import type { SubjectVersion } from '../schema.ts';
+import * as changes from './changes.ts';
+import { findSame, incompatibilities, parse, serializedText } from './comparison.ts';
+import { fail } from './errors.ts';
+import { latest, readConfig, readMode, readSchema, readSubject, readVersion } from './input.ts';
+import { guidOf, type Scope, type StoredVersion, schemaFields } from './records.ts';
+import type { State } from './state.ts';
+
+/** A request together with the state on which it runs. */
+export class Call {
+  readonly state: State;
+  readonly body: unknown;
+  readonly params: HttpRequest['params'];
+  readonly query: URLSearchParams;
+
+  constructor(state: State, { params, query }: HttpRequest, body: unknown) {
+    this.state = state;
+    this.body = body;
+    this.params = params;
+    this.query = query;
+  }
+
+  get subject(): string {
+    return readSubject(this.params.subject);
+  }
+
+  get scope(): Scope {
+    return this.params.subject === undefined ? undefined : this.subject;
+  }
+
+  get version(): number {
+    return readVersion(this.params.version);
+  }
+
+  /** Whether the response includes what is soft-deleted. */
+  get deleted(): boolean {
+    return this.flag('deleted') || this.flag('deletedOnly');
+  }
+
+  get normalize(): boolean {
+    return this.flag('normalize') || this.state.effectiveConfig(this.scope).normalize === true;
+  }
+
+  flag(name: string): boolean {
+    return this.query.get(name)?.toLowerCase() === 'true';
+  }
+
+  page<T>(items: readonly T[]): T[] {
+    const [offset, limit] = [Number(this.query.get('offset') || 0), Number(this.query.get('limit') || -1)];
+    if (!Number.isInteger(offset) || offset < 0 || !Number.isInteger(limit)) {
+      throw new HttpError(400, "The parameters 'offset' and 'limit' must be whole numbers");
+    }
+    return items.slice(offset, limit > 0 ? offset + limit : undefined);
+  }
+}
+
+/** Handlers by method and path. A last segment with a question mark is optional. A string is sent without quotes. */
+export type Endpoints<Result> = Readonly<Record<`${Method} /${string}`, (call: Call) => Result>>;
+
+export const queries: Endpoints<unknown> = {
+  'GET /': () => ({}),
+  'GET /v1/metadata/version': () => ({ version: release }),
+  'GET /contexts': () => ['.'],
+  'GET /schemas/types': () => schemaTypes,
+  'GET /schemas'(call) {
+    const first = call.flag('latestOnly') ? -1 : 0;
+    const versions = subjectsOf(call).flatMap((subject) => call.state.versions(subject, call.deleted).slice(first));
+    return call.page(versions).map((stored) => versionBody(call, stored));
+  },
+  'GET /schemas/ids/:id': (call) => ({
+    ...schemaBody(call, usesOf(call, true)[0]!),
+    maxId: call.flag('fetchMaxId') ? call.state.lastId : undefined,
+  }),
+  'GET /schemas/ids/:id/schema': (call) => textOf(call, usesOf(call, true)[0]!),
+  'GET /schemas/ids/:id/subjects': (call) => call.page([...new Set(usesOf(call).map(({ subject }) => subject))]),
+  'GET /schemas/ids/:id/versions': (call) =>
+    call.page(usesOf(call).map(({ subject, version }) => ({ subject, version }))),
+  'GET /schemas/guids/:guid'(call) {
+    const found = call.state.schemas().find(({ guid }) => guid === call.params.guid?.toLowerCase());
+    return schemaBody(call, found ?? fail('schemaNotFound', `Schema ${call.params.guid} not found`));
+  },
+  'GET /subjects': (call) => call.page(subjectsOf(call)),
+  'GET /subjects/:subject/versions'(call) {
+    const versions = call.state.subject(call.subject, call.deleted);
+    return call.page(versions.filter((one) => one.deleted || !call.flag('deletedOnly')).map((one) => one.version));
+  },
+  'GET /subjects/:subject/versions/:version': (call) => versionBody(call, versionOf(call)),
+  'GET /subjects/:subject/versions/:version/schema': (call) => textOf(call, versionOf(call)),
+  'GET /subjects/:subject/versions/:version/referencedby'(call) {
+    const referrers = call.state.referrers([versionOf(call)], call.deleted);
+    return call.page([...new Set(referrers.map(({ id }) => id))].sort((a, b) => a - b));
+  },
+  'GET /subjects/:subject/metadata'(call) {
+    const values = call.query.getAll('value');
+    const found = call.state.subject(call.subject, call.deleted).findLast(({ metadata = {} }) => {
+      const { properties } = metadata as { properties?: Record<string, unknown> };
+      return call.query.getAll('key').every((key, index) => properties?.[key] === values[index]);
+    });
+    return versionBody(call, found ?? fail('schemaNotFound', 'Schema not found'));
+  },
+  'POST /subjects/:subject'(call) {
+    const { state, subject, deleted, normalize } = call;
+    const input = readSchema(call.body);
+    const versions = state.subject(subject, deleted);
+    for (const schema of [input, changes.withInheritedContract(state, subject, input)]) {
+      const found = findSame(state, versions, parse(state, schema, true), normalize);
+      if (found !== undefined) return versionBody(call, found);
+    }
+    return fail('schemaNotFound', 'Schema not found');
+  },
+  'POST /compatibility/subjects/:subject/versions/:version?'(call) {
+    const { state, subject } = call;
+    const messages = incompatibilities(state, subject, parse(state, readSchema(call.body)), comparedVersions(call));
+    return { is_compatible: messages.length === 0, messages: call.flag('verbose') ? messages : undefined };
+  },
+  'GET /config/:subject?'(call) {
+    const { state, scope } = call;
+    if (scope === undefined || call.flag('defaultToGlobal')) return state.effectiveConfig(scope);
+    return state.configs.get(scope) ?? fail('configNotFound', `Subject '${scope}' uses the global config`);
+  },
+  'GET /mode/:subject?'(call) {
+    const { state, scope } = call;
+    if (scope === undefined || call.flag('defaultToGlobal')) return { mode: state.effectiveMode(scope) };
+    return { mode: state.modes.get(scope) ?? fail('modeNotFound', `Subject '${scope}' uses the global mode`) };
+  },
+};
+
+export const commands: Endpoints<changes.Change<unknown>> = {
+  'POST /subjects/:subject/versions'(call) {
+    const { records, result } = changes.register(call.state, call.subject, readSchema(call.body), call.normalize);
+    const stored = { ...result, guid: guidOf(result), deleted: false };
+    return { records, result: { id: result.id, version: result.version, ...schemaBody(call, stored) } };
+  },
+  'DELETE /subjects/:subject': (call) => changes.deleteSubject(call.state, call.subject, call.flag('permanent')),
+  'DELETE /subjects/:subject/versions/:version': (call) =>
+    changes.deleteVersion(call.state, call.subject, call.version, call.flag('permanent')),
+  'PUT /config/:subject?'({ state, scope, body }) {
+    const update = readConfig(body, (field) =>
+      fail('invalidConfig', `The field '${field}' is not supported: a config has 'compatibility' and 'normalize'`),
+    );
+    return changes.updateConfig(state, scope, update);
+  },
+  'DELETE /config/:subject?': ({ state, scope }) => changes.deleteConfig(state, scope),
+  'PUT /mode/:subject?': (call) => changes.setMode(call.state, call.scope, readMode(call.body), call.flag('force')),
+  'DELETE /mode/:subject?': ({ state, scope }) => changes.deleteMode(state, scope),
+};
+
+function subjectsOf(call: Call): string[] {
+  // Clients put the default context, or the wildcard for all contexts, before the prefix.
+  const prefix = (call.query.get('subjectPrefix') ?? '').replace(/^:[.*]:/, '');
+  const subjects = call.state.subjects(call.deleted).filter((subject) => subject.startsWith(prefix));
+  return subjects.filter((subject) => !call.flag('deletedOnly') || call.state.versions(subject).length === 0);
+}
+
+function usesOf(call: Call, deleted = call.deleted): StoredVersion[] {
+  const { id = '' } = call.params;
+  // In another context, the id would denote another schema.
+  if (/^:\.[^:]/.test(call.query.get('subject') ?? '')) fail('invalidSubject', 'Schema contexts are not supported');
+  const uses = /^\d+$/.test(id) ? call.state.withId(Number(id)) : [];
+  if (uses.length === 0) fail('schemaNotFound', `Schema ${id} not found`);
+  return uses.filter((one) => deleted || !one.deleted);
+}
+
+function versionOf({ state, subject, version, deleted }: Call): StoredVersion {
+  // Clients always add deleted=true in some calls, and still expect the latest version that is not deleted.
+  return state.find(subject, version) ?? state.version(subject, version, deleted);
+}
+
+function comparedVersions(call: Call): StoredVersion[] {
+  const { state, subject } = call;
+  if (call.params.version === undefined) return state.versions(subject);
+  // Any schema may be the first version of a subject.
+  if (call.version === latest) return state.versions(subject).slice(-1);
+  return [state.find(subject, call.version) ?? fail('versionNotFound', `Version ${call.version} not found.`)];
+}
+
+function textOf({ state, query }: Call, stored: StoredVersion): string {
+  const format = query.get('format');
+  if (format === 'resolved' && stored.references?.length) throw new HttpError(400, 'format=resolved is not supported');
+  return format === 'serialized' ? serializedText(state, stored) : stored.schema;
+}
+
+function schemaBody(call: Call, stored: StoredVersion): { readonly guid: string; readonly schema: string } {
+  return { guid: stored.guid, ...schemaFields(stored), schema: textOf(call, stored) };
+}
+
+function versionBody(call: Call, stored: StoredVersion): SubjectVersion {
+  const { subject, version, id, deleted } = stored;
+  return { subject, version, id, ...schemaBody(call, stored), ...(deleted && { deleted }) };
+}

@@ -1,0 +1,145 @@
+import type { Client, Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
+import type { Condition, Logger, Meter, Metrics } from '@naru/observability';
+import type { Runtime, Timer } from '@naru/runtime';
+import { fail } from './errors.ts';
+import type { RegistryConfig } from './settings.ts';
+import { State } from './state.ts';
+import { within } from './time-limit.ts';
+
+export interface StoreContext {
+  readonly client: Client;
+  readonly values: RegistryConfig['values'];
+  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** A poll that finds only transaction markers returns after this time. */
+const pollMs = 5;
+const refreshIntervalMs = 1_000;
+
+/** Keeps the committed contents of the topic in memory. */
+export class StoreReader {
+  state: State;
+  /** Set while the topic cannot be read. The state may then be outdated. */
+  outage: Condition | undefined;
+  readonly #context: StoreContext;
+  readonly #partition: TopicPartition;
+  readonly #consumer: Consumer;
+  readonly #invalidRecords: Meter;
+  /** Differs from `state` while the topic is read again. */
+  #loading: State;
+  #reloadAfterMs = Number.POSITIVE_INFINITY;
+  #polledAtMs = 0;
+  #reading: Promise<unknown> = Promise.resolve();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(context: StoreContext) {
+    const { client, values, metrics } = context;
+    this.#context = context;
+    this.#partition = { topic: values['kafkastore.topic'], partition: 0 };
+    // If the topic is truncated or created again, reading must fail, because ids could be assigned twice.
+    this.#consumer = client.consumer({
+      isolationLevel: 'read_committed',
+      autoOffsetReset: 'none',
+      allowAutoCreateTopics: false,
+    });
+    this.state = this.#loading = new State(values['schema.compatibility.level']);
+    this.#invalidRecords = metrics.counter(
+      'naru_schema_registry_invalid_records_total',
+      'Records of the topic that were invalid or need an unsupported feature',
+    );
+  }
+
+  /** Reads the whole topic, and follows it from then on. */
+  async start(deleteRetentionMs: number, signal: AbortSignal): Promise<void> {
+    this.#consumer.assign([this.#partition]);
+    this.#consumer.seekToBeginning();
+    await this.#readToEnd(signal);
+    this.#reloadAfterMs = Math.max(deleteRetentionMs / 2, 2 * refreshIntervalMs);
+    this.#scheduleRefresh();
+  }
+
+  /**
+   * Runs a query on a state that contains every change that any instance has acknowledged. During an outage, the query
+   * runs on the last state, and cannot report that something does not exist.
+   */
+  async read<T>(query: (state: State) => T): Promise<T> {
+    if (this.outage === undefined) await this.#refresh();
+    try {
+      return query(this.state);
+    } catch (error) {
+      if (this.outage !== undefined) fail('storeFailed', this.outage.text);
+      throw error;
+    }
+  }
+
+  /** Applies all committed records before the offset `end`. */
+  readTo(end: bigint, signal: AbortSignal): Promise<void> {
+    const reading = this.#reading.then(async () => {
+      this.#reloadIfStale();
+      while ((await this.#consumer.position(this.#partition, { signal })) < end) {
+        for (const record of await this.#consumer.poll(pollMs, { signal })) this.#apply(record);
+        this.#reloadIfStale();
+      }
+      this.state = this.#loading;
+    });
+    this.#reading = reading.catch(() => {});
+    return reading;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** After a long pause or outage, compaction may have removed tombstones that this instance has not seen. */
+  #reloadIfStale(): void {
+    const nowMs = this.#context.runtime.clock.wallMs();
+    const isStale = nowMs - this.#polledAtMs > this.#reloadAfterMs;
+    this.#polledAtMs = nowMs;
+    if (!isStale) return;
+    this.#loading = new State(this.#context.values['schema.compatibility.level']);
+    this.#loading.lastId = this.state.lastId;
+    this.#consumer.seekToBeginning();
+  }
+
+  #apply({ key, value, offset }: ConsumerRecord): void {
+    try {
+      this.#loading.apply(String(key), value?.toString());
+    } catch (error) {
+      this.#invalidRecords.add();
+      const fields = { ...this.#partition, offset: String(offset), reason: (error as Error).message };
+      this.#context.logger.error(fields, 'a record cannot be applied');
+    }
+  }
+
+  async #readToEnd(signal: AbortSignal): Promise<void> {
+    const position = await this.#consumer.position(this.#partition, { signal });
+    const [end] = await this.#consumer.endOffsets([this.#partition]);
+    if (end!.offset < position) throw new Error(`it has lost the records from offset ${end!.offset} to ${position}`);
+    await this.readTo(end!.offset, signal);
+  }
+
+  async #refresh(): Promise<void> {
+    const { runtime, values, logger } = this.#context;
+    try {
+      await within(runtime.timers, values['kafkastore.timeout.ms'], (signal) => this.#readToEnd(signal));
+      if (this.outage !== undefined) logger.info({}, 'the topic of the schemas can be read again');
+      this.outage = undefined;
+    } catch (error) {
+      const text = `The topic ${this.#partition.topic} cannot be read: ${(error as Error).message}`;
+      if (this.outage === undefined && !this.#isClosed) logger.warn({}, text);
+      const sinceMs = this.outage?.sinceMs ?? runtime.clock.wallMs();
+      this.outage = { name: 'store-unavailable', severity: 'warning', text, sinceMs };
+    }
+  }
+
+  #scheduleRefresh(): void {
+    if (this.#isClosed) return;
+    this.#timer = this.#context.runtime.timers.after(refreshIntervalMs, () => {
+      void this.#refresh().then(() => this.#scheduleRefresh());
+    });
+  }
+}
