@@ -26,7 +26,12 @@ export class PostgresServer extends ServerProcess {
       await server.run([join(bin, 'initdb'), 'data', ...authentication, '-E', 'UTF8', '--locale=C', '--no-sync']);
       const network = [`--port=${server.port}`, `--listen_addresses=${login.host}`, '--unix_socket_directories='];
       // A killed server would leave its files in /dev/shm.
-      const storage = ['--fsync=off', '--dynamic_shared_memory_type=mmap', '--max_replication_slots=50'];
+      const storage = [
+        '--fsync=off',
+        '--dynamic_shared_memory_type=mmap',
+        '--max_replication_slots=50',
+        '--timezone=UTC',
+      ];
       await server.start({
         command: [join(bin, 'postgres'), '-D', 'data', '--wal_level=logical', ...network, ...storage],
         isReady: async () => (await server.query('SELECT 1')).length === 1,

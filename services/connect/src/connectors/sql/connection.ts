@@ -1,0 +1,125 @@
+import type { ClientLogger } from '@naru/client';
+import { ConnectError } from '../../api/errors.ts';
+import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { problemOf } from '../../data/values.ts';
+import { type Login, sslModes } from '../postgres/client.ts';
+import type { Database } from './database.ts';
+import { openMysql } from './dialects/mysql.ts';
+import { openPostgresql } from './dialects/postgresql.ts';
+import { openSqlite } from './dialects/sqlite.ts';
+
+export const onlyUtc = {
+  type: 'string' as const,
+  doc: 'The zone of times that are stored without one. Must be UTC.',
+  refuse: (zone: string): string | undefined =>
+    /^(?:Etc\/)?(?:UTC|GMT)$/.test(zone) ? undefined : 'only UTC is supported',
+};
+
+export const connectionSettings = {
+  'connection.url': {
+    type: 'string',
+    required: true,
+    isSecret: true,
+    doc: '`jdbc:postgresql://HOST/DATABASE`, `jdbc:mysql://HOST/DATABASE`, `jdbc:mariadb://…` or `jdbc:sqlite:FILE`.',
+    refuse: (url: string) => problemOf(() => parseUrl(url)),
+  },
+  'connection.user': { type: 'string', doc: 'The user, unless the URL has one.' },
+  'connection.username': { type: 'string', doc: "Debezium's name for `connection.user`." },
+  'connection.password': { type: 'string', isSecret: true, doc: 'The password, unless the URL has one.' },
+  'db.timezone': onlyUtc,
+} as const satisfies PluginSettings;
+
+type Config = PluginConfig<typeof connectionSettings>;
+
+export type Address = { readonly unusedParameters: readonly string[] } & (
+  | { readonly product: 'sqlite'; readonly path: string }
+  | { readonly product: 'postgresql' | 'mysql'; readonly login: Login; readonly searchPath: string | undefined }
+);
+
+/** The modes of MySQL's and MariaDB's drivers. */
+const modeAliases = new Map([
+  ['allow', 'prefer'],
+  ['disabled', 'disable'],
+  ['preferred', 'prefer'],
+  ['required', 'require'],
+  ['trust', 'require'],
+  ['verify_ca', 'verify-ca'],
+  ['verify_identity', 'verify-full'],
+]);
+
+/** Parses a JDBC URL. An error never quotes it, because it can contain a password. */
+export function parseUrl(text: string): Address {
+  const [, path, options] = /^(?:jdbc:)?sqlite:(?:file:)?([^?]+)(\?.*)?$/s.exec(text) ?? [];
+  if (path === ':memory:') throw new ConnectError('a database in memory would lose its rows; name a file');
+  if (path) return { product: 'sqlite', path, unusedParameters: [...new URLSearchParams(options).keys()] };
+  // In JDBC, '#' is an ordinary character.
+  const bare = text.replace(/^jdbc:/, '').replaceAll('#', '%23');
+  const url = /^(?:postgres|postgresql|mysql|mariadb):\/\/[^/]/.test(bare) && URL.canParse(bare) && new URL(bare);
+  if (!url || /[,;]/.test(url.host + url.pathname) || !/^\/[^/@]+$/.test(url.pathname))
+    throw new ConnectError(
+      'use jdbc:postgresql://HOST[:PORT]/DATABASE, the same with mysql or mariadb, or jdbc:sqlite:FILE',
+    );
+  const isPostgres = url.protocol.startsWith('postgres');
+  const given = new Map([...url.searchParams].map(([name, value]) => [name.toLowerCase(), value]));
+  const take = (name: string): string | undefined => {
+    const value = given.get(name);
+    given.delete(name);
+    return value;
+  };
+  const login: Login = {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(url.port || (isPostgres ? 5432 : 3306)),
+    database: decodeURIComponent(url.pathname.slice(1)),
+    user: take('user') ?? (decodeURIComponent(url.username) || undefined),
+    password: take('password') ?? (decodeURIComponent(url.password) || undefined),
+    sslmode: sslModeOf((name) => take(name)?.toLowerCase(), url.protocol === 'mysql:'),
+    sslrootcert: take('sslrootcert') ?? take('serversslcert'),
+    sslcert: take('sslcert'),
+    sslkey: take('sslkey'),
+    sslpassword: take('sslpassword'),
+  };
+  const searchPath = isPostgres ? take('currentschema') : undefined;
+  // Text without a value may be the rest of a password that contains '&'.
+  const unusedParameters = [...given].map(([name, value]) => (value === '' ? '(without a value)' : name));
+  const unsafe = unusedParameters.find((name) => /ssl|store/.test(name));
+  if (unsafe)
+    throw new ConnectError(`the parameter ${unsafe} is not supported; use sslmode, sslrootcert, sslcert and sslkey`);
+  return { product: isPostgres ? 'postgresql' : 'mysql', login, searchPath, unusedParameters };
+}
+
+/** The older switches mean what they mean to the JDBC drivers, of which only MySQL's does not verify by default. */
+function sslModeOf(take: (name: string) => string | undefined, isMysql: boolean): Login['sslmode'] {
+  const [named, ssl, useSsl, requires, verifies] = [
+    'sslmode',
+    'ssl',
+    'usessl',
+    'requiressl',
+    'verifyservercertificate',
+  ].map(take);
+  if (named !== undefined) {
+    const mode = sslModes.find((one) => one === (modeAliases.get(named) ?? named));
+    if (mode !== undefined) return mode;
+    throw new ConnectError(`sslmode must be one of ${sslModes.join(', ')}`);
+  }
+  const isOn = ssl ?? useSsl;
+  if (isOn === 'false') return 'disable';
+  if (isOn !== undefined && !isMysql) return 'verify-full';
+  if (verifies === 'true') return 'verify-ca';
+  return isOn !== undefined || requires === 'true' ? 'require' : 'prefer';
+}
+
+export function warnOfUnusedParameters(config: Config, log: ClientLogger): void {
+  const parameters = parseUrl(config['connection.url']).unusedParameters;
+  if (parameters.length > 0) log.warn({ parameters }, 'these parameters of connection.url have no effect');
+}
+
+export function openDatabase(config: Config, access: 'read' | 'write', signal: AbortSignal): Promise<Database> {
+  const address = parseUrl(config['connection.url']);
+  if (address.product === 'sqlite') return openSqlite(address.path, access === 'read');
+  const login = {
+    ...address.login,
+    user: address.login.user ?? (config['connection.user'] || config['connection.username']),
+    password: address.login.password ?? config['connection.password'],
+  };
+  return address.product === 'mysql' ? openMysql(login, signal) : openPostgresql(login, address.searchPath, signal);
+}

@@ -1,0 +1,124 @@
+import process from 'node:process';
+import type { SQLInputValue, StatementSync } from 'node:sqlite';
+import { ConnectError, DataError, RetriableError } from '../../../api/errors.ts';
+import type { Database, Dialect, Kind } from '../database.ts';
+import { batchesOf, onConflict, quoted } from './common.ts';
+
+/** Other kinds are TEXT. A numeric column would round a decimal to 15 digits. */
+const typeNames: Partial<Record<Kind, string>> = {
+  boolean: 'BOOLEAN',
+  int16: 'INTEGER',
+  int32: 'INTEGER',
+  int64: 'INTEGER',
+  float: 'REAL',
+  double: 'REAL',
+  bytes: 'BLOB',
+  date: 'DATE',
+  time: 'TIME',
+  timestamp: 'TIMESTAMP',
+  timestamptz: 'TIMESTAMP',
+};
+
+const declaredKinds: readonly (readonly [RegExp, Kind])[] = [
+  [/INT/i, 'int64'],
+  [/CHAR|CLOB|TEXT/i, 'string'],
+  [/BLOB/i, 'bytes'],
+  [/REAL|FLOA|DOUB/i, 'double'],
+  [/BOOL/i, 'boolean'],
+  [/DATETIME|TIMESTAMP/i, 'timestamp'],
+  [/DATE/i, 'date'],
+  [/TIME/i, 'time'],
+];
+
+/** A time that is stored as a number counts seconds below this limit (the year 5138), and milliseconds above it. */
+export const secondsMax = 1e11;
+
+const dialect: Dialect = {
+  quote: (name) => quoted(name, '"'),
+  fold: (name) => name,
+  parameter: () => '?',
+  typeName: ({ kind }) => typeNames[kind] ?? 'TEXT',
+  onConflict,
+  begin: 'BEGIN IMMEDIATE',
+  forUpdate: '',
+  tables: "SELECT 'main', name, upper(type) FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'",
+  timeOf: (column) =>
+    `round(iif(typeof(${column}) = 'text', unixepoch(${column}, 'subsec') * 1000,
+      ${column} * iif(abs(${column}) < ${secondsMax}, 1000, 1)))`,
+  time: (ms) => ms,
+  wholeSecondBefore: (delayMs) => `(unixepoch() - ${Math.ceil(delayMs / 1_000)}) * 1000`,
+};
+
+/** SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL. */
+const transients = [5, 6, 13];
+/** SQLITE_TOOBIG, SQLITE_CONSTRAINT and SQLITE_MISMATCH. */
+const refusals = [18, 19, 20];
+/** The wait for a lock blocks the thread, so longer waits are left to the worker's retries. */
+const busyTimeoutMs = 1_000;
+
+/** Node binds every number as a double, and does not bind booleans. */
+const bound = (values: readonly unknown[] = []): SQLInputValue[] =>
+  values.map((value) =>
+    typeof value === 'boolean' || Number.isSafeInteger(value) ? BigInt(value as number) : (value as SQLInputValue),
+  );
+
+export async function openSqlite(path: string, readOnly: boolean): Promise<Database> {
+  const sqlite = process.getBuiltinModule?.('node:sqlite');
+  if (!sqlite?.StatementSync.prototype.setReturnArrays) throw new ConnectError('SQLite needs Node 22.16 or later');
+  const failure = (error: unknown): ConnectError => {
+    const { message, errcode = 0 } = error as Error & { errcode?: number };
+    const isRefusal = refusals.includes(errcode & 0xff) || /^(?:duplicate column|too many)/.test(message);
+    const Failure = isRefusal ? DataError : transients.includes(errcode & 0xff) ? RetriableError : ConnectError;
+    return new Failure(`SQLite (${path}): ${message}`);
+  };
+  const attempt = async <T>(work: () => T): Promise<T> => {
+    try {
+      return work();
+    } catch (error) {
+      throw failure(error);
+    }
+  };
+  const file = await attempt(() => new sqlite.DatabaseSync(path, { readOnly, timeout: busyTimeoutMs }));
+  const prepare = (sql: string): StatementSync => {
+    const statement = file.prepare(sql);
+    statement.setReadBigInts(true);
+    statement.setReturnArrays(true);
+    return statement;
+  };
+  const select: Database['select'] = (sql, values) =>
+    attempt(() => prepare(sql).all(...bound(values)) as unknown as unknown[][]);
+  return {
+    dialect,
+    run: (sql, values) => attempt(() => Number(prepare(sql).run(...bound(values)).changes)),
+    select,
+    async *stream(sql, values, batchRows) {
+      try {
+        const statement = prepare(sql);
+        const result = statement.iterate(...bound(values)) as unknown as Iterable<unknown[]>;
+        for await (const rows of batchesOf(result, batchRows))
+          yield {
+            columns: statement.columns().map(({ name, type }, i) => ({ name, kind: kindOf(type, rows, i) })),
+            rows,
+          };
+      } catch (error) {
+        throw failure(error);
+      }
+    },
+    async columns({ schema = 'main', name }) {
+      const rows = await select('SELECT name, pk FROM pragma_table_info(?, ?)', [name, schema]);
+      return rows.map(([column, key]) => ({ name: String(column), isKey: key !== 0n }));
+    },
+    close: async () => file.close(),
+  };
+}
+
+/** An expression or a column without a known type has the type of its values. */
+function kindOf(declared: string | null, rows: readonly unknown[][], index: number): Kind {
+  const kind = declaredKinds.find(([pattern]) => pattern.test(declared ?? ''))?.[1];
+  const has = (type: string): boolean => rows.some((row) => row[index] !== null && typeof row[index] === type);
+  // SQLite keeps a fraction even in an INTEGER column.
+  if (kind !== undefined) return kind === 'int64' && has('number') ? 'double' : kind;
+  if (has('string')) return 'string';
+  if (has('number') || /,\s*[1-9]/.test(declared ?? '')) return 'double';
+  return has('bigint') ? 'int64' : has('object') ? 'bytes' : 'string';
+}

@@ -1,0 +1,112 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: table formats have such placeholders.
+import type { PluginConfig, PluginSettings, Properties } from '../../../api/plugin.ts';
+import { defaultPlaceholder } from '../../postgres/settings.ts';
+import { connectionSettings, onlyUtc } from '../connection.ts';
+
+export const namePlaceholder: RegExp = /\$\{(?:topic|source\.(db|schema|table))\}/g;
+
+const tableFormat = {
+  type: 'string' as const,
+  refuse: (format: string): string | undefined =>
+    /^(?!.*\$\{)[^.]+(?:\.[^.]+)?$/.test(format.replace(namePlaceholder, '_'))
+      ? undefined
+      : 'use TABLE or SCHEMA.TABLE, with the placeholders ${topic}, ${source.db}, ${source.schema} and ${source.table}',
+};
+const keyMode = { type: 'string', oneOf: ['none', 'kafka', 'record_key', 'record_value'], anyCase: true } as const;
+
+export const settings = {
+  ...connectionSettings,
+  'insert.mode': {
+    type: 'string',
+    default: 'insert',
+    oneOf: ['insert', 'upsert', 'update'],
+    anyCase: true,
+    doc: 'The statement that writes a record. `upsert` and `update` need a key.',
+  },
+  'table.name.format': {
+    ...tableFormat,
+    default: '${topic}',
+    doc: '`TABLE` or `SCHEMA.TABLE`. In `${topic}`, dots become underscores. Change events also have `${source.table}`.',
+  },
+  'pk.mode': { ...keyMode, default: 'none', doc: 'Where the key of a row comes from.' },
+  'pk.fields': {
+    type: 'list',
+    default: [],
+    doc: 'The key fields, by default all. For a key without fields, and for `kafka`, the names of the columns.',
+  },
+  'fields.whitelist': { type: 'list', default: [], doc: 'The fields of the value that are written, by default all.' },
+  'field.exclude.list': { type: 'list', default: [], doc: 'Fields that are not written, as `FIELD` or `TOPIC:FIELD`.' },
+  'delete.enabled': {
+    type: 'boolean',
+    doc: 'Whether a tombstone or a delete event deletes its row or is skipped. If this is not set, it is an error.',
+  },
+  'truncate.enabled': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a truncate event deletes all rows or is skipped.',
+  },
+  'auto.create': { type: 'boolean', default: false, doc: 'Whether missing tables are created.' },
+  'auto.evolve': { type: 'boolean', default: false, doc: 'Whether columns are added, and integer columns widened.' },
+  'quote.sql.identifiers': {
+    type: 'string',
+    default: 'always',
+    oneOf: ['always', 'never'],
+    anyCase: true,
+    doc: 'With `never`, names are in lower case in PostgreSQL. They are still quoted.',
+  },
+  'batch.size': { type: 'int', default: 3_000, min: 0, doc: 'The maximum number of rows in one statement.' },
+  'exactly.once': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether offsets are stored in the transaction of their rows.',
+  },
+  'offsets.table': { type: 'string', default: 'naru_connect_offsets', doc: 'The table for these offsets.' },
+  'unavailable.value.placeholder': {
+    type: 'string',
+    default: defaultPlaceholder,
+    doc: 'A field with this value does not change its column in an existing row.',
+  },
+  'collection.name.format': { ...tableFormat, doc: "Debezium's name for `table.name.format`." },
+  'primary.key.mode': { ...keyMode, doc: "Debezium's name for `pk.mode`." },
+  'primary.key.fields': { type: 'list', doc: "Debezium's name for `pk.fields`." },
+  'field.include.list': { type: 'list', doc: "Debezium's name for `fields.whitelist`." },
+  'schema.evolution': {
+    type: 'string',
+    oneOf: ['none', 'basic'],
+    doc: '`basic` enables `auto.create` and `auto.evolve`.',
+  },
+  'quote.identifiers': { type: 'boolean', doc: "Debezium's form of `quote.sql.identifiers`." },
+  'use.time.zone': onlyUtc,
+  'database.time_zone': onlyUtc,
+} as const satisfies PluginSettings;
+
+export type Config = PluginConfig<typeof settings>;
+
+/** Moves Debezium's settings to Confluent's names. Debezium's class name also selects its defaults. */
+export function unified(config: Config, properties: Properties): Config {
+  const offForDebezium = properties['connector.class']?.startsWith('io.debezium.') ? false : undefined;
+  const evolves = config['schema.evolution'] === 'basic';
+  const folds = (config['quote.identifiers'] ?? offForDebezium) === false;
+  return {
+    ...config,
+    'table.name.format': config['collection.name.format'] ?? config['table.name.format'],
+    'pk.mode': config['primary.key.mode'] ?? config['pk.mode'],
+    'pk.fields': config['primary.key.fields'] ?? config['pk.fields'],
+    'fields.whitelist': config['field.include.list'] ?? config['fields.whitelist'],
+    'delete.enabled': config['delete.enabled'] ?? offForDebezium,
+    'auto.create': config['auto.create'] || evolves,
+    'auto.evolve': config['auto.evolve'] || evolves,
+    'quote.sql.identifiers': folds ? 'never' : config['quote.sql.identifiers'],
+  };
+}
+
+export function validate(given: Config, properties: Properties): Record<string, string> {
+  const config = unified(given, properties);
+  const { 'pk.mode': mode, 'pk.fields': fields, 'insert.mode': statement } = config;
+  const errors: Record<string, string> = {};
+  if (mode === 'none' && statement !== 'insert') errors['insert.mode'] = `${statement} needs a key: set pk.mode`;
+  if (mode !== 'record_key' && config['delete.enabled']) errors['delete.enabled'] = 'deletes need pk.mode=record_key';
+  if (mode === 'kafka' && fields.length !== 0 && fields.length !== 3)
+    errors['pk.fields'] = 'pk.mode=kafka needs three columns, for the topic, the partition and the offset';
+  return errors;
+}

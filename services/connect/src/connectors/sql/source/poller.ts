@@ -1,0 +1,144 @@
+import type { SourceContext, SourceItem } from '../../../api/connector.ts';
+import { ConnectError } from '../../../api/errors.ts';
+import type { SourceFields } from '../../../api/record.ts';
+import { parseInt64 } from '../../postgres/text.ts';
+import { type Database, findColumn, parameters, quoteTable, type Rows, type TableName } from '../database.ts';
+import type { Config } from './settings.ts';
+import { type RowReader, rowReader } from './values.ts';
+
+/** The expressions that order the rows, by the name of their field in an offset, the most significant first. */
+type Order = { timestamp?: string; incrementing?: string };
+
+export function topicOf(config: Config, table: TableName | undefined): string {
+  return config['topic.prefix'] + (table?.name.replace(/[^\w.-]/g, '_') ?? '');
+}
+
+/** Reads the new rows of one table, or of the query. */
+export class Poller {
+  readonly #context: SourceContext<Config>;
+  readonly #database: Database;
+  readonly #table: TableName | undefined;
+  readonly #name: string;
+  readonly #from: string;
+  readonly #partition: SourceFields;
+  /** The timestamp is kept as the database returns it, which preserves its precision. */
+  #offset: SourceFields;
+  #reader: (RowReader & { readonly signature: string }) | undefined;
+
+  constructor(context: SourceContext<Config>, database: Database, table?: TableName) {
+    const { query, mode, 'timestamp.initial': initial } = context.config;
+    this.#context = context;
+    this.#database = database;
+    this.#table = table;
+    this.#name = table?.name ?? 'query';
+    // The line break ends a comment.
+    this.#from = `${table ? quoteTable(database.dialect, table) : `(${query.replace(/;\s*$/, '')}\n)`} t`;
+    this.#partition = table ? { protocol: '1', table: `${table.schema}.${table.name}` } : { query: 'query' };
+    const hasStart = initial !== undefined && mode.startsWith('timestamp');
+    this.#offset =
+      context.offsets.get(this.#partition) ?? (hasStart ? { timestamp: initial < 0 ? Date.now() : initial } : {});
+  }
+
+  async *poll(): AsyncGenerator<SourceItem[]> {
+    const { config, errors } = this.#context;
+    const topic = topicOf(config, this.#table);
+    const order = await this.#order();
+    const fields = Object.keys(order);
+    const { sql, values } = this.#statement(order);
+    const position = (): SourceItem => ({ partition: this.#partition, offset: this.#offset });
+    // The start of `timestamp.initial` must survive a restart even if no row follows it yet.
+    let hasAdvanced = typeof this.#offset.timestamp === 'number' && this.#reader === undefined;
+    for await (const { columns, rows } of this.#database.stream(sql, values, config['batch.max.rows'])) {
+      const { schema: valueSchema, read } = this.#readerOf(columns.slice(0, columns.length - fields.length));
+      const items: SourceItem[] = [];
+      for (const row of rows) {
+        const offset = this.#offsetOf(fields, row.slice(row.length - fields.length));
+        // Rows can share a timestamp, so it is stored only after the last of them.
+        if (hasAdvanced && !order.incrementing && offset.timestamp !== this.#offset.timestamp) items.push(position());
+        try {
+          items.push({ topic, value: read(row), valueSchema });
+        } catch (error) {
+          errors.report(error);
+        }
+        this.#offset = offset;
+        hasAdvanced = fields.length > 0;
+        if (order.incrementing) items.push(position());
+      }
+      yield items;
+    }
+    if (hasAdvanced) yield [position()];
+    if (config['validate.non.null']) await this.#refuseNulls(order);
+  }
+
+  async #order(): Promise<Order> {
+    const { mode, 'timestamp.column.name': times, 'incrementing.column.name': counter } = this.#context.config;
+    const { dialect } = this.#database;
+    const columns = this.#table && (await this.#database.columns(this.#table));
+    const column = (name: string): string => {
+      const found = columns ? findColumn(columns, name)?.name : name;
+      if (found !== undefined) return `t.${dialect.quote(found)}`;
+      throw new ConnectError(`the table ${this.#name} has no column ${name}: select the tables with table.whitelist`);
+    };
+    const order: Order = {};
+    if (mode.startsWith('timestamp'))
+      order.timestamp = dialect.timeOf(`${times.length > 1 ? 'COALESCE' : ''}(${times.map(column)})`);
+    if (mode.endsWith('incrementing')) {
+      const [name, ...others] = counter ? [counter] : (columns ?? []).flatMap((one) => (one.isKey ? one.name : []));
+      if (name === undefined || others.length > 0)
+        throw new ConnectError(
+          `the table ${this.#name} has no primary key of one column: set incrementing.column.name`,
+        );
+      order.incrementing = column(name);
+    }
+    return order;
+  }
+
+  #statement(order: Order): { sql: string; values: unknown[] } {
+    const { dialect } = this.#database;
+    const { values, bind } = parameters(dialect);
+    const { timestamp, incrementing } = order;
+    const { timestamp: lastTime, incrementing: lastId } = this.#offset;
+    const time = (): string => bind(typeof lastTime === 'number' ? dialect.time(lastTime) : lastTime);
+    const laterId = incrementing && lastId !== undefined && (() => `${incrementing} > ${bind(BigInt(String(lastId)))}`);
+    const conditions = incrementing ? [`${incrementing} IS NOT NULL`] : [];
+    if (timestamp) {
+      // A column with whole seconds can still receive the current second.
+      conditions.push(
+        `${timestamp} < ${dialect.wholeSecondBefore(this.#context.config['timestamp.delay.interval.ms'])}`,
+      );
+      if (lastTime !== undefined) conditions.push(`${timestamp} ${laterId ? '>=' : '>'} ${time()}`);
+      if (lastTime !== undefined && laterId) conditions.push(`(${timestamp} > ${time()} OR ${laterId()})`);
+    } else if (laterId) conditions.push(laterId());
+    const keys = Object.values(order);
+    const selection = keys.length === 0 ? '' : `WHERE ${conditions.join(' AND ')} ORDER BY ${keys}`;
+    return { sql: `SELECT ${['t.*', ...keys]} FROM ${this.#from} ${selection}`, values };
+  }
+
+  #offsetOf(fields: readonly string[], raw: readonly unknown[]): SourceFields {
+    const time = fields[0] === 'timestamp' && { timestamp: raw[0] as string | number };
+    if (fields.at(-1) !== 'incrementing') return { ...time };
+    const digits = String(raw.at(-1));
+    if (!/^-?\d+$/.test(digits)) throw new ConnectError(`the incrementing column of ${this.#name} is not an integer`);
+    const id = parseInt64(digits);
+    return { ...time, incrementing: typeof id === 'bigint' ? digits : id };
+  }
+
+  /** Keeps the schema object while the columns are the same, because converters cache by identity. */
+  #readerOf(columns: Rows['columns']): RowReader {
+    const signature = JSON.stringify(columns);
+    if (this.#reader?.signature === signature) return this.#reader;
+    if (new Set(columns.map(({ name }) => name)).size < columns.length)
+      throw new ConnectError('several columns of the query have the same name: rename them with AS');
+    this.#reader = { signature, ...rowReader(this.#name, columns, this.#context.config['numeric.mapping']) };
+    return this.#reader;
+  }
+
+  async #refuseNulls(order: Order): Promise<void> {
+    for (const [role, key] of Object.entries(order)) {
+      if ((await this.#database.select(`SELECT 1 FROM ${this.#from} WHERE ${key} IS NULL LIMIT 1`)).length === 0)
+        continue;
+      const fix = 'give them one, or set validate.non.null=false to leave them out';
+      throw new ConnectError(`${this.#name} has rows without a valid value in the ${role} column: ${fix}`);
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import { createHash } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type SourceConnector, source } from '../../../api/connector.ts';
+import { ConnectError } from '../../../api/errors.ts';
+import { nameFilter } from '../../postgres/settings.ts';
+import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
+import type { Database, TableName } from '../database.ts';
+import { Poller, topicOf } from './poller.ts';
+import { type Config, settings, validate } from './settings.ts';
+
+/** Polls the tables of PostgreSQL, MySQL or SQLite for new and changed rows. */
+export const SqlSource: SourceConnector<typeof settings> = source({
+  config: settings,
+  unsupported: {
+    'query.suffix': 'put the clause into the query',
+    'timestamp.columns.mapping': 'use timestamp.column.name, with one connector for each name',
+    'incrementing.column.mapping': 'use incrementing.column.name, with one connector for each name',
+  },
+  validate,
+  tasks: ({ query, 'table.whitelist': tables }, max) =>
+    Array.from({ length: query ? 1 : Math.min(max, tables.length || max) }, () => ({})),
+  supportsExactlyOnce: ({ mode }) => mode.endsWith('incrementing'),
+  async *read(context) {
+    const { config, signal, task, taskCount } = context;
+    warnOfUnusedParameters(config, context.log);
+    const database = await openDatabase(config, 'read', signal);
+    // The owner of a table does not depend on the other tables, so new tables need no coordination.
+    const isOwn = ({ name }: TableName): boolean =>
+      createHash('sha256').update(name).digest().readUInt32BE() % taskCount === task;
+    const pollers = new Map<string | undefined, Poller>();
+    try {
+      for (; ; await delay(config['poll.interval.ms'], undefined, { signal }))
+        for (const table of config.query ? [undefined] : (await selectedTables(database, config)).filter(isOwn)) {
+          const poller = pollers.get(table?.name) ?? new Poller(context, database, table);
+          pollers.set(table?.name, poller);
+          yield* poller.poll();
+        }
+    } finally {
+      await database.close();
+    }
+  },
+});
+
+async function selectedTables(database: Database, config: Config): Promise<TableName[]> {
+  const { 'table.whitelist': wanted, 'table.blacklist': unwanted } = config;
+  const matches = nameFilter(config['table.include.list'], config['table.exclude.list']);
+  const isNamed = ({ schema, name }: TableName, text: string): boolean => text === name || text === `${schema}.${name}`;
+  const existing = (await database.select(database.dialect.tables))
+    .filter(([, , type]) => config['table.types'].some((one) => one === type))
+    .map(([schema, name]) => ({ schema: String(schema), name: String(name) }))
+    .filter(({ schema }) => schema === (config['schema.pattern'] || schema));
+  const missing = wanted.find((text) => !existing.some((table) => isNamed(table, text)));
+  if (missing !== undefined)
+    throw new ConnectError(`table.whitelist names ${missing}, which does not exist; a view needs table.types=VIEW`);
+  const tables = existing
+    .filter((table) => wanted.length === 0 || wanted.some((text) => isNamed(table, text)))
+    .filter((table) => !unwanted.some((text) => isNamed(table, text)) && matches(`${table.schema}.${table.name}`));
+  if (tables.length === 0) throw new ConnectError('the database has no table that the settings select');
+  const topics = new Set<string>();
+  for (const table of tables) {
+    const topic = topicOf(config, table);
+    if (topics.has(topic)) throw new ConnectError(`several tables would share the topic ${topic}: select one of them`);
+    topics.add(topic);
+  }
+  return tables;
+}

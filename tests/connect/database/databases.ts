@@ -1,0 +1,91 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import mysql from 'mysql2/promise';
+import { freePort } from '../../harness/ports.ts';
+import { obtainProgram } from '../harness/programs.ts';
+import { ServerProcess } from '../harness/server-process.ts';
+import { PostgresServer } from './postgres-server.ts';
+
+export interface TestDatabase extends AsyncDisposable {
+  readonly sqlSettings: Record<string, string>;
+  /** Runs one statement in a new session. Names are in double quotes. */
+  query<Row = Record<string, unknown>>(sql: string): Promise<Row[]>;
+}
+
+async function startMariaDb(): Promise<TestDatabase> {
+  const program = await obtainProgram('mariadbd', { debian: 'mariadb-server' });
+  const server = new ServerProcess('mariadb', { isUnprivileged: true });
+  const port = await freePort();
+  const query = async <Row>(sql: string): Promise<Row[]> => {
+    const session = await mysql.createConnection({ host: '127.0.0.1', port, user: 'root', database: 'test' });
+    try {
+      await session.query("SET sql_mode = 'ANSI_QUOTES', time_zone = '+00:00'");
+      return (await session.query(sql))[0] as Row[];
+    } finally {
+      await session.end();
+    }
+  };
+  try {
+    const common = ['--no-defaults', `--datadir=${server.directory}/data`, `--tmpdir=${server.directory}`];
+    const storage = ['--innodb-log-file-size=16M', '--innodb-flush-log-at-trx-commit=2'];
+    const install = join(dirname(program), '../bin/mariadb-install-db');
+    await server.run([install, ...common, ...storage, '--auth-root-authentication-method=normal']);
+    const network = [`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${server.directory}/socket`];
+    // The connectors must not depend on a strict mode or on the server's zone.
+    const lax = ['--sql-mode=', '--default-time-zone=+09:00'];
+    const isReady = async (): Promise<boolean> => (await query('SELECT 1')).length === 1;
+    await server.start({ command: [program, ...common, ...storage, ...network, ...lax], isReady });
+    await query("GRANT ALL ON test.* TO naru@localhost IDENTIFIED BY 'pass-of-naru'");
+  } catch (error) {
+    await server[Symbol.asyncDispose]();
+    throw error;
+  }
+  const url = `jdbc:mysql://127.0.0.1:${port}/test?user=naru&password=pass-of-naru`;
+  return Object.assign(server, { query, sqlSettings: { 'connection.url': url } });
+}
+
+async function startSqlite(): Promise<TestDatabase> {
+  const directory = mkdtempSync(join(tmpdir(), 'naru-sqlite-'));
+  const path = join(directory, 'test.db');
+  const file = new DatabaseSync(path, { timeout: 30_000 });
+  file.exec('PRAGMA journal_mode = WAL');
+  return {
+    sqlSettings: { 'connection.url': `jdbc:sqlite:${path}` },
+    query: async <Row>(sql: string) => file.prepare(sql).all() as Row[],
+    async [Symbol.asyncDispose]() {
+      file.close();
+      rmSync(directory, { recursive: true });
+    },
+  };
+}
+
+export interface Product {
+  readonly product: string;
+  readonly start: () => Promise<TestDatabase>;
+  /** The product's names of these column types. `text` is a type for CAST. */
+  readonly types: Readonly<Record<'serial' | 'timestamp' | 'bytes' | 'text', string>>;
+}
+
+export const products: readonly Product[] = [
+  {
+    product: 'PostgreSQL',
+    start: PostgresServer.start,
+    types: { serial: 'serial', timestamp: 'timestamptz', bytes: 'bytea', text: 'text' },
+  },
+  {
+    product: 'MariaDB',
+    start: startMariaDb,
+    types: { serial: 'serial', timestamp: 'timestamp(6) NULL', bytes: 'blob', text: 'char' },
+  },
+  {
+    product: 'SQLite',
+    start: startSqlite,
+    types: { serial: 'integer', timestamp: 'timestamp', bytes: 'blob', text: 'text' },
+  },
+];
+
+/** The part of a contract that names the server. SQLite has none. */
+export const serverOf = (database: TestDatabase): { server?: ServerProcess } =>
+  database instanceof ServerProcess ? { server: database } : {};

@@ -1,0 +1,105 @@
+import { describe, expect, it } from 'vitest';
+import { checkSource, contractTimeoutMs } from '../harness/contract.ts';
+import { products, serverOf } from './databases.ts';
+import { type Json, json, Stage } from './stage.ts';
+
+type Settings = Record<string, string>;
+
+describe.for(products)('the polling source for $product', ({ product, start, types }) => {
+  const stage = new Stage(start);
+  const run = async (...statements: string[]): Promise<void> => {
+    for (const sql of statements) await stage.database.query(sql);
+  };
+  const configOf = (name: string, settings: Settings): Settings => ({
+    'connector.class': 'io.confluent.connect.jdbc.JdbcSourceConnector',
+    ...stage.database.sqlSettings,
+    'table.whitelist': name,
+    'poll.interval.ms': '50',
+    ...settings,
+  });
+  const poll = (name: string, settings: Settings) =>
+    stage.start({ name, 'batch.max.rows': '2', ...configOf(name, settings) });
+  const values = async (topic: string, count: number): Promise<Json[]> =>
+    (await stage.read(topic, count)).map(({ value }) => json(value));
+  const ids = async (topic: string, count: number) => (await values(topic, count)).map(({ id }) => id);
+
+  it('reads the common types, and all rows at every poll with mode=bulk', async () => {
+    await run(
+      `CREATE TABLE typed (n bigint, d decimal(6,2), f double precision, "a ""b?" text, b ${types.bytes}, day date,
+        t time, at ${types.timestamp}, absent int)`,
+      `INSERT INTO typed VALUES (9223372036854775807, 12.5, 0.1, 'größe', 'AB', '2024-02-29', '12:34:56',
+        '2024-02-29 12:34:56.789', NULL)`,
+    );
+    await poll('typed', { mode: 'bulk', 'topic.prefix': 'db-' });
+    const d = product === 'SQLite' ? 12.5 : 'BOI=';
+    const times = { day: 19_782, t: 45_296_000, at: 1_709_210_096_789 };
+    const row = { n: 2n ** 63n - 1n, d, f: 0.1, 'a "b?': 'größe', b: 'QUI=', ...times, absent: null };
+    expect((await values('db-typed', 2)).slice(0, 2)).toEqual([row, row]);
+  });
+
+  it('continues after the last primary key, also beyond 2^53, and follows new columns', async () => {
+    const large = 2n ** 53n;
+    await run('CREATE TABLE counted (id bigint PRIMARY KEY)', `INSERT INTO counted VALUES (${large}), (-5), (0)`);
+    await poll('counted', { mode: 'incrementing' });
+    await ids('counted', 3);
+    await stage.stopTasks();
+    await run(`INSERT INTO counted VALUES (${large + 1n})`);
+    await poll('counted', { mode: 'incrementing' });
+    await ids('counted', 4);
+    await run('ALTER TABLE counted ADD v text', `INSERT INTO counted VALUES (${large + 2n}, 'x')`);
+    const expected = [...[-5, 0, large, large + 1n].map((id) => ({ id })), { id: large + 2n, v: 'x' }];
+    expect(await values('counted', 5)).toEqual(expected);
+  });
+
+  it.for(['timestamp', 'timestamp+incrementing'])('finds updates and equal times with mode=%s', async (mode) => {
+    const name = `${mode.replace('+', '_')}_rows`;
+    const equal = [1, 2, 3].map((id) => `(${id}, NULL, '2024-01-01 00:00:00.123456')`);
+    await run(
+      `CREATE TABLE ${name} (id int PRIMARY KEY, changed ${types.timestamp}, made ${types.timestamp})`,
+      `INSERT INTO ${name} VALUES ${equal}, (8, NULL, '2001-01-01'), (9, NULL, '2038-01-01')`,
+    );
+    const settings = { mode, 'timestamp.column.name': 'changed,MADE', 'timestamp.initial': String(Date.UTC(2020, 0)) };
+    await poll(name, settings);
+    expect((await ids(name, 3)).sort()).toEqual([1, 2, 3]);
+    await run(`UPDATE ${name} SET changed = CURRENT_TIMESTAMP WHERE id = 1`);
+    expect((await ids(name, 4)).slice(3)).toEqual([1]);
+    await stage.stopTasks();
+    await run(`INSERT INTO ${name} VALUES (4, NULL, NULL)`);
+    expect(await stage.failureOf(await poll(name, settings))).toContain('validate.non.null=false');
+  });
+
+  it('reads a query that has its own condition', async () => {
+    await run('CREATE TABLE prices (id int, p decimal(6,2))', 'INSERT INTO prices VALUES (1, 1.5), (2, 0), (3, 2)');
+    await poll('priced', {
+      'table.whitelist': '',
+      query: "SELECT id + 1 AS n, p, '?' AS mark FROM prices WHERE p > 0;",
+      mode: 'incrementing',
+      'incrementing.column.name': 'n',
+      'numeric.mapping': 'best_fit',
+      'topic.prefix': 'priced',
+    });
+    await values('priced', 2);
+    await run('INSERT INTO prices VALUES (4, 3)');
+    expect((await values('priced', 3)).map((row) => Object.values(row).join())).toEqual(['2,1.5,?', '4,2,?', '5,3,?']);
+  });
+
+  it('names a table that does not exist', async () => {
+    expect(await stage.failureOf(await poll('absent', { mode: 'bulk' }))).toContain(
+      'names absent, which does not exist',
+    );
+  });
+
+  it('keeps the contract without duplicates', { timeout: contractTimeoutMs }, async () => {
+    await run('CREATE TABLE items (id int PRIMARY KEY, "key" text, "text" text)');
+    await checkSource(stage.cluster, {
+      name: 'items',
+      config: configOf('items', { mode: 'incrementing', 'exactly.once.support': 'required' }),
+      worker: { mode: 'distributed', settings: { 'exactly.once.source.support': 'enabled' } },
+      topic: 'items',
+      duplicates: 'none',
+      ...serverOf(stage.database),
+      write: (items) =>
+        run(`INSERT INTO items VALUES ${items.map(({ id, key, text }) => `(${id}, '${key}', '${text}')`)}`),
+    });
+  });
+});
