@@ -15,7 +15,7 @@ export default sink({
 });
 `;
 
-/** Sends a line through each converter of the registry to a user's connector, which loads the lazy parts of a bundle. */
+/** Sends a line through each converter of the registry to a user's connector, so that lazy chunks are loaded. */
 export async function checkInstalledConnect(naru: string, parent: string, node: string): Promise<void> {
   const cwd = await mkdtemp(join(parent, 'connect-'));
   await writeFile(join(cwd, 'own.mjs'), connector);
