@@ -1,0 +1,124 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Admin, type ConfigEntry, InvalidConfigError, type TopicDescription } from '@naru/client';
+import type { TaskContext } from '../../api/connector.ts';
+import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
+import { existingTopics, type Flow, type TopicPair } from './flow.ts';
+import { matcher, patterns, replicas } from './settings.ts';
+
+export const topicSyncSettings = {
+  'replication.factor': { ...replicas, doc: "The replication factor of new topics, or -1 for the brokers' default." },
+  'config.properties.exclude': {
+    ...patterns,
+    default: [
+      '.*\\.replication\\.throttled\\.replicas',
+      'message\\.timestamp\\.(type|before\\.max\\.ms|difference\\.max\\.ms)',
+      'min\\.insync\\.replicas',
+      'unclean\\.leader\\.election\\.enable',
+    ],
+    doc: 'The topic settings that are not copied.',
+  },
+  'use.defaults.from': {
+    type: 'string',
+    oneOf: ['source', 'target'],
+    default: 'target',
+    doc: 'The cluster whose defaults apply to settings that neither the source topic nor its brokers set.',
+  },
+} as const satisfies PluginSettings;
+
+type Context = TaskContext<PluginConfig<typeof topicSyncSettings>>;
+
+/** Gives the target the topics, partitions and settings of the source. Several tasks may do so at the same time. */
+export class TopicSync {
+  readonly #flow: Flow;
+  readonly #context: Context;
+  readonly #isCopied: (setting: string) => boolean;
+
+  constructor(flow: Flow, context: Context) {
+    this.#flow = flow;
+    this.#context = context;
+    this.#isCopied = matcher(['.*'], context.config['config.properties.exclude']);
+  }
+
+  /** Creates the missing topics and partitions, and waits until the brokers know them. */
+  async create(topics: readonly TopicDescription[]): Promise<Iterable<TopicPair>> {
+    for (; ; await delay(100, undefined, { signal: this.#context.signal })) {
+      const pairs = await this.#flow.pairs(topics);
+      const incomplete = topics.filter(({ name, partitions }) => pairs.get(name)?.partitions !== partitions.length);
+      if (incomplete.length === 0) return pairs.values();
+      for (const { name, partitions } of incomplete) {
+        if (pairs.has(name)) await this.#addPartitions(name, partitions.length);
+        else await this.#createTopic(name, partitions.length);
+      }
+    }
+  }
+
+  /** Copies the changed settings one by one, so that a refused setting does not hold back the others. */
+  async copySettings(topics: readonly string[]): Promise<void> {
+    const { source, target } = this.#flow;
+    const names = topics.map((topic) => this.#flow.targetName(topic));
+    const copies = await settingsOf(target, names);
+    for (const [topic, entries] of await settingsOf(source, topics)) {
+      const resource = { type: 'topic', name: this.#flow.targetName(topic) } as const;
+      const overrides = copies.get(resource.name)?.filter((entry) => entry.source === 'dynamic-topic');
+      const wanted = this.#wanted(entries);
+      for (const { name } of entries.filter((entry) => this.#isCopied(entry.name))) {
+        const value = wanted[name];
+        if (value === overrides?.find((entry) => entry.name === name)?.value) continue;
+        const change = value === undefined ? { remove: [name] } : { set: { [name]: value } };
+        await this.#accepts(resource.name, name, target.incrementalAlterConfigs([{ resource, ...change }]).orThrow());
+      }
+    }
+  }
+
+  /** The topic has its settings from the start. Otherwise the default retention could delete copied records. */
+  async #createTopic(topic: string, partitions: number): Promise<void> {
+    const { config, log } = this.#context;
+    const name = this.#flow.targetName(topic);
+    const shape = { name, partitions, replicationFactor: config['replication.factor'] };
+    const create = (configs: Record<string, string>, validateOnly = false): Promise<unknown> =>
+      this.#flow.target.createTopics([{ ...shape, configs }], { ifNotExists: true, validateOnly }).orThrow();
+    const configs = this.#wanted((await settingsOf(this.#flow.source, [topic])).get(topic) ?? []);
+    await create(configs).catch(async (error) => {
+      if (!(error instanceof InvalidConfigError)) throw error;
+      for (const [key, value] of Object.entries(configs)) {
+        if (!(await this.#accepts(name, key, create({ [key]: value }, true)))) delete configs[key];
+      }
+      await create(configs);
+    });
+    log.info({ topic: name, partitions }, 'created the copy of a topic');
+  }
+
+  async #addPartitions(topic: string, count: number): Promise<void> {
+    const [outcome] = await this.#flow.target.createPartitions([{ topic: this.#flow.targetName(topic), count }]);
+    if (outcome?.error === undefined) return;
+    // Another task may have been faster.
+    const copies = await existingTopics(this.#flow.target, [outcome.name]);
+    if ((copies.get(outcome.name)?.partitions.length ?? 0) < count) throw outcome.error;
+  }
+
+  #wanted(entries: readonly ConfigEntry[]): Record<string, string> {
+    const copiesDefaults = this.#context.config['use.defaults.from'] === 'source';
+    const copied = entries.filter(
+      ({ name, source }) => this.#isCopied(name) && (copiesDefaults || source !== 'default'),
+    );
+    return Object.fromEntries(copied.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])));
+  }
+
+  async #accepts(topic: string, setting: string, request: Promise<unknown>): Promise<boolean> {
+    try {
+      await request;
+      return true;
+    } catch (error) {
+      if (!(error instanceof InvalidConfigError)) throw error;
+      const message = "the target refuses a topic setting; add it to 'config.properties.exclude'";
+      this.#context.log.warn({ topic, setting, reason: error.message }, message);
+      return false;
+    }
+  }
+}
+
+async function settingsOf(admin: Admin, topics: readonly string[]): Promise<Map<string, readonly ConfigEntry[]>> {
+  if (topics.length === 0) return new Map();
+  const described = await admin.describeConfigs(topics.map((name) => ({ type: 'topic' as const, name }))).orThrow();
+  return new Map(described.map(({ resource, entries }) => [resource.name, entries]));
+}
