@@ -10,6 +10,8 @@ import { limitFigures, type MachineLimits, measureMachine } from './limits/machi
 import { aimsOf, type Figure, formatTable, type Run } from './report.ts';
 import { benchAccess } from './workloads/access.ts';
 import { benchAuthentication } from './workloads/authentication.ts';
+import { benchCapture } from './workloads/capture.ts';
+import { benchConnect } from './workloads/connect.ts';
 import { benchConsole } from './workloads/console.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
 import { benchFailover } from './workloads/failover.ts';
@@ -83,6 +85,8 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   transactions: benchTransactions,
   'transactions-beside-kafka': benchTransactionsBesideKafka,
   streams: () => benchStreams(),
+  connect: () => benchConnect(scale),
+  capture: () => benchCapture(scale),
   scaling: benchScaling,
   sdk: withLimits(benchSdk),
   'node-clients': benchNodeClients,

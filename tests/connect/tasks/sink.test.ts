@@ -5,18 +5,19 @@ import { eventually, Fixture, numbers, offsetsOf } from './fixture.ts';
 
 const fixture = new Fixture();
 const json = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' };
-const sinkWith = (start: (context: SinkContext<unknown>) => SinkTask) => sink({ config: {}, start });
+const sinkWith = (start: (context: SinkContext<unknown>) => SinkTask) =>
+  sink({ config: { size: { type: 'int', withoutEffect: 'it adapts' } }, start });
 const into = (values: unknown[]): SinkTask => ({ put: (records) => void values.push(...records.map((r) => r.value)) });
 
 it('keeps its position before a poison record, and continues where an operator sets it', async () => {
   const values: unknown[] = [];
   const test = await fixture.worker(sinkWith(() => into(values)));
   const config = { ...(await fixture.sinkOf('poison', ['1', '{', '3'])), ...json, 'errors.restart.max': '1' };
-  const task = await test.start({ ...config, colour: 'red' });
+  const task = await test.start({ ...config, colour: 'red', size: '1' });
   await eventually(() => expect(task.status()?.state).toBe('FAILED'));
   expect(task.statuses.map(({ state }) => state)).toEqual(['RUNNING', 'RESTARTING', 'FAILED']);
   expect(task.status()?.trace).toContain('the record at offset 1 of poison-0 failed in VALUE_CONVERTER');
-  expect(test.logs()).toContain('"settings":["colour"]');
+  expect(test.logs()).toContain('"settings":["colour","size (it adapts)"]');
   expect(await offsetsOf(test, config)).toEqual([1]);
 
   const partition = { kafka_topic: 'poison', kafka_partition: 0 };
@@ -112,6 +113,18 @@ it('restarts with the records of a failed flush', async () => {
   const task = await (await fixture.worker(connector)).start(await fixture.sinkOf('buffered', numbers(3)));
   await eventually(() => expect(stored).toEqual(numbers(3)));
   expect(task.statuses.map(({ state }) => state)).toEqual(['RUNNING', 'RESTARTING', 'RUNNING']);
+});
+
+it.runIf(process.platform === 'linux')('commits nothing if the disk of FileStreamSink is full', async () => {
+  const test = await fixture.worker();
+  const config = {
+    ...(await fixture.sinkOf('full', numbers(3))),
+    'connector.class': 'FileStreamSink',
+    file: '/dev/full',
+  };
+  const task = await test.start(config);
+  await eventually(() => expect(task.status()?.trace).toContain('ENOSPC'));
+  expect(await offsetsOf(test, config)).toEqual([]);
 });
 
 it('starts at the offset of the target, and counts restarts that only commit that offset', async () => {

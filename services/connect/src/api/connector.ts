@@ -59,7 +59,8 @@ export interface SinkTask {
   put(records: readonly SinkRecord[]): Awaitable<void>;
   /**
    * For tasks that buffer. Called before each commit. It either makes all records durable and returns nothing, or
-   * returns the next offset to read for each partition that may be committed.
+   * returns the next offset to read for each partition that may be committed. An offset beyond the delivered records
+   * is lowered to their end.
    */
   flush?(): Awaitable<void> | Awaitable<readonly TopicOffset[] | undefined>;
   /** Called about once per second while no records arrive, for example to close a file on time. */

@@ -42,7 +42,7 @@ export interface TopicOffset {
 
 /** A record that a sink receives. */
 export interface SinkRecord extends ConnectRecord {
-  /** Where the record was read, regardless of transforms. Several records can have the same origin. */
+  /** Where the record was read, regardless of transforms. The parts of a split record share this object. */
   readonly origin: TopicOffset;
 }
 

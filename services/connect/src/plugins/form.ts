@@ -98,8 +98,16 @@ export class Form {
     return (this.#fields.get(name)?.errors.length ?? 0) > 0;
   }
 
+  /** Returns the unknown keys, and the keys without effect with their reasons. */
+  ignoredKeys(): string[] {
+    const withoutEffect = [...this.#fields].flatMap(([name, { setting }]) =>
+      setting?.withoutEffect && Object.hasOwn(this.#written, name) ? [`${name} (${setting.withoutEffect})`] : [],
+    );
+    return [...this.#unknownKeys(), ...withoutEffect];
+  }
+
   /** Rejects the unread keys that resemble a setting which is not set, and returns the other unread keys. */
-  unknownKeys(): string[] {
+  #unknownKeys(): string[] {
     const absent = [...this.#fields.keys()].filter((name) => !Object.hasOwn(this.properties, name));
     return Object.keys(this.properties).filter((key) => {
       if (this.#fields.has(key) || this.#prefixes.some((prefix) => key.startsWith(prefix))) return false;

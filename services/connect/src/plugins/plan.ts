@@ -82,7 +82,7 @@ export async function readPlan(
   if (connector.type === 'sink') {
     const { config: sink, subscription } = readSinkTopics(form);
     const own = form.read('Connector', '', connector);
-    const ignored = form.unknownKeys();
+    const ignored = form.ignoredKeys();
     return { form, plan: { ...shared, ...own, type: 'sink', connector, sink, subscription, ignored } };
   }
   const unsupported = { 'offsets.storage.topic': "all connectors store their offsets in the worker's topic or file" };
@@ -92,7 +92,7 @@ export async function readPlan(
   }
   const newTopic = readTopicCreation(form, source['topic.creation.groups']);
   const own = form.read('Connector', '', connector);
-  const plan = { ...shared, ...own, type: 'source', connector, source, newTopic, ignored: form.unknownKeys() } as const;
+  const plan = { ...shared, ...own, type: 'source', connector, source, newTopic, ignored: form.ignoredKeys() } as const;
   checkExactlyOnce(form, plan, environment);
   return { form, plan };
 }

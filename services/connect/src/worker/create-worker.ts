@@ -117,7 +117,7 @@ async function checkSettings(environment: Environment, written: Properties, logg
   if (groupId === undefined && settings['exactly.once.source.support'] === 'enabled') {
     form.reject('exactly.once.source.support', 'transactions need an offsets topic: run a distributed worker');
   }
-  const ignored = form.unknownKeys().filter((key) => /^(\w+\.converter|producer|consumer|admin)\./.test(key));
+  const ignored = form.ignoredKeys().filter((key) => /^(\w+\.converter|producer|consumer|admin)\./.test(key));
   form.throwIfInvalid();
   if (ignored.length > 0) logger.warn({ settings: ignored }, 'these settings are unknown or have no effect');
 }

@@ -1,9 +1,11 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import process from 'node:process';
+import type { Writable } from 'node:stream';
 import { type SinkConnector, sink } from '../../api/connector.ts';
-import type { SinkRecord } from '../../api/record.ts';
 import { javaText } from '../../data/java-text.ts';
 import { jsonText } from '../../data/json.ts';
+
+const bufferBytes = 1_048_576;
 
 /** Appends the value of each record to a file as one line. */
 export const FileStreamSink: SinkConnector = sink({
@@ -18,22 +20,29 @@ export const FileStreamSink: SinkConnector = sink({
   },
   async start({ config, task }) {
     const textOf = config.format === 'json' ? jsonText : javaText;
-    const linesOf = (records: readonly SinkRecord[]): Buffer =>
-      Buffer.from(`${records.map(({ value, valueSchema }) => textOf(value, valueSchema)).join('\n')}\n`);
-    if (!config.file) return { put: (records) => print(linesOf(records)) };
-    const file = await open(config.file, 'a+');
-    const isRegular = (await file.stat()).isFile();
-    let mayBeTorn = isRegular && task === 0;
+    const file = config.file ? await open(config.file, 'a+') : undefined;
+    const regular = (await file?.stat())?.isFile() ? file : undefined;
+    // The callbacks of the writes receive the errors.
+    const output: Writable = file?.createWriteStream().on('error', () => {}) ?? process.stdout;
+    let lastWrite: Promise<unknown> | undefined;
+    const drain = async (): Promise<void> => {
+      const error = output.errored ?? (await lastWrite);
+      if (error) throw error;
+    };
     return {
       async put(records) {
-        if (mayBeTorn) await endLastLine(file);
-        mayBeTorn = false;
-        const bytes = linesOf(records);
-        // `appendFile` would divide the bytes, and the lines of several tasks could then be mixed.
-        for (let written = 0; written < bytes.length; ) written += (await file.write(bytes, written)).bytesWritten;
+        if (lastWrite === undefined && regular !== undefined && task === 0) await endLastLine(regular);
+        if (output.errored || output.writableLength > bufferBytes) await drain();
+        const lines = records.map(({ value, valueSchema }) => textOf(value, valueSchema));
+        lines.push('');
+        lastWrite = new Promise((resolve) => output.write(lines.join('\n'), resolve));
       },
-      flush: async () => (isRegular ? file.datasync() : undefined),
-      stop: () => file.close(),
+      idle: drain,
+      async flush() {
+        await drain();
+        await regular?.datasync();
+      },
+      stop: () => file && void output.destroy(),
     };
   },
 });
@@ -45,8 +54,4 @@ async function endLastLine(file: FileHandle): Promise<void> {
   // A second byte means that another task is writing.
   const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2, size - 1);
   if (bytesRead === 1 && buffer[0] !== 0x0a) await file.write('\n');
-}
-
-function print(bytes: Buffer): Promise<void> {
-  return new Promise((resolve, reject) => process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())));
 }

@@ -19,8 +19,10 @@ export interface Chunk {
 /** Yields the lines of a path after an offset, while its file grows, is rotated, replaced or truncated. */
 export async function* follow(path: string, from: SourceFields | undefined, context: Context): AsyncIterable<Chunk> {
   const { config, signal } = context;
+  let successor: TextFile | undefined;
   for (let offset = from; ; ) {
-    const file = await openAt(path, offset, context);
+    const file: TextFile = successor ?? (await openAt(path, offset, context));
+    successor = undefined;
     try {
       let isReplaced = false;
       for (let lines = await file.read(); lines !== undefined; lines = await file.read()) {
@@ -33,6 +35,7 @@ export async function* follow(path: string, from: SourceFields | undefined, cont
           if ((await file.stat()).nlink === 0 && (await continues(path, offset, config))) break;
           yield { lines: file.end(), file };
           offset = undefined;
+          successor = await openRotatedAfter(file, path, config);
           break;
         } else {
           // The writer may append to a rotated file until it has begun the new one, so one more read follows.
@@ -54,9 +57,7 @@ async function openAt(path: string, offset: SourceFields | undefined, context: C
     const rotated = (await continues(path, offset, config)) ? undefined : await findRotated(path, offset, config);
     const file = await TextFile.open(rotated ?? path, config);
     if (file !== undefined) {
-      if (rotated !== undefined) {
-        log.warn({ file: path, rotated }, 'reading the rest of the rotated file, and then only the current file');
-      }
+      if (rotated !== undefined) log.info({ file: rotated }, 'reading the rest of the rotated file');
       if (await file.seek(offset)) return file;
       log.warn({ file: path }, 'the file was truncated or replaced, and is read from its beginning');
       return file;
@@ -71,18 +72,34 @@ async function continues(path: string, offset: SourceFields | undefined, config:
   return file !== undefined && (await file.seek(offset).finally(() => file.close()));
 }
 
-/** Searches the files with a number or a date in their name, such as `app.log.1` and `app-2030-01-31.log`. */
 async function findRotated(
   path: string,
   offset: SourceFields | undefined,
   config: TextConfig,
 ): Promise<string | undefined> {
   if (offset?.__head === undefined) return undefined;
-  const { dir, name: stem, ext } = parse(resolve(path));
-  for (const entry of (await readdir(dir, { withFileTypes: true }).catch(unlessMissing)) ?? []) {
-    const { name } = entry;
-    const isRotated = name.startsWith(stem) && /^[._-]\d[\d._T-]*$/.test(name.slice(stem.length).replace(ext, ''));
-    if (isRotated && entry.isFile() && (await continues(join(dir, name), offset, config))) return join(dir, name);
-  }
+  for (const rotated of await rotatedFiles(path))
+    if (await continues(rotated.path, offset, config)) return rotated.path;
   return undefined;
+}
+
+/** The path may have been rotated again while the task was stopped or behind. */
+async function openRotatedAfter(file: TextFile, path: string, config: TextConfig): Promise<TextFile | undefined> {
+  const all = await rotatedFiles(path);
+  const { mtimeMs } = await file.stat();
+  // No digest confirms this choice, and `app-2.log` may belong to another writer.
+  const next = all.find((rotated) => rotated.mtimeMs > mtimeMs && rotated.path.startsWith(resolve(path)));
+  return next && TextFile.open(next.path, config);
+}
+
+/** Returns the files with names such as `app.log.1` and `app-2030-01-31.log`, oldest first. */
+async function rotatedFiles(path: string): Promise<{ path: string; mtimeMs: number }[]> {
+  const { dir, name: stem, ext } = parse(resolve(path));
+  const files = [];
+  for (const name of (await readdir(dir).catch(unlessMissing)) ?? []) {
+    if (!name.startsWith(stem) || !/^[._-]\d[\d._T-]*$/.test(name.slice(stem.length).replace(ext, ''))) continue;
+    const stats = await stat(join(dir, name)).catch(unlessMissing);
+    if (stats?.isFile()) files.push({ path: join(dir, name), mtimeMs: stats.mtimeMs });
+  }
+  return files.sort((a, b) => a.mtimeMs - b.mtimeMs);
 }

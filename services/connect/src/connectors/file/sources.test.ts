@@ -1,4 +1,4 @@
-import { appendFileSync, copyFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -49,6 +49,13 @@ describe('FileStreamSource', () => {
     move(file, `${file}.1`);
     writeFileSync(file, 'a longer line\n');
   };
+  const rotateTwice = (): void => {
+    utimesSync(file, 1, 1);
+    renameSync(file, `${file}.2`);
+    writeFileSync(`${file}.1`, 'middle\n');
+    writeFileSync(join(directory, 'app-2.log'), 'foreign\n');
+    writeFileSync(file, 'new\n');
+  };
   const replace = (text: string) => () => {
     writeFileSync(`${file}.tmp`, text);
     renameSync(`${file}.tmp`, file);
@@ -59,6 +66,7 @@ describe('FileStreamSource', () => {
       ['grows', () => appendFileSync(file, 'three\n'), ['three']],
       ['is renamed', rotate(renameSync), ['rest', 'last', 'a longer line']],
       ['is copied and truncated', rotate(copyFileSync), ['rest', 'last', 'a longer line']],
+      ['is rotated twice', rotateTwice, ['middle', 'new']],
       ['is truncated', () => writeFileSync(file, 'x\n'), ['x']],
       ['is overwritten with the same size', () => writeFileSync(file, 'ONE\nTWO\n'), ['ONE', 'TWO']],
       ['is replaced', replace('a longer line\n'), ['a longer line']],

@@ -6,6 +6,8 @@ import type { SourceFields } from '../../api/record.ts';
 import { type Line, LineSplitter, type TextConfig } from './lines.ts';
 
 const headBytes = 4_096;
+/** Large reads save system calls, and small chunks let the objects of their lines die young. */
+const readBytes = 960 * 1_024;
 const chunkBytes = 96 * 1_024;
 
 /** For `catch`: returns undefined if the file does not exist. */
@@ -21,7 +23,9 @@ export class TextFile {
   readonly #handle: FileHandle;
   readonly #config: TextConfig;
   #splitter: LineSplitter;
+  /** The position of the next read, and the chunks before it that are not split yet. */
   #position = 0;
+  #chunks: Buffer[] = [];
   #head: Buffer = Buffer.alloc(0);
   #digest = { bytes: -1, text: '' };
 
@@ -52,6 +56,7 @@ export class TextFile {
     const isSame = digest === undefined || digest === this.offsetAt(position).__head;
     const fits = isSame && position <= (await this.stat()).size;
     this.#position = fits ? position : 0;
+    this.#chunks = [];
     this.#splitter = new LineSplitter(this.#config, this.#position, this.#head);
     return fits;
   }
@@ -59,17 +64,21 @@ export class TextFile {
   /** Returns the next complete lines, none at the end of the file, and undefined if it was truncated or overwritten. */
   async read(): Promise<Line[] | undefined> {
     for (;;) {
+      while (this.#chunks.length > 0) {
+        const lines = this.#splitter.push(this.#chunks.shift() as Buffer);
+        if (lines.length > 0) return lines;
+      }
       const available = (await this.stat()).size - this.#position;
       if (available < 0) return undefined;
-      const bytes = await this.#bytesAt(this.#position, Math.min(available, chunkBytes));
+      const bytes = await this.#bytesAt(this.#position, Math.min(available, readBytes));
       // The head is read last, so that bytes of the new content are never taken for the continuation of the old.
       const head = await this.#bytesAt(0, Math.min(headBytes, this.#position + bytes.length));
       const known = this.#head.subarray(0, this.#position);
       if (!known.equals(head.subarray(0, known.length))) return undefined;
       this.#head = head;
       this.#position += bytes.length;
-      const lines = bytes.length === 0 ? [] : this.#splitter.push(bytes);
-      if (lines.length > 0 || bytes.length === 0) return lines;
+      if (bytes.length === 0) return [];
+      for (let at = 0; at < bytes.length; at += chunkBytes) this.#chunks.push(bytes.subarray(at, at + chunkBytes));
     }
   }
 

@@ -21,7 +21,7 @@ function rowsOf(text: string, config: Partial<CsvConfig> = {}): unknown[] {
     'csv.skip.lines': 0,
     ...config,
   });
-  return linesOf(Buffer.from(text)).flatMap((line) => csv.parse(line.text as string, line.ending) ?? []);
+  return linesOf(Buffer.from(text)).flatMap<unknown>((line) => csv.parse(line.text as string, line.ending) ?? []);
 }
 
 describe('lines', () => {
