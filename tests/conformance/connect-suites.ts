@@ -2,9 +2,9 @@ import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConsumerRecord } from '@naru/client';
+import { PostgresServer } from '../connect/database/postgres-server.ts';
 import type { CheckList } from './check-list.ts';
 import { ConnectWorker } from './connect-worker.ts';
-import { Postgres } from './postgres.ts';
 import type { Suite, World } from './suite.ts';
 
 const waitMsMax = 60_000;
@@ -80,15 +80,15 @@ interface Change {
 
 /** Debezium writes the existing rows of a table, and every later change, as records to a topic. */
 async function changes(world: World, list: CheckList, version: string, debeziumVersion: string): Promise<string> {
-  await using database = await Postgres.start();
+  await using database = await PostgresServer.start();
   const prefix = `debezium-${debeziumVersion}`;
   const plugin = `io.debezium:debezium-connector-postgres:${debeziumVersion}`;
   await using worker = await ConnectWorker.start(world.servers, prefix, version, [plugin]);
-  await database.execute(
+  await database.query(
     "CREATE TABLE ferries (id int PRIMARY KEY, name text); INSERT INTO ferries SELECT i, 'ferry ' || i FROM generate_series(1, 100) i",
   );
   await worker.run('ferries', {
-    ...database.connection,
+    ...database.captureSettings,
     'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
     'plugin.name': 'pgoutput',
     'topic.prefix': prefix,
@@ -113,9 +113,9 @@ async function changes(world: World, list: CheckList, version: string, debeziumV
   const snapshot = records.map((record) => changeOf(record)?.after?.id);
   const isWhole = snapshot.join() === Array.from({ length: 100 }, (_, i) => i + 1).join();
   list.verdict('every existing row', isWhole, `${snapshot.length} rows ${worker.errors}`);
-  await database.execute("INSERT INTO ferries VALUES (101, 'new')");
-  await database.execute("UPDATE ferries SET name = 'renamed' WHERE id = 7");
-  await database.execute('DELETE FROM ferries WHERE id = 8');
+  await database.query("INSERT INTO ferries VALUES (101, 'new')");
+  await database.query("UPDATE ferries SET name = 'renamed' WHERE id = 7");
+  await database.query('DELETE FROM ferries WHERE id = 8');
   await arrived(104);
   const later = records.slice(100).map((record) => {
     const change = changeOf(record);

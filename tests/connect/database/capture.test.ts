@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { checkSource, contractTimeoutMs, type Item } from '../harness/contract.ts';
+import { setup } from './debezium-scenario.ts';
 import { PostgresServer } from './postgres-server.ts';
 import { type Json, json, Stage } from './stage.ts';
 
@@ -123,6 +124,35 @@ describe('changes', () => {
     expect(await summary('mixed', 3)).toBe('r1 c3 c2');
   });
 
+  it('continue in the middle of a transaction', async () => {
+    await create('large');
+    await captureAndStop('large');
+    await query("INSERT INTO large VALUES (2, ''), (3, repeat('x', 2000000)), (4, '')");
+    expect(await stage.failureOf(await capture('large'))).toContain('max.request.size');
+    await capture('large', { 'column.exclude.list': 'public.large.v' });
+    expect(await summary('large', 4)).toBe('r1 c2 c3 c4');
+  });
+
+  it('make an equal table through the SQL sink', async () => {
+    await query(`${setup}; INSERT INTO types (id, date, timestamp, timestamptz, time) VALUES
+      (5, 'infinity', '-infinity', '0044-03-15 12:00 BC', '24:00'), (6, '0001-01-01 BC', '12345-01-01', '12345-01-01', NULL);
+      ALTER TABLE types DROP "bit(1)", DROP "bit(10)", DROP timetz; CREATE TABLE copy (LIKE types INCLUDING ALL)`);
+    const converter = { 'value.converter': 'JsonConverter' };
+    await capture('types', { ...converter, 'interval.handling.mode': 'string' });
+    await events('types', 6);
+    const target = { ...stage.database.sqlSettings, 'table.name.format': 'copy' };
+    await stage.start({
+      name: 'copy',
+      'connector.class': 'SqlSink',
+      topics: 'db.public.types',
+      ...converter,
+      ...target,
+    });
+    const rowsOf = (table: string) => query(`SELECT t::text FROM ${table} t ORDER BY id`);
+    await stage.until(async () => (await rowsOf('copy')).length === 6);
+    expect(await rowsOf('copy')).toEqual(await rowsOf('types'));
+  });
+
   it('keep the columns that the table had at their time', async () => {
     await create('altered');
     await captureAndStop('altered');
@@ -183,9 +213,24 @@ describe('the slot', () => {
     const failure = async (settings: Record<string, string>) => stage.failureOf(await capture('absent', settings));
     expect(await failure({ 'publication.autocreate.mode': 'disabled' })).toContain('selects public.absent');
     expect(await failure({ 'database.password': 'incorrect' })).toContain('password authentication failed');
-    expect(await failure({ 'database.sslmode': 'require' })).toContain('does not support SSL');
     expect(await query("SELECT FROM pg_replication_slots WHERE slot_name = 'absent'")).toEqual([]);
   });
+});
+
+it('uses TLS as database.sslmode demands', async () => {
+  await create('secure');
+  const failure = async (settings: Record<string, string>) => stage.failureOf(await capture('secure', settings));
+  expect(await failure({ 'database.sslmode': 'require' })).toContain('does not support SSL');
+  const files = '-keyout data/server.key -out data/server.crt';
+  await stage.database.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=other ${files}`.split(' '));
+  for (const sql of ['ALTER SYSTEM SET ssl = on', 'SELECT pg_reload_conf()']) await query(sql);
+  await stage.until(async () => (await query('SHOW ssl'))[0].ssl === 'on');
+  const trusting = { 'database.sslrootcert': `${stage.database.directory}/data/server.crt` };
+  expect(await failure({ 'database.sslmode': 'verify-ca' })).toContain('self-signed certificate');
+  expect(await failure({ ...trusting, 'database.sslmode': 'verify-full' })).toContain('does not match');
+  await capture('secure', { ...trusting, 'database.sslmode': 'verify-ca' });
+  await untilSlot('secure', 'active_pid IN (SELECT pid FROM pg_stat_ssl WHERE ssl)');
+  expect(await summary('secure', 1)).toBe('r1');
 });
 
 it.for([

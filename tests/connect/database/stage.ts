@@ -16,7 +16,7 @@ export type Json = any;
 
 export const json = (bytes: unknown): Json => parseJson(String(bytes));
 
-/** A database, a cluster and a worker in this process for the tests of a suite, which are skipped without the database. */
+/** A database, a cluster and a worker for the tests of a suite, which are skipped without the database. */
 export class Stage<Database extends AsyncDisposable> {
   database!: Database;
   cluster!: ConnectCluster;
@@ -70,6 +70,7 @@ export class Stage<Database extends AsyncDisposable> {
   /** Waits until the task has failed, and returns the error. */
   async failureOf(task: ObservedTask): Promise<string | undefined> {
     await waitUntil(() => task.status()?.state === 'FAILED', 50_000);
+    expect(task.status()).toMatchObject({ state: 'FAILED' });
     const trace = task.status()?.trace;
     await this.stopTasks();
     return trace;

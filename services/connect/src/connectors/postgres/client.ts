@@ -75,7 +75,7 @@ export async function connect(
     const { message, code } = cause as pg.DatabaseError;
     if (sslmode === 'prefer' && message.includes('does not support SSL'))
       return connect({ ...login, sslmode: 'disable' }, signal, options);
-    const Failure = isTransient(cause) ? RetriableError : ConnectError;
+    const Failure = isTransient(cause) && !/SSL|SASL|certificate/.test(message) ? RetriableError : ConnectError;
     throw new Failure(`cannot connect to PostgreSQL at ${host}:${port}: ${message || code}`, { cause });
   }
 }

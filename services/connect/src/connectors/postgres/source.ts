@@ -7,7 +7,7 @@ import { hasPublication, preparePublication } from './publication.ts';
 import { settings, unsupported } from './settings.ts';
 import { checkServer, gapAfter, idleSlot, watchSlot } from './slot.ts';
 import { openSnapshot, readSnapshot } from './snapshot.ts';
-import { type Position, readChanges } from './stream.ts';
+import { type Position, partitionOf, readChanges } from './stream.ts';
 
 /** Captures the rows and then the changes of PostgreSQL tables, as Debezium's connector does. */
 export const PostgresSource: SourceConnector<typeof settings> = source({
@@ -38,22 +38,20 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
 /** No offset is stored before a snapshot is complete, so an interrupted snapshot is repeated. */
 async function* readAll(capture: Capture): AsyncGenerator<SourceItem[]> {
   const mode = capture.config['snapshot.mode'];
-  const partition = { server: capture.config['topic.prefix'] };
+  const partition = partitionOf(capture);
   const stored = positionOf(capture.offsets.get(partition));
   let start = mode === 'initial_only' ? stored : await prepareSlot(capture, stored);
   if (start === undefined || mode === 'always' || (start !== stored && mode !== 'no_data' && mode !== 'never')) {
     const snapshot = await openSnapshot(capture);
     // The changes that the slot holds from before the snapshot come first, which keeps the order of each key. They
     // include the deletes of rows that an interrupted snapshot has written.
-    if (start !== undefined) for await (const { items } of readChanges(capture, start, snapshot.lsn)) yield items;
+    if (start !== undefined) yield* readChanges(capture, start, snapshot.lsn);
     yield* readSnapshot(capture, snapshot);
     start = { lsn: snapshot.lsn, changes: 0 };
   }
   yield [{ partition, offset: start }];
   capture.requestCommit();
-  if (mode === 'initial_only') return;
-  for await (const { items, position } of readChanges(capture, start, Number.POSITIVE_INFINITY))
-    yield [...items, { partition, offset: position }];
+  if (mode !== 'initial_only') yield* readChanges(capture, start);
 }
 
 /** Also reads Debezium's offsets, in which `lsn` is the last change and `lsn_commit` is the last commit. */

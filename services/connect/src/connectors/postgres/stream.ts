@@ -1,5 +1,6 @@
 import type { SourceItem } from '../../api/connector.ts';
 import { ConnectError, RetriableError } from '../../api/errors.ts';
+import type { SourceFields } from '../../api/record.ts';
 import type { Capture } from './capture.ts';
 import { quoteName, quoteText } from './client.ts';
 import { copyOut } from './copy.ts';
@@ -14,16 +15,16 @@ import type { CapturedTable } from './table.ts';
  */
 export type Position = { readonly lsn: number; readonly changes: number };
 
-export interface Poll {
-  readonly items: SourceItem[];
-  readonly position: Position;
-}
+export const partitionOf = ({ config }: Capture): SourceFields => ({ server: config['topic.prefix'] });
 
 /** Far below any usual `wal_sender_timeout`. The server's requests for a reply are not seen while the task waits. */
 const statusIntervalMs = 1_000;
 
-/** Yields the changes after a position, up to the transactions that commit at `endLsn` or later. */
-export async function* readChanges(capture: Capture, start: Position, endLsn: number): AsyncGenerator<Poll> {
+/**
+ * Yields the changes after a position. With an `endLsn`, it yields only the transactions that commit before it, and no
+ * offsets, because a snapshot is still to follow.
+ */
+export async function* readChanges(capture: Capture, start: Position, endLsn?: number): AsyncGenerator<SourceItem[]> {
   const { config } = capture;
   await idleSlot(capture);
   const client = await capture.connect({ replication: 'database' });
@@ -41,17 +42,20 @@ export async function* readChanges(capture: Capture, start: Position, endLsn: nu
   const options = `proto_version '1', publication_names ${quoteText(quoteName(config['publication.name']))}`;
   const sql = `START_REPLICATION SLOT ${quoteName(config['slot.name'])} LOGICAL ${formatLsn(start.lsn)} (${options})`;
   const reader = new TransactionReader(start);
+  const partition = partitionOf(capture);
+  const hasEnded = (): boolean => endLsn !== undefined && reader.position.lsn >= endLsn;
   try {
     for await (const messages of copyOut(client, sql, decodeMessage)) {
       const items: SourceItem[] = [];
-      const previous = reader.position;
       for (const message of messages) {
-        if (reader.position.lsn >= endLsn) break;
+        if (hasEnded()) break;
+        const previous = reader.position;
         if (message.kind !== 'relation') reader.read(message, items);
         else reader.tables.set(message.id, capture.isSelected(message) ? await capture.describe(message) : null);
+        if (endLsn === undefined && reader.position !== previous) items.push({ partition, offset: reader.position });
       }
-      if (reader.position !== previous) yield { items, position: reader.position };
-      if (reader.position.lsn >= endLsn) return;
+      if (items.length > 0) yield items;
+      if (hasEnded()) return;
     }
     throw new RetriableError('the server has ended the replication');
   } finally {

@@ -35,15 +35,15 @@ export interface Moment {
   readonly us: number;
 }
 
-const moment =
-  /^(?=\d)(?:(\d{4,7})-(\d\d)-(\d\d))?(?:[ T]?(\d\d):(\d\d):(\d\d)(?:\.(\d+))?)?(?:Z|([+-])(\d\d)(?::(\d\d))?(?::(\d\d))?)?( BC)?$/;
+const date = /([+-]?\d{4,7})-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])/.source;
+const time = /(\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?(?:Z|([+-])(\d\d)(?::(\d\d))?(?::(\d\d))?)?/.source;
+const moment = new RegExp(`^(?=[^ ])(?:${date})?(?:[ T]?${time})?( BC)?$`);
 const fourCenturiesMs = 146_097 * 86_400_000;
 
 /** Parses a date, a time or both. The default date is 1970-01-01, and the default zone is UTC. */
 export function parseMoment(text: string): Moment {
   const match = moment.exec(text);
-  if (match === null || match[2] === '00' || match[3] === '00')
-    throw new DataError('the value is not a date or a time');
+  if (match === null) throw new DataError('the value is not a date or a time');
   const part = (index: number, absent = 0): number => Number(match[index] ?? absent);
   const year = match[12] === undefined ? part(1, 1970) : 1 - part(1);
   const us = Number(match[7]?.padEnd(6, '0').slice(0, 6) ?? 0);
@@ -56,14 +56,15 @@ export function parseMoment(text: string): Moment {
 
 /** Returns ISO 8601 text with six fractional digits and without a zone. */
 export function formatMoment({ ms, us }: Moment): string {
-  const date = new Date(ms);
-  if (Number.isNaN(date.getTime())) throw new DataError('the date is invalid or out of range');
-  return date.toISOString().slice(0, -1) + String(us).padStart(3, '0');
+  const value = new Date(ms);
+  if (Number.isNaN(value.getTime())) throw new DataError('the date is invalid or out of range');
+  return value.toISOString().slice(0, -1) + String(us).padStart(3, '0');
 }
 
 /** Parses an ISO 8601 interval into years, months, days, hours, minutes and seconds. */
 export function parseInterval(text: string): number[] {
-  const match = /^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?(?:T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?[\d.]+)S)?)?$/.exec(text);
+  const match =
+    /^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?(?:T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?\d+(?:\.\d+)?)S)?)?$/.exec(text);
   if (match === null) throw new DataError('the value is not a finite interval');
   return match.slice(1).map((part) => Number(part ?? 0));
 }

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import type { ClientLogger } from '@naru/client';
 import { ConnectError } from '../../api/errors.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
@@ -78,6 +79,9 @@ export function parseUrl(text: string): Address {
     sslkey: take('sslkey'),
     sslpassword: take('sslpassword'),
   };
+  // The driver would compare the certificate with the name localhost instead.
+  if (!isPostgres && login.sslmode === 'verify-full' && isIP(login.host))
+    throw new ConnectError("MySQL's driver cannot verify an IP address; use a host name, or sslmode=verify-ca");
   const searchPath = isPostgres ? take('currentschema') : undefined;
   // Text without a value may be the rest of a password that contains '&'.
   const unusedParameters = [...given].map(([name, value]) => (value === '' ? '(without a value)' : name));

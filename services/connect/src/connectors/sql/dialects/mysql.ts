@@ -64,6 +64,7 @@ const transients = new Set([1021, 1114, 1205, 1290, 1317, 1927, 4031]);
 function failure(error: unknown): ConnectError {
   const { message, code, errno = 0, sqlState = '' } = error as mysql.QueryError;
   const text = `MySQL: ${message || code}`;
+  if (code?.startsWith('HANDSHAKE_')) return new ConnectError(text);
   if (/^(?:$|08|40)/.test(sqlState) || transients.has(errno)) return new RetriableError(text);
   return /^(?:2[23]|4[45])/.test(sqlState) || refusals.has(errno) ? new DataError(text) : new ConnectError(text);
 }
