@@ -67,10 +67,7 @@ describe.each([
 
   test("writes records that Confluent's client reads", { timeout: 240_000 }, async ({ skip }) => {
     const directory = await ifAvailable(() =>
-      npmPackages('schema-registry', [
-        '@confluentinc/schemaregistry@1.10.1',
-        '@kafkajs/confluent-schema-registry@4.1.0',
-      ]),
+      npmPackages('connect-converters', ['@confluentinc/schemaregistry@1.10.1']),
     );
     if (directory instanceof Unavailable) return skip(directory.message);
     const confluent = createRequire(join(directory, 'index.js'))('@confluentinc/schemaregistry');

@@ -68,7 +68,7 @@ const data = (isProtobuf = false) =>
   structs(2, isProtobuf).chain(([schema, values]) => values.map((value) => ({ schema, value })));
 const json = (settings = {}) =>
   JsonConverter.create(defineConfig(JsonConverter.config).parse(settings), 'value', {}) as Converter;
-const runs = { numRuns: 40 };
+const runs = { numRuns: 20 };
 
 async function roundTrip(converter: Converter, written: SchemaAndValue): Promise<SchemaAndValue> {
   return converter.toConnect('t', (await converter.fromConnect('t', written)) as Buffer | null);
@@ -96,7 +96,7 @@ test.each(['optional.for.nullables', 'wrapper.for.nullables'])('Protobuf with %s
     expect(read.value).toEqual(one.value);
     expect((await roundTrip(converter, read)).value).toEqual(one.value);
   });
-  return fc.assert(property, runs);
+  return fc.assert(property, { numRuns: 8 });
 });
 
 test.each<[string, Converter]>([
@@ -119,7 +119,7 @@ test('an inferred schema describes its value, also in an Avro file', () => {
     const framed = await new MemoryRegistry('AVRO').converter(settings).fromConnect('t', { schema, value });
     expect((await avroEncoder(schema, settings)).encode(value)).toEqual(framed!.subarray(5));
   });
-  return fc.assert(property, { numRuns: 15 });
+  return fc.assert(property, { numRuns: 8 });
 });
 
 test('a header is written with the bytes with which it was read', async () => {

@@ -75,7 +75,7 @@ export function parseJson(text: string, keepsDecimals = false): unknown {
   return withExactNumbers(value, parseQuoted(text), keepsDecimals);
 }
 
-/** Node 20 does not pass the source text to a reviver, so valid JSON is parsed again with its long numbers in quotes. */
+/** Node 20 does not pass the source text to a reviver, so valid JSON is parsed again with long numbers in quotes. */
 function parseQuoted(text: string): unknown {
   try {
     return JSON.parse(text.replace(longTokens, '$1"$2"'));

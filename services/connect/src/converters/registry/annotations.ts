@@ -28,7 +28,7 @@ export function annotationsOf(json: Fields, name: unknown, doc: unknown): Partia
   };
 }
 
-/** Adds a default. Registries accept defaults that do not match their types, and those must not make data unreadable. */
+/** Adds a default. Registries accept defaults that do not match their types, which must not make data unreadable. */
 export function withDefault(binding: Binding, native: unknown): Binding {
   // The parser of the schema has rounded such a number.
   const isRounded = binding.schema.type === 'int64' && !Number.isSafeInteger(native);
