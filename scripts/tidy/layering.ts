@@ -13,17 +13,17 @@ export function layering(source: Source): string[] {
   const layer = layerOf(path);
   if (layer === undefined) return [`${path}: no layer in scripts/tidy/layers.ts contains it: add its folder there`];
   const imports = importsOf(source).flatMap((imported) => {
-    const reason = refusal(path, imported, layer);
+    const reason = layer.drivers?.includes(imported) ? undefined : refusal(path, imported, layer);
     return reason === undefined ? [] : [`${path}: may not import ${imported}: ${reason}`];
   });
   return [...imports, ...ambientUses(source)];
 }
 
-/** Tests and benchmarks share code only through the harness, and the harness depends on neither. */
+/** Benchmarks may use the harness and the servers of Connect's tests. The harness depends on neither. */
 function testLayering(source: Source): string[] {
   const { path } = source;
   const forbidden = /^(bench|tests\/harness)\//.test(path) ? ['tests/', 'bench/'] : ['bench/'];
-  const allowed = path.startsWith('bench/') ? ['tests/harness/', 'bench/'] : ['tests/harness/'];
+  const allowed = path.startsWith('bench/') ? ['tests/harness/', 'tests/connect/', 'bench/'] : ['tests/harness/'];
   return importsOf(source).flatMap((imported) => {
     const isIn = (folder: string): boolean => join(dirname(path), imported).startsWith(folder);
     if (!imported.startsWith('.') || !forbidden.some(isIn) || allowed.some(isIn)) return [];

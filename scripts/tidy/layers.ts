@@ -11,6 +11,8 @@ export interface Layer {
   readonly within?: readonly string[] | 'anything';
   /** Modules of Node besides the pure ones. */
   readonly node?: readonly string[] | 'anything';
+  /** Libraries that the user installs. Only their types may be imported, which packing verifies. */
+  readonly drivers?: readonly string[];
 }
 
 const streamsBasics = ['record.ts', 'errors.ts', 'duration.ts', 'awaitable.ts', 'option-checks.ts'];
@@ -233,6 +235,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'services/connect/src/connectors': {
     packages: ['client', 'config', 'runtime', 'http'],
     within: ['api', 'data', 'converters'],
+    drivers: ['@aws-sdk/client-s3', 'hyparquet-writer', 'ioredis', 'mysql2', 'pg', 'snappy'],
     node: 'anything',
   },
   'services/connect/src': {

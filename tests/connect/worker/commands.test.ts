@@ -89,24 +89,26 @@ it('protects the services of a secure cluster, and forwards requests with TLS an
   const cluster = new Program(launcher('naru'), argv.split(' '), { cwd });
   stack.defer(async () => void (await cluster.stop()));
   await cluster.waitUntilReady('the cluster', () => cluster.stdout.includes('Connect: '), patiently.timeout);
-  const overrides = [
-    `listeners=https://localhost:${port}`,
-    'listeners.https.ssl.truststore.location=.naru/security/ca.pem',
-  ];
+  const trust = 'listeners.https.ssl.truststore.location=.naru/security/ca.pem';
+  const overrides = [`listeners=https://localhost:${port}`, trust, 'listeners.https.ssl.client.auth=required'];
   const second = ['.naru/connect/connect.properties', '--override', ...overrides];
   await using follower = new Program(launcher('connect-distributed.sh'), second, { cwd });
   await follower.waitUntilReady('the follower', () => follower.stdout.includes('ready'), patiently.timeout);
 
   const password = read('.naru/security/password');
+  const pem = read('.naru/security/operator.pem');
+  let identity = {};
   const call = (at: number, path: string, given: string, body?: object): Promise<string> =>
     new Promise((resolve, reject) => {
-      const access = { ca: read('.naru/security/ca.pem'), auth: `admin:${given}` };
+      const access = { ca: read('.naru/security/ca.pem'), ...identity, auth: `admin:${given}` };
       const options = { ...access, method: body ? 'PUT' : 'GET', headers: { 'content-type': 'application/json' } };
       request(`https://localhost:${at}${path}`, options)
         .on('response', async (response) => resolve(`${response.statusCode} ${await text(response)}`.trim()))
         .on('error', reject)
         .end(JSON.stringify(body));
     });
+  await expect(call(port, '/', password)).rejects.toThrow();
+  identity = { key: pem, cert: pem };
   write('in.txt', 'one\n');
   const config = { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: 'lines' };
   expect(await call(port, '/connectors/in/config', 'wrong', config)).toMatch(/^401/);
@@ -114,7 +116,11 @@ it('protects the services of a secure cluster, and forwards requests with TLS an
   await expect.poll(() => call(8083 + offset, '/connectors/in/topics', password), patiently).toContain('lines');
   expect(await call(8081 + offset, '/subjects', 'wrong')).toMatch(/^401/);
   expect(await call(8081 + offset, '/subjects', password)).toBe('200 []');
+
+  // After the restart, the leader is the worker that requires a client certificate.
+  appendFileSync(join(cwd, '.naru/connect/connect.properties'), trust);
   expect((await runTool('naru', ['cluster', 'restart', 'connect'], { cwd })).stdout).toContain('connect is running');
+  expect(await call(8083 + offset, '/connectors/in/config', password, config)).toMatch(/^200/);
   expect((await runTool('naru', ['cluster', 'status'], { cwd })).stdout).toMatch(/^connect: https:.*running/m);
   expect(cluster.output + read('.naru/connect/node.log')).not.toContain(password);
 });

@@ -21,6 +21,7 @@ export async function forward(
 ): Promise<HttpResponse> {
   const options = {
     ...(tls && contextOptions(tls)),
+    ...(tls?.checksName === false && { checkServerIdentity: () => undefined }),
     method,
     path: `${path}?${new URLSearchParams([['forward', 'false'], ...query])}`,
     headers: { 'content-type': 'application/json', ...(authorization && { authorization }) },

@@ -123,7 +123,7 @@ export class TopicLog implements StateLog {
     const { state, logger } = this.#options;
     const offset = Number(record.offset);
     if (offset < (this.#applied[partition] as number)) {
-      throw new ConnectError(`the topic ${topic} was truncated or created again: restart the worker to read it anew`);
+      throw new ConnectError(`the topic ${topic} was truncated or created again: restart the worker`);
     }
     this.#applied[partition] = offset + 1;
     try {
