@@ -10,13 +10,14 @@ type Codec = RollingConfig['avro.codec'];
 
 /** Readers split a file between its blocks. */
 const blockRows = 1_000;
+const options = { 'scrub.invalid.names': true, 'ignore.default.for.nullables': true };
 
 /** Returns the encoders of Avro's object container files. */
 export async function avroFiles(codec: Codec): Promise<(schema: Schema) => Promise<Encoder<Uint8Array>>> {
   const compress = await compressorOf(codec);
   return async (schema) => {
     // Files have no tombstones, and query engines expect a record instead of a union with null.
-    const { schemaText, encode } = await avroEncoder({ ...schema, optional: false }, { 'scrub.invalid.names': true });
+    const { schemaText, encode } = await avroEncoder({ ...schema, optional: false }, options);
     const metadata = ['avro.schema', schemaText, 'avro.codec', codec].flatMap((text) => withLength(Buffer.from(text)));
     return {
       extension: '.avro',

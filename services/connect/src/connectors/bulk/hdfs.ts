@@ -108,7 +108,8 @@ class WebHdfsStore implements Store {
       try {
         const response = await this.#send(method, this.#urlOf(path, query), body);
         if (response.status < 300) return response;
-        const { exception = '', message = `status ${response.status}` } = bodyOf(response).RemoteException ?? {};
+        const { exception = '', message = `status ${response.status}; check hdfs.url` } =
+          bodyOf(response).RemoteException ?? {};
         if (exception === 'FileNotFoundException' && query.op === 'LISTSTATUS') return response;
         const text = `${query.op} of ${this.#base}/${path} failed in HDFS: ${String(message).split('\n', 1)}`;
         throw new (response.status >= 500 || transientException.test(exception) ? RetriableError : ConnectError)(text);

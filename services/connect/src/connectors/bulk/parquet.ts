@@ -36,6 +36,8 @@ const logicalElements = new Map<string | undefined, Node['element']>([
 ]);
 /** The largest precision that Spark, Hive and Trino read. */
 const defaultPrecision = 38;
+/** The largest precision that Arrow reads. */
+const precisionMax = 76;
 
 /** Returns the encoders of Parquet files. A value that has no fields becomes the column `value`. */
 export async function parquetFiles(
@@ -129,10 +131,13 @@ function decimalOf(schema: Schema, path: string): Node {
   // Parquet requires a scale between 0 and the precision.
   const scale = Math.max(0, scaleOf(schema));
   const declared = Number(schema.parameters?.['connect.decimal.precision']) + scale - scaleOf(schema);
-  const precision = Math.max(scale, Number.isInteger(declared) && declared > 0 ? declared : defaultPrecision);
+  const isUsable = Number.isInteger(declared) && declared > 0 && declared <= precisionMax;
+  const precision = Math.max(scale, isUsable ? declared : defaultPrecision);
   const physical = toPhysical({ ...schema, parameters: { scale: String(scale) } }, path);
+  // With a variable length, the library writes zero as no bytes, which other readers refuse.
+  const length = Math.ceil((precision * Math.log2(10) + 1) / 8);
   return {
-    element: { type: 'BYTE_ARRAY', converted_type: 'DECIMAL', scale, precision },
+    element: { type: 'FIXED_LEN_BYTE_ARRAY', type_length: length, converted_type: 'DECIMAL', scale, precision },
     convert(value) {
       const { unscaled } = decimalOfBytes(physical(value) as Buffer, scale);
       if (String(unscaled).replace('-', '').length <= precision) return unscaled;

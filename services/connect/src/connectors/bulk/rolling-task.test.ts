@@ -1,0 +1,241 @@
+import { gunzipSync } from 'node:zlib';
+import { defineConfig } from '@naru/config';
+import avro from 'avsc';
+import fc from 'fast-check';
+import { parquetMetadata, parquetReadObjects } from 'hyparquet';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { SinkContext } from '../../api/connector.ts';
+import { RetriableError } from '../../api/errors.ts';
+import type { SinkRecord } from '../../api/record.ts';
+import { Decimal } from '../../data/decimal.ts';
+import { loadFormat } from './formats.ts';
+import { forgetOffsets, RollingTask } from './rolling-task.ts';
+import { type RollingConfig, rollingSettings } from './settings.ts';
+import type { Store } from './store.ts';
+
+type Interceptor = <T>(operation: () => T) => Promise<T>;
+
+class Files extends Map<string, Buffer> {
+  /** Every version of every file that a reader could have seen. */
+  readonly published = new Set<string>();
+
+  store(run: Interceptor = async (operation) => operation()): Store {
+    const read = (path: string): Buffer => this.get(path) ?? expect.fail('the file is missing');
+    return {
+      list: (directory) => run(() => Object.keys(this.below(directory))),
+      read: (path) => run(() => String(read(path))),
+      write: (path, content) => run(() => void this.set(path, Buffer.from(content))),
+      writeIfAbsent: (path, content) => run(() => void this.set(path, this.get(path) ?? Buffer.from(content))),
+      publish: (from, to) => run(() => void this.set(to, read(from)).published.add(String(read(from)))),
+      delete: (path) => run(() => void this.delete(path)),
+      close() {},
+    };
+  }
+
+  below(directory = 'topics/t'): Record<string, Buffer> {
+    const paths = [...this.keys()].filter((path) => path.startsWith(`${directory}/`)).sort();
+    return Object.fromEntries(paths.map((path) => [path.slice(directory.length + 1), this.get(path) as Buffer]));
+  }
+}
+
+const partition = { topic: 't', partition: 0 };
+const configOf = (settings: object): RollingConfig => defineConfig(rollingSettings).parse({ ...settings });
+const recordOf = (value: unknown, offset: number): SinkRecord => ({
+  topic: 't',
+  key: null,
+  value,
+  headers: [],
+  origin: { ...partition, offset: BigInt(offset) },
+});
+
+async function start(store: Store, settings: Partial<RollingConfig>, isGzipped = false) {
+  const config = configOf(settings);
+  const refused: unknown[] = [];
+  const errors = { report: ({ value }: SinkRecord) => refused.push(value), flush: async () => {} };
+  const context = { config, connector: 'c', errors, gauge() {}, requestCommit() {} };
+  const options = { store, format: await loadFormat(config, isGzipped), namesLastOffset: false };
+  const task = new RollingTask(context as unknown as SinkContext<RollingConfig>, options);
+  const [stored] = await task.open([partition]);
+  return { task, refused, next: Number(stored?.offset ?? 0) };
+}
+
+async function write(values: readonly unknown[], settings: Partial<RollingConfig>, isGzipped = false) {
+  const files = new Files();
+  const { task, refused } = await start(files.store(), { 'rotate.buffer.bytes': 1, ...settings }, isGzipped);
+  await task.put(values.map(recordOf));
+  await task.flush();
+  return { files, refused, paths: Object.keys(files.below()), contents: Object.values(files.below()) };
+}
+
+afterEach(() => vi.restoreAllMocks());
+
+describe('exactly-once delivery', () => {
+  // A transform has split each record in two.
+  const records = Array.from({ length: 24 }, (_, id) => recordOf({ id, group: id % 3 }, id >> 1));
+  const byGroup = { 'partitioner.class': 'Field', 'partition.field.name': ['group'] };
+
+  async function retrying(call: () => Promise<unknown>): Promise<unknown> {
+    return call().catch((error) => (error instanceof RetriableError ? retrying(call) : Promise.reject(error)));
+  }
+
+  async function consume(store: Store, size: number): Promise<void> {
+    const { task, next } = await start(store, { ...byGroup, 'flush.size': size });
+    for (let i = next * 2; i < records.length; i += 4) await retrying(() => task.put(records.slice(i, i + 4)));
+    await retrying(() => task.flush());
+  }
+
+  it('holds when tasks that roll differently compete, crash, and have requests that fail or arrive late', async () => {
+    const fault = fc.oneof({ weight: 12, arbitrary: fc.constant('none') }, fc.constantFrom('crash', 'lost', 'late'));
+    const competitor = fc.record({
+      size: fc.integer({ min: 1, max: 9 }),
+      faults: fc.array(fault, { maxLength: 60, size: 'max' }),
+    });
+    const property = fc.asyncProperty(fc.scheduler(), fc.array(competitor, { maxLength: 3 }), async (order, tasks) => {
+      const files = new Files();
+      const runs = tasks.map(({ size, faults }) => {
+        let step = 0;
+        const store = files.store(async (operation) => {
+          const kind = faults[step++] ?? 'none';
+          const perform = () => order.schedule(Promise.resolve()).then(operation);
+          if (kind === 'none') return perform();
+          if (kind !== 'lost') perform().catch(() => {});
+          throw kind === 'crash' ? new Error(kind) : new RetriableError(kind);
+        });
+        return consume(store, size).catch((error) =>
+          expect(error.message).toMatch(/crash|lost|late|another task|missing/),
+        );
+      });
+      await order.waitFor(Promise.all(runs));
+      await order.waitIdle();
+      await consume(files.store(), 1);
+      const expected = records.map(({ value }) => JSON.stringify(value)).sort();
+      for (const contents of [Object.values(files.below()), [...files.published]]) {
+        expect(contents.join('').trim().split('\n').sort()).toEqual(expected);
+      }
+      expect(Object.keys(files.below('topics/_commits'))).toHaveLength(1);
+    });
+    await fc.assert(property, { numRuns: 200 });
+  });
+
+  it('refuses the commit of a task that is several commits behind', async () => {
+    const files = new Files();
+    const { task } = await start(files.store(), { 'flush.size': 1 });
+    await consume(files.store(), 2);
+    await task.put([recordOf('stale', 0)]);
+    await expect(task.flush()).rejects.toThrow('another task has committed');
+    expect([...files.published].join()).not.toContain('stale');
+  });
+
+  it('does not overwrite the files of an earlier topic until the offsets are reset', async () => {
+    const { files } = await write([1, 2], {});
+    const { task, next } = await start(files.store(), {});
+    expect(next).toBe(2);
+    await expect(task.put([recordOf(3, 0)])).rejects.toThrow('its files reach 2');
+    await forgetOffsets(files.store(), configOf({}), 'c', [partition]);
+    expect((await start(files.store(), {})).next).toBe(0);
+  });
+
+  it.each(['', 'null', '{"id":"a","offset":"x","paths":[]}'])('names the damaged commit %j', async (text) => {
+    const files = new Files([['topics/_commits/c/t/0/0000000000000001.commit', Buffer.from(text)]]);
+    await expect(start(files.store(), {})).rejects.toThrow('0000000000000001.commit is damaged');
+  });
+});
+
+describe('rolling', () => {
+  it('holds back the offset of an open file, and rolls it at local midnight', async () => {
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.parse('2025-01-01T23:59:59+09:00'));
+    const files = new Files();
+    const { task } = await start(files.store(), { 'rotate.schedule.interval.ms': 86_400_000, timezone: 'Asia/Seoul' });
+    await task.put([recordOf(1, 7)]);
+    expect(await task.flush()).toEqual([{ ...partition, offset: 7n }]);
+    now.mockReturnValue(Date.now() + 1_000);
+    await task.flush();
+    expect(Object.keys(files.below())).toEqual(['partition=0/t+0+0000000007.json']);
+  });
+
+  it('rolls and partitions by the time in a field, with calendar years and daylight saving time', async () => {
+    const times = [
+      '2024-12-31T12:00:00Z',
+      '2024-12-31T12:00:59',
+      'soon',
+      '2024-12-31T12:01:00Z',
+      new Date('2025-07-01T12:00Z'),
+    ];
+    const { paths, refused } = await write(
+      times.map((timestamp) => ({ timestamp })),
+      {
+        'partitioner.class': 'TimeBased',
+        'path.format': "'Y'=YYYY/HH:mm",
+        'partition.duration.ms': 3_600_000,
+        'timestamp.extractor': 'RecordField',
+        'rotate.interval.ms': 60_000,
+        'filename.offset.zero.pad.width': 0,
+        timezone: 'America/New_York',
+      },
+    );
+    expect(paths).toEqual(['Y=2024/07%3A00/t+0+0.json', 'Y=2024/07%3A00/t+0+3.json', 'Y=2025/08%3A00/t+0+4.json']);
+    expect(refused).toEqual([{ timestamp: 'soon' }]);
+  });
+});
+
+describe('formats', () => {
+  const parquetRows = (content: Buffer) => parquetReadObjects({ file: new Uint8Array(content).buffer });
+  const avroRows = (content: Buffer) => new avro.streams.BlockDecoder().end(content).toArray();
+  const readerOf = (format: string) => (format === 'Avro' ? avroRows : parquetRows);
+
+  it('compresses lines', async () => {
+    const { contents, refused } = await write(['a', {}, Buffer.from('b')], { 'format.class': 'ByteArray' }, true);
+    expect(contents.map((content) => String(gunzipSync(content)))).toEqual(['a\nb\n']);
+    expect(refused).toEqual([{}]);
+  });
+
+  it.each(['null', 'deflate'] as const)('writes Avro files of several blocks with the codec %s', async (codec) => {
+    const values = Array.from({ length: 1_500 }, (_, id) => ({ id, tags: [`größe ${id}`] }));
+    const { contents } = await write(values, { 'format.class': 'Avro', 'avro.codec': codec });
+    expect(await Promise.all(contents.map(avroRows))).toEqual([values]);
+  });
+
+  it('widens an inferred schema within a file, and starts a new file for a conflicting type', async () => {
+    const values = [{ a: 1 }, { a: 1.5, b: [{ c: true }, null], d: {} }, { a: 'text' }, 'scalar'];
+    const { contents } = await write(values, { 'format.class': 'Parquet' });
+    expect(await Promise.all(contents.map(parquetRows))).toMatchObject([
+      [
+        { a: 1, d: null },
+        { a: 1.5, b: [{ c: true }, null], d: '{}' },
+      ],
+      [{ a: 'text' }],
+      [{ value: 'scalar' }],
+    ]);
+  });
+
+  it('gives decimals a fixed length, without which Arrow cannot read a zero', async () => {
+    const { contents } = await write([new Decimal(0n, 2)], { 'format.class': 'Parquet' });
+    const [, column] = parquetMetadata(new Uint8Array(contents[0] as Buffer).buffer).schema;
+    expect(column).toMatchObject({ type_length: 16, scale: 2, precision: 38 });
+  });
+
+  it.each(['Avro', 'Parquet'])('keeps the null of a field that has a default in %s', async (name) => {
+    const fields = [{ name: 'a', schema: { type: 'string', optional: true, default: 'x' } }] as const;
+    const files = new Files();
+    const { task } = await start(files.store(), { 'format.class': name, 'flush.size': 1 });
+    await task.put([{ ...recordOf({ a: null }, 0), valueSchema: { type: 'struct', fields } }]);
+    await task.flush();
+    expect(await Promise.all(Object.values(files.below()).map(readerOf(name)))).toEqual([[{ a: null }]]);
+  });
+
+  it('refuses only the values that do not fit into their Parquet column', async () => {
+    const invalid = [{ n: 2n ** 63n }, { price: new Decimal(10n ** 38n, 0) }, { at: new Date(Number.NaN) }];
+    const { contents, refused } = await write([{ n: 1 }, ...invalid, { n: 2 }], { 'format.class': 'Parquet' });
+    expect(refused).toEqual(invalid);
+    expect(await Promise.all(contents.map(parquetRows))).toMatchObject([[{ n: 1n }, { n: 2n }]]);
+  });
+
+  it.each(['Avro', 'Parquet'])('writes any JSON as %s, or refuses single records', async (format) => {
+    const property = fc.asyncProperty(fc.array(fc.jsonValue({ maxDepth: 3 }), { maxLength: 5 }), async (values) => {
+      const { contents, refused } = await write(values, { 'format.class': format });
+      const rows = (await Promise.all(contents.map(readerOf(format)))).flat();
+      expect(rows.length + refused.length).toBe(values.length);
+    });
+    await fc.assert(property, { numRuns: 40 });
+  });
+});

@@ -1,0 +1,94 @@
+import { parquetReadObjects } from 'hyparquet';
+import { describe, expect, it } from 'vitest';
+import { checkSink, contractRecords, contractTimeoutMs, type Item } from '../harness/contract.ts';
+import { Fixture, patiently, untilError } from './fixture.ts';
+import { type FileServer, HdfsServer, S3Server } from './servers.ts';
+
+const stores = [
+  {
+    name: 'S3',
+    start: (): Promise<FileServer> => S3Server.start(),
+    offsets: (offset: number) => `000000000${offset}`,
+    denied: { settings: { 'aws.secret.access.key': 'not-this-one' }, error: /SignatureDoesNotMatch/ },
+  },
+  {
+    name: 'HDFS',
+    start: (): Promise<FileServer> => HdfsServer.start(),
+    offsets: (offset: number) => `000000000${offset}+000000000${offset}`,
+    denied: { settings: { 'hdfs.user': 'guest' }, error: /Permission denied: user=guest/ },
+  },
+];
+
+describe.each(stores)('$name', ({ start, offsets, denied }) => {
+  const fixture = new Fixture(start);
+  const lines = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat', 'flush.size': 1 };
+
+  it('keeps the values of fields as data in paths', async () => {
+    const settings = {
+      ...lines,
+      'topics.dir': '/a b+c%/',
+      'partitioner.class': 'FieldPartitioner',
+      'partition.field.name': 'city',
+    };
+    const dead = await fixture.deliver('cities', settings, [
+      ['a', { city: '../../x?op=%2F:+' }],
+      ['b', { city: '서울 1' }],
+      ['long', { city: 'x'.repeat(300) }],
+      ['tombstone', null],
+    ]);
+    expect(dead).toEqual(['long', 'tombstone']);
+    expect(await fixture.server.paths('a b+c%')).toEqual([
+      'a b+c%/_commits/cities/cities/0/0000000000000002.commit',
+      `a b+c%/cities/city=%2E.%2F..%2Fx%3Fop%3D%252F%3A%2B/cities+0+${offsets(0)}.json`,
+      `a b+c%/cities/city=서울 1/cities+0+${offsets(1)}.json`,
+    ]);
+  });
+
+  it('refuses the commit of a task that another task has overtaken', async () => {
+    // In separate groups, both tasks own the partition, as they do if one has not noticed a rebalance.
+    await using stale = await fixture.startSink('shared', { ...lines, 'flush.size': 2 }, [['tombstone', null]]);
+    await fixture.untilCommitted(stale, 'shared', 1);
+    await using producer = fixture.cluster.client.producer();
+    await producer.send({ topic: 'shared', value: '1' });
+    const other = { ...lines, topics: 'shared', 'errors.tolerance': 'all', 'consumer.override.group.id': 'other' };
+    const current = await fixture.start('shared', other);
+    await expect.poll(() => fixture.server.paths('topics/shared'), patiently).toHaveLength(1);
+    await current.stop();
+    await producer.sendMany(['2', '3'].map((value) => ({ topic: 'shared', value })));
+    await untilError(stale, /another task has committed/);
+    await fixture.untilCommitted(stale, 'shared', 4);
+    const files = await Array.fromAsync(await fixture.server.paths('topics/shared'), (path) =>
+      fixture.server.read(path),
+    );
+    expect(files.map(String)).toEqual(['1\n', '2\n3\n']);
+  });
+
+  it('names a missing permission, and skips no record because of it', async () => {
+    await using task = await fixture.startSink('denied', { ...lines, ...denied.settings }, [['a', 1]]);
+    await untilError(task, denied.error);
+    expect(await fixture.read('denied-dead')).toEqual([]);
+  });
+
+  it('keeps the contract while the clock decides files and directories', { timeout: contractTimeoutMs }, async () => {
+    const { cluster, server } = fixture;
+    const itemsOf = async (path: string) =>
+      (await parquetReadObjects({ file: new Uint8Array(await server.read(path)).buffer })) as Item[];
+    await checkSink(cluster, {
+      name: 'items',
+      config: {
+        ...server.settings,
+        'tasks.max': 2,
+        'format.class': 'ParquetFormat',
+        'flush.size': Math.ceil(contractRecords / 40),
+        'rotate.schedule.interval.ms': 500,
+        'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner',
+        'path.format': 'YYYY-MM-dd-HH-mm-ss',
+      },
+      hasSchema: true,
+      duplicates: 'none',
+      server,
+      count: async () => (await server.paths('topics/items')).length,
+      read: async () => (await Array.fromAsync(await server.paths('topics/items'), itemsOf)).flat(),
+    });
+  });
+});

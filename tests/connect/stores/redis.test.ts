@@ -1,0 +1,118 @@
+import { expect, it } from 'vitest';
+import { createTopic } from '../../harness/topics.ts';
+import { type Arrival, checkSink, checkSource, contractTimeoutMs } from '../harness/contract.ts';
+import { Fixture, patiently, untilError } from './fixture.ts';
+import { RedisServer } from './servers.ts';
+
+const fixture = new Fixture(() => RedisServer.start());
+const sink = { 'connector.class': 'com.redis.kafka.connect.RedisSinkConnector' };
+const source = { 'connector.class': 'com.redis.kafka.connect.RedisStreamSourceConnector' };
+
+it('replaces and deletes hashes, and sets invalid records aside', async () => {
+  const { client } = fixture.server;
+  const dead = await fixture.deliver('users', { ...sink, 'redis.command': 'HSET', 'redis.key.ttl': 1_000 }, [
+    ['a\r\n b', { old: 1 }],
+    ['a\r\n b', { name: 'Äda', tags: ['x'], none: null }],
+    ['gone', { n: 1 }],
+    ['gone', null],
+    ['scalar', 5],
+    [null, { n: 1 }],
+  ]);
+  expect(dead).toEqual([null, 'scalar']);
+  expect(await client.keys('users:*')).toEqual(['users:a\r\n b']);
+  expect(await client.hgetall('users:a\r\n b')).toEqual({ name: 'Äda', tags: '["x"]' });
+  expect(await client.ttl('users:a\r\n b')).toBeGreaterThan(0);
+});
+
+it('waits while the server is full, and then writes strings', async () => {
+  const { client } = fixture.server;
+  await client.config('SET', 'maxmemory', 1);
+  await using task = await fixture.startSink('full', { ...sink, 'redis.type': 'STRING', 'redis.keyspace': '' }, [
+    ['text', 'plain'],
+    ['json', { n: 1 }],
+  ]);
+  await untilError(task, /RetriableError.*OOM/).finally(() => client.config('SET', 'maxmemory', 0));
+  expect(await fixture.untilCommitted(task, 'full', 2)).toEqual([]);
+  expect(await client.mget('text', 'json')).toEqual(['plain', '{"n":1}']);
+});
+
+it('reports a record whose stream has another type', async () => {
+  await fixture.server.client.set('taken', 'text');
+  expect(await fixture.deliver('taken', sink, [['a', { n: 1 }]])).toEqual(['a']);
+});
+
+it('names a wrong password without showing it', async () => {
+  const uri = `redis://:not-this-one@127.0.0.1:${fixture.server.port}`;
+  await using task = await fixture.startSink('denied', { ...sink, 'redis.uri': uri }, [['a', 1]]);
+  await untilError(task, /WRONGPASS/);
+  expect(fixture.worker.logs() + JSON.stringify(task.statuses)).not.toContain('not-this-one');
+});
+
+it('does not fall back to database 0', async () => {
+  await using task = await fixture.startSink('nowhere', { ...sink, 'redis.database': 99 }, [['a', 1]]);
+  await untilError(task, /DB index is out of range/);
+  expect(await fixture.server.client.exists('nowhere')).toBe(0);
+});
+
+it('reads from the end of a stream, misses nothing while stopped, and skips binary entries', async () => {
+  const { client } = fixture.server;
+  const settings = { ...source, 'redis.stream.name': 'tail', 'redis.stream.offset': '$', 'errors.tolerance': 'all' };
+  await createTopic(fixture.cluster.client, { name: 'tail', partitions: 1 });
+  await client.xadd('tail', '1-0', 'n', 'before');
+  const first = await fixture.start('tail', settings);
+  await expect.poll(() => client.client('LIST'), patiently).toContain('cmd=xread');
+  await first.stop();
+  await client.xadd('tail', '2-0', 'n', Buffer.of(255));
+  await client.xadd('tail', '3-0', 'n', 'after');
+  await using _second = await fixture.start('tail', settings);
+  const value = { id: '3-0', stream: 'tail', body: { n: 'after' } };
+  await expect.poll(() => fixture.read('tail'), patiently).toEqual([['3-0', value]]);
+});
+
+it('keeps the contract with hashes', { timeout: contractTimeoutMs }, async () => {
+  const { cluster, server } = fixture;
+  const { client } = server;
+  await client.flushall();
+  const itemOf = async (name: string): Promise<Arrival> => ({
+    id: Number(await client.hget(name, 'id')),
+    key: name.slice('hashes:'.length),
+  });
+  await checkSink(cluster, {
+    name: 'hashes',
+    config: { ...server.settings, ...sink, 'redis.type': 'hash' },
+    duplicates: 'none',
+    keeps: 'latest',
+    server,
+    count: () => client.dbsize(),
+    read: async () => Promise.all((await client.keys('*')).map(itemOf)),
+  });
+});
+
+it('keeps the contract with a stream', { timeout: contractTimeoutMs }, async () => {
+  const { cluster, server } = fixture;
+  await checkSink(cluster, {
+    name: 'out',
+    config: { ...server.settings, ...sink },
+    duplicates: 'allowed',
+    server,
+    count: () => server.client.xlen('out'),
+    read: async () =>
+      (await server.client.xrange('out', '-', '+')).map(([, [, id, , key = '']]) => ({ id: Number(id), key })),
+  });
+});
+
+it('keeps the contract as an exactly-once source', { timeout: contractTimeoutMs }, async () => {
+  const { cluster, server } = fixture;
+  await checkSource(cluster, {
+    name: 'in',
+    topic: 'in',
+    config: { ...server.settings, ...source, 'redis.stream.name': 'in', 'exactly.once.support': 'required' },
+    worker: { mode: 'distributed', settings: { 'exactly.once.source.support': 'enabled' } },
+    duplicates: 'none',
+    server,
+    async write(items) {
+      await server.client.pipeline(items.map((item) => ['xadd', 'in', '*', 'item', JSON.stringify(item)])).exec();
+    },
+    decode: ({ value }) => JSON.parse(JSON.parse(String(value)).body.item),
+  });
+});

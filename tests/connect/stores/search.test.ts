@@ -1,0 +1,115 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it } from 'vitest';
+import { checkSink, contractTimeoutMs, type Item } from '../harness/contract.ts';
+import { Fixture, type Pair, untilError } from './fixture.ts';
+import { SearchServer } from './servers.ts';
+
+const fixture = new Fixture(() => SearchServer.start());
+const routedTo = (index: string) => ({
+  transforms: 'route',
+  'transforms.route.type': 'RegexRouter',
+  'transforms.route.regex': '.*',
+  'transforms.route.replacement': index,
+});
+
+it('replaces and deletes documents, and sets only the refused records aside', async () => {
+  const unusual = '"}}\n{"delete":/ü';
+  const long = 'k'.repeat(513);
+  const dead = await fixture.deliver('Products', { 'behavior.on.null.values': 'DELETE' }, [
+    ['absent', null],
+    ['a', { n: 1, old: true }],
+    ['b', { n: 2 }],
+    ['mistyped', { n: 'text' }],
+    ['array', [1]],
+    ['huge', { text: 'x'.repeat(600_000) }],
+    [long, { n: 3 }],
+    [null, { n: 4 }],
+    [unusual, '{\n"n": 5}'],
+    ['a', { n: 6 }],
+    ['b', null],
+  ]);
+  expect(dead).toEqual(['array', 'huge', long, 'mistyped', null]);
+  expect(await fixture.server.documents('products')).toEqual({ a: { n: 6 }, [unusual]: { n: 5 } });
+});
+
+it('does not replace a document with an older record, and says so', async () => {
+  await fixture.deliver(
+    'newer',
+    {},
+    [1, 2].map((n) => ['a', { n }]),
+  );
+  expect(await fixture.deliver('older', routedTo('newer'), [['a', { n: 0 }]])).toEqual([]);
+  expect(await fixture.server.documents('newer')).toEqual({ a: { n: 2 } });
+  expect(fixture.worker.logs()).toContain('older than their documents');
+});
+
+it.each([
+  ['merged', { 'write.method': 'upsert' }, { a: { x: 1, y: 1 } }],
+  ['events', { 'key.ignore': 'true' }, { 'events+0+0': { x: 1 }, 'events+0+1': { y: 1 } }],
+])('writes the topic %s with %o', async (topic, settings, documents) => {
+  await fixture.deliver(
+    topic,
+    settings,
+    ['x', 'y'].map((field) => ['a', { [field]: 1 }]),
+  );
+  expect(await fixture.server.documents(topic)).toEqual(documents);
+});
+
+it('derives the mapping from the schema unless a template has one', async () => {
+  const typed = (type: string) => ({ mappings: { properties: { price: { type } } } });
+  await fixture.server.request('PUT', '/_index_template/own', { index_patterns: ['own'], template: typed('float') });
+  const record: Pair = [
+    'a',
+    { schema: { type: 'struct', fields: [{ field: 'price', type: 'double' }] }, payload: { price: 1 } },
+  ];
+  const settings = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'true' };
+  for (const topic of ['derived', 'own']) await fixture.deliver(topic, settings, [record]);
+  expect(await fixture.server.request('GET', '/derived,own/_mapping')).toEqual({
+    derived: typed('double'),
+    own: typed('float'),
+  });
+  expect(fixture.worker.logs()).not.toContain('the mapping was not set');
+});
+
+it('does not let the server evaluate a topic as an expression', async () => {
+  expect(await fixture.deliver('routed', routedTo('<logs-{now}>'), [['a', { n: 1 }]])).toEqual(['a']);
+});
+
+it('waits for a closed index instead of skipping its records', async () => {
+  await fixture.server.request('PUT', '/closed');
+  await fixture.server.request('POST', '/closed/_close');
+  await using task = await fixture.startSink('closed', {}, [['a', { n: 1 }]]);
+  await untilError(task, /index_closed_exception/);
+  await fixture.server.request('POST', '/closed/_open');
+  expect(await fixture.untilCommitted(task, 'closed', 1)).toEqual([]);
+  expect(await fixture.server.count('closed')).toBe(1);
+});
+
+it('authenticates, and continues with the next server after a failure', async () => {
+  const received: unknown[] = [];
+  await using overloaded = createServer((request, response) => {
+    received.push(request.headers.authorization);
+    response.writeHead(503, { connection: 'close' }).end('<html>');
+  }).listen(0, '127.0.0.1');
+  await once(overloaded, 'listening');
+  const urls = `http://127.0.0.1:${(overloaded.address() as AddressInfo).port},${fixture.server.url}/`;
+  const settings = { 'connection.url': urls, 'connection.username': 'ada', 'connection.password': 'pass:word' };
+  await fixture.deliver('second', settings, [['a', { n: 1 }]]);
+  expect(received).toEqual([`Basic ${btoa('ada:pass:word')}`]);
+  expect(await fixture.server.count('second')).toBe(1);
+});
+
+it('keeps the contract', { timeout: contractTimeoutMs }, async () => {
+  const { cluster, server } = fixture;
+  await checkSink(cluster, {
+    name: 'items',
+    config: server.settings,
+    duplicates: 'none',
+    keeps: 'latest',
+    server,
+    count: () => server.count('items'),
+    read: async () => Object.values(await server.documents<Item>('items')),
+  });
+});
