@@ -4,14 +4,16 @@ import { mavenClassPath } from '../tests/harness/installed.ts';
 import { writeProperties } from '../tests/harness/node-process.ts';
 import { freePort } from '../tests/harness/ports.ts';
 import { launcher } from '../tests/harness/processes.ts';
-import { release } from './kafka/apache-cluster.ts';
+
+/** The release of Kafka Connect in the conformance tests. Its file connectors do not run on a later worker. */
+export const javaVersion = '4.3.0';
 
 export const naruWorker: readonly string[] = [launcher('connect-standalone.sh')];
 
 /** Returns the command of Java's standalone worker, with the heap and the garbage collector of its start script. */
 export async function javaWorker(name: string, plugins: readonly string[]): Promise<string[]> {
-  const artifacts = [`org.apache.kafka:connect-runtime:${release.version}`, ...plugins, 'org.slf4j:slf4j-nop:1.7.36'];
-  const classPath = await mavenClassPath(`${name}-${release.version}`, artifacts);
+  const artifacts = [`org.apache.kafka:connect-runtime:${javaVersion}`, ...plugins, 'org.slf4j:slf4j-nop:1.7.36'];
+  const classPath = await mavenClassPath(`${name}-${javaVersion}`, artifacts);
   const options = ['-Xms256M', '-Xmx2G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'];
   return ['java', ...options, '-cp', classPath, 'org.apache.kafka.connect.cli.ConnectStandalone'];
 }

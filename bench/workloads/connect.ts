@@ -10,13 +10,12 @@ import type { WorkerProcess } from '../../tests/connect/harness/worker-process.t
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { run } from '../../tests/harness/processes.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
-import { javaWorker, naruWorker, startStandalone } from '../connect-workers.ts';
+import { javaVersion, javaWorker, naruWorker, startStandalone } from '../connect-workers.ts';
 import { atLeast, atMost, type Figure } from '../report.ts';
 import { ifKafkaIsAvailable } from '../systems.ts';
 import { costOf, residentMebibytesOf } from '../usage.ts';
 
-/** The release of the conformance tests. The worker itself has the release of all benchmarks. */
-const javaFileConnectors = 'org.apache.kafka:connect-file:4.3.0';
+const javaFileConnectors = `org.apache.kafka:connect-file:${javaVersion}`;
 const lineBytes = 100;
 const linesPerWrite = 10_000;
 /** The share of a transfer that is not measured, so that the compilers of both workers have warmed up. */
@@ -58,18 +57,18 @@ export async function benchConnect(scale: number): Promise<Figure[]> {
       {
         name: `Connect: file ${kind}`,
         value: naru[kind].rate,
-        kafka: java?.[kind].rate,
+        limit: ofJava(java?.[kind].rate),
         unit: 'records/s',
-        aim: atLeast(1.5, 'kafka'),
+        aim: atLeast(1.5, 'limit'),
       },
-      { name: `Connect: file ${kind}, CPU`, value: naru[kind].cpu, kafka: java?.[kind].cpu, unit: 'µs/record' },
+      { name: `Connect: file ${kind}, CPU`, value: naru[kind].cpu, limit: ofJava(java?.[kind].cpu), unit: 'µs/record' },
     ]),
     {
       name: 'Connect: start to ready',
       value: naru.readyMs,
-      kafka: java?.readyMs,
+      limit: ofJava(java?.readyMs),
       unit: 'ms',
-      aim: atMost(0.2, 'kafka'),
+      aim: atMost(0.2, 'limit'),
     },
     {
       name: `Connect: ${idleConnectors} idle connectors, resident`,
@@ -85,6 +84,10 @@ export async function benchConnect(scale: number): Promise<Figure[]> {
       aim: atMost(1, 'limit'),
     },
   ];
+}
+
+function ofJava(value: number | undefined): Figure['limit'] {
+  return value === undefined ? undefined : { name: `Java ${javaVersion}`, value };
 }
 
 /** Copies the input to a topic and then to a file, and checks the copy. */
