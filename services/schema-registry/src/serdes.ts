@@ -1,6 +1,6 @@
 import type { DeserializeContext, Serde, SerializeContext, Serializer } from '@naru/client';
 import { ConfigError, defineConfig } from '@naru/config';
-import { LoadCache } from './client/cache.ts';
+import { andThen, LoadCache } from './client/cache.ts';
 import { SchemaRegistryClient } from './client/client.ts';
 import {
   Codecs,
@@ -184,8 +184,4 @@ function dropSchemaHeader({ headers, part }: SerializeContext): void {
   for (let index = headers.length - 1; index >= 0; index--) {
     if (headers[index]![0] === `__${part}_schema_id`) headers.splice(index, 1);
   }
-}
-
-function andThen<A, B>(value: A | Promise<A>, next: (value: A) => B | Promise<B>): B | Promise<B> {
-  return value instanceof Promise ? value.then(next) : next(value);
 }

@@ -59,3 +59,8 @@ export class LoadCache<K, V> {
     this.#entries.clear();
   }
 }
+
+/** Continues with the result of a `LoadCache`, synchronously if it was cached. */
+export function andThen<A, B>(value: A | Promise<A>, next: (value: A) => B | Promise<B>): B | Promise<B> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}

@@ -1,7 +1,7 @@
 import avsc from 'avsc';
 // @ts-expect-error The module has no declarations.
 import utils from 'avsc/lib/utils.js';
-import { isObject, type JsonObject, parseJson, quoteLongs } from '../formats/json-text.ts';
+import { isObject, type JsonObject, parseJson } from '../formats/json-text.ts';
 import { type Format, type FormatOptions, isInteger, kindOf, longOf, type Source } from './format.ts';
 
 /** An Avro schema. Logical types have the values of their underlying types. */
@@ -39,7 +39,6 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
     },
     decode: (payload) => decode(type, payload),
     toJson: (value) => jsonOf(type, value),
-    fromJson: (text) => type.fromString(quoteLongs(text)),
     resolve(writer) {
       const resolver = type.createResolver(writer.type);
       if (type.equals(writer.type)) return writer.decode;
@@ -95,7 +94,7 @@ function typeHook(options: FormatOptions): NonNullable<avsc.ForSchemaOptions['ty
   return (schema: unknown, context) => {
     if (nameOf(schema) === 'long') return long;
     if (Array.isArray(schema)) return unionOf(schema, context);
-    if (isObject(schema) && schema.type === 'map') return new ExactMap(schema, context);
+    if (isObject(schema) && schema.type === 'map') return new ExactMap(schema, context) as unknown as avsc.Type;
     if (!isObject(schema) || !Array.isArray(schema.fields)) return undefined;
     if (schema.fields.some((field) => field?.name === '__proto__'))
       throw new Error('the name __proto__ is not supported');
@@ -140,7 +139,7 @@ const UnwrappedUnion = withAnyDefault(avsc.types.UnwrappedUnionType, false);
 
 function unionOf(schema: readonly unknown[], context: avsc.ForSchemaOptions): avsc.Type {
   const branches = schema.map((branch) => avsc.Type.forSchema(branch as avsc.Schema, context));
-  const { typeName } = avsc.Type.forSchema(branches as avsc.Schema, { wrapUnions: context.wrapUnions });
+  const { typeName } = avsc.Type.forSchema(branches as unknown as avsc.Schema, { wrapUnions: context.wrapUnions });
   // avsc does not know that our long is a number.
   const numbers = branches.filter(({ branchName }) => /^(int|long|float|double)$/.test(branchName!));
   const Union = typeName === 'union:wrapped' || numbers.length > 1 ? WrappedUnion : UnwrappedUnion;
@@ -155,16 +154,24 @@ interface Tap {
 }
 
 type Reading = { _read(tap: Tap): unknown };
+type MapClass = new (
+  schema: unknown,
+  options: unknown,
+) => { valuesType: Reading; _check(...values: unknown[]): boolean };
 
-/** avsc assigns the entries of a map to an object, which loses the key `__proto__`. */
-class ExactMap extends avsc.types.MapType {
+/** avsc would write a `Map` as an empty map, and would lose the key `__proto__` when it reads one. */
+class ExactMap extends (avsc.types.MapType as unknown as MapClass) {
+  override _check(value: unknown, ...rest: unknown[]): boolean {
+    if (value instanceof Map) throw new Error('a map must be a plain object, not a Map');
+    return super._check(value, ...rest);
+  }
+
   _read(tap: Tap): unknown {
     const entries: [string, unknown][] = [];
     for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
       // A negative count is followed by the size of the block.
       if (count < 0) tap.readLong();
-      for (let i = Math.abs(count); i > 0; i--)
-        entries.push([tap.readString(), (this.valuesType as Reading)._read(tap)]);
+      for (let i = Math.abs(count); i > 0; i--) entries.push([tap.readString(), this.valuesType._read(tap)]);
     }
     return Object.fromEntries(entries);
   }

@@ -1,6 +1,6 @@
 import type { DeserializeContext } from '@naru/client';
 import type { ConfigValues } from '@naru/config';
-import { LoadCache } from '../client/cache.ts';
+import { andThen, LoadCache } from '../client/cache.ts';
 import type { SchemaRegistryClient } from '../client/client.ts';
 import { asSchemaError, SchemaError, SchemaRegistryError } from '../errors.ts';
 import type { Schema, SchemaType } from '../schema.ts';
@@ -109,10 +109,20 @@ export class Codecs<T extends SchemaType> {
    * object for each record of a schema. `header` is the value of `__key_schema_id` or `__value_schema_id`.
    */
   reader(bytes: Buffer, header?: Buffer | null): Reader<T> | Promise<Reader<T>> {
-    const frame = readFrame(header ?? bytes, this.#type === 'PROTOBUF', Boolean(header));
-    const start = header ? 0 : frame.length;
+    const isProtobuf = this.#type === 'PROTOBUF';
+    if (header) return this.#readerAt({ ...readFrame(header, isProtobuf, true), length: 0 });
+    // The client of KafkaJS omits the message indexes. Their count is then replaced by a tag, which is at least 8.
+    const count = (bytes[5] ?? 0xff) / 2;
+    if (!isProtobuf || count < 4) return this.#readerAt(readFrame(bytes, isProtobuf));
+    return andThen(this.#readerAt(readFrame(bytes, false)), (first) =>
+      count > (first.format as ProtobufFormat).depth ? first : this.#readerAt(readFrame(bytes, true)),
+    );
+  }
+
+  #readerAt(frame: Frame): Reader<T> | Promise<Reader<T>> {
+    const start = frame.length;
     const key = start === 5 ? frame.id : `${frame.id} ${frame.indexes} ${start}`;
-    return this.#readers.peek(key) ?? this.#readers.get(key, () => this.#createReader(frame, start));
+    return this.#readers.peek(key) ?? this.#readers.get(key, () => this.#createReader(frame));
   }
 
   /** Registers or looks up the schema, as the settings demand, and returns its writer. The caller keeps the writer. */
@@ -146,7 +156,7 @@ export class Codecs<T extends SchemaType> {
     return 'resolve' in format && format.type.typeName === 'bytes' ? { ...format, ...rawBytes } : format;
   }
 
-  async #createReader({ id, indexes }: Frame, start: number): Promise<Reader<T>> {
+  async #createReader({ id, indexes, length: start }: Frame): Promise<Reader<T>> {
     const schema = await this.#client.schema(id).catch((cause: unknown) => {
       if (!(cause instanceof SchemaRegistryError) || cause.errorCode !== 40403) throw cause;
       throw new SchemaError(`the registry has no schema ${id}: was the data written with another registry?`, { cause });

@@ -12,8 +12,6 @@ export interface Format {
   decode(payload: Buffer): unknown;
   /** Returns the standard JSON encoding of a value. */
   toJson(value: unknown): string;
-  /** Returns the value of its standard JSON encoding. */
-  fromJson(text: string): unknown;
 }
 
 /** A schema with everything that is needed to compile it. */

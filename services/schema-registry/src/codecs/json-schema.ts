@@ -36,7 +36,6 @@ export function compile({ text, dependencies }: Source, options: FormatOptions):
       return value;
     },
     toJson: (value) => bytesOf(value).toString(),
-    fromJson: (source) => json.deserialize(Buffer.from(source), context),
   };
 }
 

@@ -11,6 +11,8 @@ import { type Format, type FormatOptions, isInteger, kindOf, longOf, type Source
 export interface ProtobufFormat extends Format {
   readonly type: protobuf.Type;
   readonly indexes: readonly number[];
+  /** The largest number of indexes that a message of the file has. */
+  readonly depth: number;
 }
 
 export function compile({ text, dependencies, message = [0] }: Source, options: FormatOptions): ProtobufFormat {
@@ -24,10 +26,10 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
     type,
     name: type.fullName.slice(1),
     indexes: indexesOf(file, type),
+    depth: depthOf(file.declared),
     encode: (value) => type.encode(messageOf(value)).finish(),
     decode: (payload) => plainMessage(type, type.decode(payload), options),
     toJson: (value) => protojson.toJsonString(type, messageOf(value)),
-    fromJson: (json) => plainMessage(type, protojson.fromJsonString(type, json), options),
   };
 }
 
@@ -45,6 +47,10 @@ function messageAt(file: ProtobufFile, indexes: readonly number[]): protobuf.Typ
     if (found === undefined) throw new Error(`it has no message with the indexes [${indexes.join(', ')}]`);
   }
   return found!;
+}
+
+function depthOf(objects: readonly protobuf.ReflectionObject[]): number {
+  return messagesOf(objects).reduce((depth, message) => Math.max(depth, 1 + depthOf(message.nestedArray)), 0);
 }
 
 function indexesOf(file: ProtobufFile, type: protobuf.Type): number[] {
@@ -104,6 +110,12 @@ function checkMessage(type: protobuf.Type, value: unknown, depth: number): void 
     } else if (!field.map && !field.repeated) checkValue(field, part, depth);
     else if (field.map ? isObject(part) && !(part instanceof Map) : Array.isArray(part)) {
       for (const item of Object.values(part as object)) checkValue(field, item, depth);
+      if (
+        field instanceof protobuf.MapField &&
+        !Object.keys(part as object).every((key) => isKey(field.keyType, key))
+      ) {
+        fail(`requires keys of the type ${field.keyType} in the field '${field.name}'`);
+      }
     } else fail(`requires ${field.map ? 'a plain object' : 'an array'} in the field '${field.name}'`);
   }
 }
@@ -118,6 +130,11 @@ function checkValue(field: protobuf.Field, value: unknown, depth: number): void 
 
 function isEnumValue({ values }: protobuf.Enum, value: unknown): boolean {
   return typeof value === 'string' ? Object.hasOwn(values, value) : isInteger(value, 32, true);
+}
+
+function isKey(type: string, key: string): boolean {
+  if (type === 'bool') return key === 'true' || key === 'false';
+  return type === 'string' || (/^-?\d+$/.test(key) && isScalar(type, longOf(BigInt(key), {})));
 }
 
 function isScalar(type: string, value: unknown): boolean {

@@ -43,7 +43,7 @@ export function subschemasOf(schema: JsonObject): JsonObject[] {
   return parts.filter(isObject);
 }
 
-function eachSubschema(schema: JsonObject, visit: (schema: JsonObject) => void): void {
+export function eachSubschema(schema: JsonObject, visit: (schema: JsonObject) => void): void {
   visit(schema);
   for (const part of subschemasOf(schema)) eachSubschema(part, visit);
 }

@@ -46,12 +46,6 @@ export function rewriteJson(text: string, change: (json: unknown) => unknown): s
   return JSON.stringify(change(JSON.parse(marked))).replace(/"\uFDD0([^"]*)"/g, '$1');
 }
 
-/** Writes the integers that JavaScript would round as strings. */
-export function quoteLongs(text: string): string {
-  const isLong = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
-  return text.replace(stringOrNumber, (token) => (isLong(token) ? `"${token}"` : token));
-}
-
 /** Returns a copy in which the properties of all objects are sorted. */
 export function sortedKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortedKeys);

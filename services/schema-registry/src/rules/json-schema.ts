@@ -1,5 +1,5 @@
-import { createValidator, type JsonSchema, parseJsonSchema } from '../formats/json-draft.ts';
-import { type JsonObject, rewriteJson, sortedKeys } from '../formats/json-text.ts';
+import { createValidator, eachSubschema, type JsonSchema, parseJsonSchema } from '../formats/json-draft.ts';
+import { isObject, type JsonObject, rewriteJson, sortedKeys } from '../formats/json-text.ts';
 import { Inclusion } from './json-inclusion.ts';
 import { resolveReferences } from './json-references.ts';
 import type { Rules } from './rules.ts';
@@ -21,6 +21,7 @@ export const jsonRules: Rules<Parsed> = {
       const { instancePath, message, params } = metaSchema.errors![0]!;
       throw new Error(`#${instancePath} ${message} ${params.allowedValues?.join(', ') ?? ''}`.trim());
     }
+    if (isObject(root)) eachSubschema(root, checkPatterns);
     return { text, root, targets: resolveReferences(root, dependencies) };
   },
   text: ({ text }, normalize) => rewriteJson(text, (json) => (normalize ? sortedKeys(json) : json)),
@@ -29,3 +30,9 @@ export const jsonRules: Rules<Parsed> = {
     return [...new Set(inclusion.problems(reader.root, [writer.root], '$'))];
   },
 };
+
+function checkPatterns({ pattern = '', patternProperties }: JsonObject): void {
+  // Java's clients also accept flags such as (?i).
+  for (const source of [pattern, ...Object.keys(patternProperties ?? {})])
+    RegExp(String(source).replace(/\(\?\w+\)/g, ''));
+}

@@ -43,7 +43,6 @@ export class StoreReader {
     this.#consumer = client.consumer({
       isolationLevel: 'read_committed',
       autoOffsetReset: 'none',
-      allowAutoCreateTopics: false,
     });
     this.state = this.#loading = new State(values['schema.compatibility.level']);
     this.#invalidRecords = metrics.counter(

@@ -32,6 +32,8 @@ export class StoreWriter {
   #producer: Producer | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   #waiting = 0;
+  /** How long it last took to obtain the transactional id and to commit a change. */
+  #takeoverMs = 50;
   #isClosed = false;
 
   constructor(context: StoreContext, reader: StoreReader) {
@@ -95,17 +97,21 @@ export class StoreWriter {
     for (let attempt = 0; ; attempt++) {
       signal.throwIfAborted();
       try {
-        return await commit();
+        const [isTakeover, startMs] = [this.#producer === undefined, runtime.clock.monotonicMs()];
+        const result = await commit();
+        if (isTakeover) this.#takeoverMs = runtime.clock.monotonicMs() - startMs;
+        return result;
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         await this.#producer?.close({ timeoutMs: 0 });
         this.#producer = undefined;
         if (error instanceof RecordTooLargeError) fail('schemaTooLarge', `The schema is too large: ${error.message}`);
         if (error instanceof AuthorizationError || error instanceof AuthenticationError || this.#isClosed) throw error;
-        logger[attempt < 3 ? 'debug' : 'warn']({ reason: error.message, attempt }, 'repeating a change');
+        logger[attempt < 5 ? 'debug' : 'warn']({ reason: error.message, attempt }, 'repeating a change');
       }
-      // Usually, another instance has taken the transactional id. A random pause lets one of them finish.
-      await sleep(runtime.timers, Math.min(2_000, 50 * 2 ** attempt) * runtime.random.nextFloat());
+      // Usually, another instance has taken the transactional id. It would starve if this one took it back at once.
+      const pauseMs = Math.min(1_000, this.#takeoverMs * (attempt + 1));
+      await sleep(runtime.timers, pauseMs * (1 + 2 * runtime.random.nextFloat()));
     }
   }
 }

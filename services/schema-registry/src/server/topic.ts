@@ -1,4 +1,4 @@
-import { type Admin, UnknownTopicOrPartitionError } from '@naru/client';
+import { type Admin, type TopicDescription, UnknownTopicOrPartitionError } from '@naru/client';
 import { ConfigError } from '@naru/config';
 import type { Logger } from '@naru/observability';
 import type { RegistryConfig } from './settings.ts';
@@ -24,10 +24,11 @@ export async function prepareTopic(
       const [topic] = await admin.describeTopics([name]).orThrow();
       const [config] = await admin.describeConfigs([{ type: 'topic', name }]).orThrow();
       const settings = new Map(config!.entries.map((entry) => [entry.name, entry.value]));
-      if (topic!.partitions.length !== 1) throw unusable("must have one partition: set 'kafkastore.topic' to another");
+      const { partitions } = topic as TopicDescription;
+      if (partitions.length !== 1) throw unusable("must have one partition: set 'kafkastore.topic' to another");
       if (settings.get('cleanup.policy') !== 'compact')
         throw unusable('would lose schemas: set cleanup.policy=compact');
-      const replicas = topic!.partitions[0]!.replicas.length;
+      const replicas = partitions[0]!.replicas.length;
       if (replicas < wanted) logger.warn({ topic: name, replicas, wanted }, 'the schemas have too few replicas');
       return { clusterId, deleteRetentionMs: Number(settings.get('delete.retention.ms')) };
     } catch (error) {
