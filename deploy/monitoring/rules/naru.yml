@@ -234,3 +234,55 @@ groups:
             Records arrive faster than the group processes them, or its consumers have stopped. Start more consumers, up
             to the number of partitions, or find out why they are slow.
           runbook: docs/operations/alerts.md#naruconsumerslag
+
+  - name: naru-connect
+    rules:
+      - alert: NaruConnectTaskFailing
+        expr: avg_over_time(naru_connect_task_failing[5m]) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} keeps failing"
+          description: >-
+            The task has failed, or it restarts or retries most of the time. GET /connectors/NAME/status shows the
+            error.
+          runbook: docs/operations/alerts.md#naruconnecttaskfailing
+
+      - alert: NaruConnectorFailed
+        expr: naru_connect_failed_connectors > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} connectors cannot create their tasks"
+          description: >-
+            GET /connectors?expand=status shows the errors.
+          runbook: docs/operations/alerts.md#naruconnectorfailed
+
+      - alert: NaruConnectRebalancing
+        expr: naru_connect_rebalancing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot join its group of workers"
+          description: >-
+            Check the worker's log and its connection to the brokers.
+          runbook: docs/operations/alerts.md#naruconnectrebalancing
+
+      - alert: NaruConnectSkipsRecords
+        expr: increase(naru_connect_task_records_skipped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Connector {{ $labels.connector }} skips records"
+          description: >-
+            errors.tolerance is all, and records have failed. Check the dead letter queue and the worker's log.
+          runbook: docs/operations/alerts.md#naruconnectskipsrecords
+
+      - alert: NaruSchemaRegistryUnavailable
+        expr: naru_schema_registry_store_available == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its topic of schemas"
+          description: >-
+            New schemas cannot be registered. Check the registry's log and the partition of its topic.
+          runbook: docs/operations/alerts.md#naruschemaregistryunavailable

@@ -46,6 +46,10 @@ export class Cluster {
     return ['--bootstrap-server', servers, ...(access === 'secure' ? ['--command-config', settings] : [])];
   }
 
+  addGroup(group: string, hosts: readonly Host[]): void {
+    this.#inventory += `[${group}]\n${hosts.map(({ name }) => `${name}\n`).join('')}`;
+  }
+
   monitorFrom({ name }: Host): void {
     this.#inventory = this.#inventory.replace('[monitoring]\n', `$&${name}\n`);
   }

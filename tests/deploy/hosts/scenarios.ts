@@ -3,6 +3,7 @@ import { refuseBadInput } from './bad-input.ts';
 import type { Access, Cluster } from './cluster.ts';
 import type { Host } from './host.ts';
 import { Load } from './load.ts';
+import { deployServices } from './services.ts';
 import { checkSecurityFolder, monitorWithExistingTools } from './surroundings.ts';
 
 /** Longer than the sessions of brokers and coordinators, so that all leaders move. */
@@ -25,6 +26,7 @@ export async function deploy(cluster: Cluster, form: Form, results: Results): Pr
   if (form === 'whole') await cluster.expectNoChange();
   if (form === 'whole') await monitorWithExistingTools(cluster, results);
   await refuseBadInput(cluster, form, results);
+  if (form === 'whole') await deployServices(cluster, results);
 }
 
 /** Sets up a cluster of an earlier release and upgrades it to the current release. */

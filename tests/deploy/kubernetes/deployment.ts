@@ -8,6 +8,8 @@ export interface Deployment {
   readonly coordinators: StatefulSet;
   readonly brokerPods: readonly Pod[];
   readonly coordinatorPods: readonly Pod[];
+  /** The pods of Connect and of the schema registry. */
+  readonly servicePods: readonly Pod[];
 }
 
 export function deploymentOf(manifests: readonly Manifest[]): Deployment {
@@ -27,6 +29,10 @@ export function deploymentOf(manifests: readonly Manifest[]): Deployment {
     coordinators,
     brokerPods: podsOf(brokers, manifests, zoneOf),
     coordinatorPods: podsOf(coordinators, manifests, zoneOf),
+    servicePods: ['StatefulSet', 'Deployment']
+      .flatMap((kind) => ofKind<StatefulSet>(manifests, kind))
+      .filter((set) => set !== brokers && set !== coordinators)
+      .flatMap((set) => podsOf(set, manifests, zoneOf)),
   };
 }
 

@@ -39,7 +39,7 @@ export function podsOf(
   manifests: readonly Manifest[],
   zoneOf: (number: number) => string,
 ): readonly Pod[] {
-  const { ordinals, replicas } = set.spec;
+  const { ordinals = { start: 0 }, replicas } = set.spec;
   return Array.from({ length: replicas }, (_, i) => podOf(set, manifests, { number: ordinals.start + i, zoneOf }));
 }
 
@@ -74,7 +74,8 @@ function podOf(set: StatefulSet, manifests: readonly Manifest[], { number, zoneO
 
 function processOf(container: InitContainer, pod: Identity, maps: ReadonlyMap<string, Files>): Process {
   const environment: Record<string, string> = {};
-  for (const variable of container.env) environment[variable.name] = environmentValue(variable, pod, environment, maps);
+  for (const variable of container.env ?? [])
+    environment[variable.name] = environmentValue(variable, pod, environment, maps);
   const command = [...container.command, ...container.args].map((text) => expand(text, environment));
   return { command, environment };
 }

@@ -72,7 +72,7 @@ export interface InitContainer {
   readonly image: string;
   readonly command: readonly string[];
   readonly args: readonly string[];
-  readonly env: readonly Variable[];
+  readonly env?: readonly Variable[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
 }
 

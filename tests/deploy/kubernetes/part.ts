@@ -7,7 +7,7 @@ import { ControlPlane } from './control-plane/control-plane.ts';
 import { checkAccepted, checkCertManager, checkGuard } from './control-plane/manifests-check.ts';
 import { checkRollout } from './control-plane/rollout-check.ts';
 import { deploymentOf } from './deployment.ts';
-import { everyComponent, kustomizations, type Manifest, render, renderOwn, stepsToTls } from './manifests.ts';
+import { kustomizations, type Manifest, render, renderOwn, stepsToTls } from './manifests.ts';
 import { rules } from './rules.ts';
 import { schemaProblems } from './schemas.ts';
 
@@ -32,7 +32,9 @@ async function run(results: Results, form: Form): Promise<void> {
   for (const kustomization of kustomizations) await judge(results, kustomization, await render(kustomization));
   for (const step of stepsToTls)
     await judge(results, step, await renderOwn('three-zones-plaintext', [step, 'outside']));
-  await checkPods(results, await render(everyComponent), form);
+  const complete = await renderOwn('three-zones', ['pod-monitor', 'outside', 'connect', 'schema-registry']);
+  await judge(results, 'connect and schema-registry', complete);
+  await checkPods(results, complete, form);
   if (form === 'whole') await askKubernetes(results);
 }
 

@@ -105,7 +105,7 @@ function membersAreKnown({ coordinators, coordinatorPods, brokerPods }: Deployme
 }
 
 function portsAgree(deployment: Deployment): readonly string[] {
-  const { manifests, coordinatorPods, brokerPods } = deployment;
+  const { manifests, coordinatorPods, brokerPods, servicePods } = deployment;
   const bound = [
     ...coordinatorPods.map((pod) => {
       const config = coordinatorConfigOf(pod);
@@ -122,7 +122,7 @@ function portsAgree(deployment: Deployment): readonly string[] {
       ? []
       : [`${pod.name} binds ${ports}, not ${declared}`];
   });
-  return [...unlike, ...servicesLeadNowhere(manifests, [...coordinatorPods, ...brokerPods])];
+  return [...unlike, ...servicesLeadNowhere(manifests, [...coordinatorPods, ...brokerPods, ...servicePods])];
 }
 
 function servicesLeadNowhere(manifests: readonly Manifest[], pods: readonly Pod[]): readonly string[] {

@@ -25,7 +25,7 @@ export const secretRules: Readonly<Record<string, Rule>> = {
     });
   },
   'no variable has the value of a Secret': ({ brokers, coordinators }) => {
-    return [brokers, coordinators].flatMap(containersOf).flatMap(({ env }) => {
+    return [brokers, coordinators].flatMap(containersOf).flatMap(({ env = [] }) => {
       return env.flatMap(({ name, valueFrom }) => (valueFrom?.secretKeyRef === undefined ? [] : [name]));
     });
   },

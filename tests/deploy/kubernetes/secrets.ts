@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { repository, type Secret } from './manifests.ts';
 
 const nodes = [1, 2, 3] as const;
+export const services = ['connect', 'schema-registry'] as const;
 
 /** The Secrets of a secured cluster in the namespace `naru`, created as described in docs/operations/kubernetes.md. */
 export class ClusterSecrets {
@@ -25,6 +26,10 @@ export class ClusterSecrets {
       `naru-coordinator-${node}=naru-coordinator-${node}.naru-coordinators`,
       `naru-broker-${node}=naru-broker-${node}.naru-brokers.naru.svc,naru,broker-${node}.logs.example.com`,
     ]);
+    names.push(
+      'connect=naru-connect-1.naru-workers,naru-connect-2.naru-workers',
+      'schema-registry=naru-schema-registry',
+    );
     const script = join(repository, 'deploy/certificates.sh');
     execFileSync(script, [this.#folder, ...names], { stdio: ['ignore', 'ignore', 'inherit'] });
   }
@@ -34,6 +39,14 @@ export class ClusterSecrets {
       this.#certificatesOf('coordinator'),
       this.#certificatesOf('broker'),
       secretOf('naru-admin', { password: this.password }),
+      ...services.map((service) =>
+        secretOf(`naru-${service}`, {
+          'ca.pem': readFileSync(join(this.#folder, 'ca.pem'), 'utf8'),
+          'service.pem': readFileSync(join(this.#folder, `${service}.pem`), 'utf8'),
+          password: `${this.password}\n`,
+          'users.properties': `admin=${this.password}\n`,
+        }),
+      ),
     ];
   }
 

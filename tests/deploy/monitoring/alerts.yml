@@ -128,3 +128,23 @@ tests:
         exp_samples:
           - { labels: '{alertname="NaruConsumersStuck", consumergroup="stuck"}', value: 1 }
           - { labels: '{alertname="NaruConsumersLag", consumergroup="slow"}', value: 1 }
+
+  - name: Connect and the registry fail, while one task recovers from a short outage
+    interval: 1m
+    input_series:
+      - { series: 'naru_connect_task_failing{connector="flapping"}', values: "1x3 0 1x3 0 1x3 0 1x3" }
+      - { series: 'naru_connect_task_failing{connector="recovered"}', values: "0x10 1x2 0x5" }
+      - { series: 'naru_connect_task_records_skipped_total{connector="flapping"}', values: "0x10 3x10" }
+      - { series: 'naru_connect_task_records_skipped_total{connector="recovered"}', values: "7x20" }
+      - { series: naru_connect_failed_connectors, values: "1x20" }
+      - { series: naru_connect_rebalancing, values: "1x20" }
+      - { series: naru_schema_registry_store_available, values: "0x20" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="NaruConnectTaskFailing"}', value: 1 }
+          - { labels: '{alertname="NaruConnectorFailed"}', value: 1 }
+          - { labels: '{alertname="NaruConnectRebalancing"}', value: 1 }
+          - { labels: '{alertname="NaruConnectSkipsRecords"}', value: 1 }
+          - { labels: '{alertname="NaruSchemaRegistryUnavailable"}', value: 1 }

@@ -14,6 +14,7 @@ import type { Part, Results } from '../part.ts';
 import { bookExpressions } from './book-dashboard.ts';
 import { dashboardExpressions, dashboardFiles, type Expression, withBoolComparisons } from './expressions.ts';
 import { copyConfiguration, Prometheus, shippedFolder } from './prometheus.ts';
+import { startServices } from './services.ts';
 import { Traffic } from './traffic.ts';
 
 const nodeExporter = 'prometheus-node-exporter';
@@ -35,6 +36,7 @@ export const part: Part = {
       await using cluster = await startLocalCluster();
       const { portOffset } = cluster.layout;
       copyConfiguration(folder, { portOffset, hostPort });
+      await using _services = await startServices(cluster.bootstrapServers, folder);
       await using prometheus = await Prometheus.start(folder);
       await checkHealthyCluster(results, cluster, prometheus);
       await checkPages(results, portOffset);

@@ -8,6 +8,7 @@ import { ClusterSecrets } from '../secrets.ts';
 import { PodCluster } from './pod-cluster.ts';
 import type { RunningPod } from './running-pod.ts';
 import { checkRenewal, checkSecrecy } from './secret-checks.ts';
+import { checkServices, createServiceUsers } from './service-checks.ts';
 import { credentials, topic, writeSome, writeUntil } from './writing.ts';
 
 export const readyLimitMs = 240_000;
@@ -33,6 +34,11 @@ export async function checkPods(results: Results, manifests: readonly Manifest[]
     await checkClients(results, cluster);
     await checkSecrecy(results, cluster, secrets);
     if (form === 'short') return;
+    await createServiceUsers(results, cluster, secrets);
+    cluster.start(cluster.services);
+    const waiting = await cluster.waitUntilReady(cluster.services, readyLimitMs);
+    results.check('the workers and the registry become ready', waiting.length === 0, waiting.map(lastWords).join('; '));
+    if (waiting.length === 0) await checkServices(results, cluster, secrets);
     const renewal = checkRenewal(results, cluster, secrets);
     await checkLostDisk(results, cluster);
     await renewal;

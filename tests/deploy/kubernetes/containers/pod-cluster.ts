@@ -13,6 +13,7 @@ import { RunningPod, type StopTimes } from './running-pod.ts';
 export class PodCluster {
   readonly coordinators: readonly RunningPod[];
   readonly brokers: readonly RunningPod[];
+  readonly services: readonly RunningPod[];
   /** A pod with the tools, for clients in the namespace. */
   readonly client: RunningPod;
   readonly #deployment: Deployment;
@@ -31,6 +32,7 @@ export class PodCluster {
     };
     this.coordinators = deployment.coordinatorPods.map(create);
     this.brokers = deployment.brokerPods.map(create);
+    this.services = deployment.servicePods.map(create);
     const [broker] = deployment.brokerPods;
     this.client = create({ ...(broker as Pod), name: 'client', command: ['sleep', 'infinity'], before: [] });
   }
@@ -74,7 +76,7 @@ export class PodCluster {
   }
 
   async remove(): Promise<void> {
-    await Promise.allSettled([...this.pods, this.client].map((pod) => pod.kill()));
+    await Promise.allSettled([...this.pods, ...this.services, this.client].map((pod) => pod.kill()));
     this.#network.remove();
     rmSync(this.#folder, { recursive: true, force: true });
   }
@@ -97,7 +99,12 @@ export class PodCluster {
       lines.push(`${broker.address} broker-${labels['apps.kubernetes.io/pod-index']}.${environment.OUTSIDE_DOMAIN}`);
       if (this.#serving.has(broker)) lines.push(`${broker.address} naru`);
     }
-    for (const pod of [...this.pods, this.client]) pod.writeHosts(`${lines.join('\n')}\n`);
+    for (const { address, pod } of this.services.filter((each) => each.address !== '')) {
+      lines.push(
+        `${address} ${pod.container.name === 'connect' ? `${pod.name}.naru-workers` : 'naru-schema-registry'}`,
+      );
+    }
+    for (const pod of [...this.pods, ...this.services, this.client]) pod.writeHosts(`${lines.join('\n')}\n`);
   }
 }
 

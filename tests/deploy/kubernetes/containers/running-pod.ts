@@ -30,6 +30,7 @@ export class RunningPod {
     for (const part of ['root', 'data', 'settings', 'secrets']) mkdirSync(join(folder, part), { recursive: true });
     this.update(pod);
     // The container must not outlive this process.
+    process.setMaxListeners(process.getMaxListeners() + 1);
     process.once('exit', () => this.#process?.kill('SIGKILL'));
   }
 

@@ -41,3 +41,8 @@ all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' 
 http_host: "{{ all_interfaces if groups.monitoring | default([]) else '127.0.0.1' }}"
 # Coordinators have no HTTP port before 0.2.0.
 coordinator_http_port: "{{ 9405 if naru_version is version('0.2.0', '>=') else -1 }}"
+
+# The services that connect.yml installs. `port` has the REST API, and `http_port` is for health checks and metrics.
+naru_services:
+  connect: {members: "{{ groups.connect | default([]) }}", port: 8083, http_port: 9406, health: health}
+  schema-registry: {members: "{{ groups.schema_registry | default([]) }}", port: 8081, http_port: 9407, health: readyz}

@@ -11,7 +11,7 @@
 
 - name: Create or check the certificates
   ansible.builtin.command:
-    argv: "{{ [playbook_dir ~ '/../certificates.sh', security_dir] + nodes }}"
+    argv: "{{ [playbook_dir ~ '/../certificates.sh', security_dir] + nodes + others }}"
   register: security_certificates
   changed_when: security_certificates.stdout | default('') != ''
   failed_when: false
@@ -20,6 +20,7 @@
   become: false
   vars:
     ansible_become: false
+    others: "{{ security_other_certificates | default([]) }}"
     nodes: >-
       {%- set nodes = ['operator'] if security_makes_certificates | bool else [] -%}
       {%- for host in ansible_play_hosts -%}
@@ -53,6 +54,7 @@
       /client.properties
       /librdkafka.properties
       /password
+      /*-password
     create: true
     mode: "0600"
   delegate_to: localhost

@@ -1,0 +1,24 @@
+# Two Connect workers for a secured cluster. Requires the Secret naru-connect; see
+# docs/connect/deployment.md.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+resources:
+  - pods.yaml
+  - network.yaml
+
+configMapGenerator:
+  - name: naru-connect
+    files:
+      - connect.properties
+
+replacements:
+  - source:
+      kind: StatefulSet
+      name: naru-broker
+      fieldPath: spec.template.spec.containers.[name=broker].image
+    targets:
+      - select:
+          kind: StatefulSet
+          name: naru-connect
+        fieldPaths: [spec.template.spec.containers.0.image]

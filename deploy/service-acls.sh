@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Grants the user of Connect's workers or of the schema registry its default ACLs, unless the user already has an ACL for
+# a topic. docs/connect/deployment.md lists them.
+set -euo pipefail
+user=${1:-}
+if [[ $user != connect && $user != schema-registry ]]; then
+  echo 'usage: service-acls.sh connect|schema-registry --bootstrap-server HOST:PORT --command-config FILE' >&2
+  exit 2
+fi
+shift
+bin=$(dirname "$(readlink -f "$0")")/../bin
+
+existing=$("$bin/kafka-acls.sh" "$@" --list --principal "User:$user")
+[[ $existing != *resourceType=TOPIC* ]] || exit 0
+
+# The topics come last, so that the next run completes an interrupted one.
+allow=("$bin/kafka-acls.sh" "$@" --add --allow-principal "User:$user")
+"${allow[@]}" --operation All --resource-pattern-type prefixed --group "$user-" --transactional-id "$user-"
+if [[ $user == connect ]]; then topic='*'; else topic=_schemas; fi
+"${allow[@]}" --operation Create --operation Read --operation Write --operation DescribeConfigs --topic "$topic"
