@@ -1,9 +1,6 @@
 import type { ConsumerRecord, TopicPartition } from '@naru/client';
+import { partitionKey } from '../api/partition-key.ts';
 import type { TopicOffset } from '../api/record.ts';
-
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}/${partition}`;
-}
 
 /** Tracks how far a sink has received each partition, until that offset is committed. */
 export class SinkOffsets {
@@ -26,29 +23,29 @@ export class SinkOffsets {
   }
 
   set(next: TopicOffset): void {
-    this.#delivered.set(keyOf(next), next);
+    this.#delivered.set(partitionKey(next), next);
   }
 
   /** Returns the offsets to commit. Those that a sink has `flushed` count only as far as it has received records. */
   toCommit(flushed: readonly TopicOffset[] | undefined): TopicOffset[] {
     return (flushed ?? [...this.#delivered.values()]).flatMap((wanted) => {
-      const delivered = this.#delivered.get(keyOf(wanted));
+      const delivered = this.#delivered.get(partitionKey(wanted));
       if (delivered === undefined) return [];
       const offset = wanted.offset < delivered.offset ? BigInt(wanted.offset) : delivered.offset;
-      return offset === this.#committed.get(keyOf(wanted)) ? [] : [{ ...delivered, offset }];
+      return offset === this.#committed.get(partitionKey(wanted)) ? [] : [{ ...delivered, offset }];
     });
   }
 
   onCommitted(offsets: readonly TopicOffset[]): void {
     for (const committed of offsets) {
-      const key = keyOf(committed);
+      const key = partitionKey(committed);
       this.#committed.set(key, committed.offset);
       if (this.#delivered.get(key)?.offset === committed.offset) this.#delivered.delete(key);
     }
   }
 
   forget(partitions: readonly TopicPartition[]): void {
-    for (const key of partitions.map(keyOf)) {
+    for (const key of partitions.map(partitionKey)) {
       this.#delivered.delete(key);
       this.#committed.delete(key);
     }

@@ -6,12 +6,13 @@ import {
   type TopicPartition,
 } from '@naru/client';
 import type { Awaitable, SinkTask } from '../api/connector.ts';
+import { partitionKey } from '../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../api/record.ts';
 import type { SinkPlan } from '../plugins/plan.ts';
 import { interrupted } from './control.ts';
 import { DeadLetters, Origin } from './dead-letters.ts';
 import { createPipeline, isPromise, type Pipeline, StageFailure } from './pipeline.ts';
-import { keyOf, SinkOffsets } from './sink-offsets.ts';
+import { SinkOffsets } from './sink-offsets.ts';
 import { counter, isRetriable, sinkGroupId, type TaskScope } from './task.ts';
 import { Tolerance } from './tolerance.ts';
 
@@ -244,9 +245,9 @@ class SinkRun {
   async #open(partitions: readonly TopicPartition[]): Promise<void> {
     this.#applyPause();
     if (partitions.length === 0 || this.#scope.control.isStopping) return;
-    const added = new Set(partitions.map(keyOf));
+    const added = new Set(partitions.map(partitionKey));
     for (const next of (await this.#task.open?.(partitions)) ?? []) {
-      if (!added.has(keyOf(next))) continue;
+      if (!added.has(partitionKey(next))) continue;
       this.#consumer.seek(next, next.offset);
       this.#offsets.set({ topic: next.topic, partition: next.partition, offset: BigInt(next.offset) });
     }
@@ -256,7 +257,7 @@ class SinkRun {
     if (partitions.length === 0) return;
     this.#revocations++;
     // The undelivered batch is discarded as a whole, and its records are read again by whoever owns their partitions.
-    const first = new Map(this.#batch.toReversed().map((record) => [keyOf(record), record]));
+    const first = new Map(this.#batch.toReversed().map((record) => [partitionKey(record), record]));
     for (const record of first.values()) this.#consumer.seek(record, record.offset);
     this.#batch = [];
     try {

@@ -10,6 +10,8 @@ import { Channel, type ThreadCalls } from './channel.ts';
 
 /** A thread is stuck after this many unanswered pings. Counting them tolerates a pause of the whole process. */
 const missedPingsMax = 4;
+/** Node aborts the whole process if one garbage collection takes a thread more than 16 MiB beyond its limit. */
+const maxYoungGenerationSizeMb = 24;
 
 /** The threads of isolated connectors. A thread exists while it has work, so a restart loads changed files again. */
 export class Threads {
@@ -92,12 +94,19 @@ class Thread {
   constructor(program: URL, setup: WorkerSetup, environment: Environment, onEnd: () => void) {
     this.#environment = environment;
     this.#onEnd = onEnd;
+    let cause: unknown;
     this.#thread = new NodeThread(program, {
       workerData: { naruConnect: setup },
-      resourceLimits: { maxOldGenerationSizeMb: environment.settings['isolation.heap.max.mb'] },
+      resourceLimits: {
+        maxOldGenerationSizeMb: environment.settings['isolation.heap.max.mb'],
+        maxYoungGenerationSizeMb,
+      },
     })
-      .on('error', (error) => this.fail(messageOf(error), error))
-      .on('exit', (status) => this.fail(`it has exited with status ${status}`));
+      .on('error', (error) => {
+        cause = error;
+      })
+      // The thread's last messages may arrive after its error, but not after its exit.
+      .on('exit', (status) => this.fail(cause ? messageOf(cause) : `it has exited with status ${status}`, cause));
     this.channel = new Channel(this.#thread, {
       host: (run, method, values) => Reflect.apply((this.hosts.get(run) as TaskHost)[method], undefined, values),
     });

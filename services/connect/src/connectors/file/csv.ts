@@ -29,6 +29,8 @@ export class CsvParser {
   /** Empty for a file with one column, and undefined until it is known. */
   #delimiter: string | undefined;
   #columns: readonly string[] = [];
+  /** Whether the header has a space after each delimiter. Such spaces are then not part of the values either. */
+  #isPadded = false;
   #linesToSkip: number;
   /** A row whose last field has an open quotation mark. */
   #open: { readonly fields: string[]; readonly length: number } | undefined;
@@ -54,6 +56,7 @@ export class CsvParser {
     if (this.schema === undefined) {
       const given = this.#config['csv.columns'];
       this.#setColumns(given.length > 0 ? given : fields.map((name) => name.trim()));
+      this.#isPadded = given.length === 0 && fields.length > 1 && fields.slice(1).every((name) => name[0] === ' ');
       if (given.length === 0) return undefined;
     }
     const columns = this.#columns;
@@ -116,7 +119,7 @@ export class CsvParser {
       if (quoted !== undefined && plain.trim() !== '') {
         throw new DataError('text follows a quoted field: write a quotation mark inside of a field as ""');
       }
-      fields.push(quoted ?? plain);
+      fields.push(quoted ?? (this.#isPadded ? plain.trim() : plain));
       at += plain.length + 1;
     }
     return fields;

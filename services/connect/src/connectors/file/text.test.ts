@@ -72,7 +72,7 @@ describe('CSV', () => {
   });
 
   it.each<[string, Partial<CsvConfig>?]>([
-    ['\n id ; price \n\n1;2,5\n;\n'],
+    ['\n id ; price \n\n 1 ; 2,5\n;\n'],
     ['sep=:\nid:price\n1:2,5'],
     ['id,price,,\n1, "2,5",,'],
     ['Prices, 2030\nid\tprice\n1\t2,5', { 'csv.skip.lines': 1 }],
