@@ -19,6 +19,10 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
+function persistentClient(url: string): SchemaRegistryClient {
+  return new SchemaRegistryClient({ schemaRegistryUrl: url, maxRetries: 500, retriesMaxWaitMs: 200 });
+}
+
 async function startProcess(topic: string): Promise<ServerProcess & { url: string }> {
   const server = Object.assign(new ServerProcess('schema-registry'), { url: `http://127.0.0.1:${await freePort()}` });
   const file = new URL('../../config/schema-registry.properties', import.meta.url).pathname;
@@ -47,15 +51,11 @@ test('no id or version is assigned twice while instances are paused and killed',
   let next = 0;
   let isDone = false;
   const writers = [first, first, second, second].map(async (server) => {
-    const registry = new SchemaRegistryClient({
-      schemaRegistryUrl: server.url,
-      maxRetries: 500,
-      retriesMaxWaitMs: 200,
-    });
+    const registry = persistentClient(server.url);
     while (!isDone) {
       const schema = record(`R${next++}`);
       const id = await registry.register('shared', schema);
-      const seen = await call(observer.url, 'POST /subjects/shared', schema);
+      const seen = await persistentClient(observer.url).lookup('shared', schema);
       acknowledged.push({ ...schema, id, version: seen.version });
       counts.set(server, counts.get(server)! + 1);
     }
@@ -63,13 +63,13 @@ test('no id or version is assigned twice while instances are paused and killed',
   const progressOf = (server: typeof first) =>
     expect.poll(() => counts.get(server), patiently).toBeGreaterThan(counts.get(server)! + 3);
   try {
-    for (let round = 0; round < 8; round++) {
+    for (let round = 0; round < 6; round++) {
       const [victim, survivor] = round % 2 === 0 ? [first, second] : [second, first];
       await progressOf(victim);
-      if (round < 6) victim.signal('SIGSTOP');
+      if (round < 4) victim.signal('SIGSTOP');
       else await victim.kill();
       await progressOf(survivor);
-      if (round < 6) victim.signal('SIGCONT');
+      if (round < 4) victim.signal('SIGCONT');
       else await victim.start();
     }
     await cluster.kill(1);

@@ -28,6 +28,7 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
     avsc.Type.forSchema(schema as avsc.Schema, { ...shared, wrapUnions: options.wrapUnions ? 'always' : 'auto' });
   dependencies.forEach(typeOf);
   const type = typeOf(json);
+  Object.values<avsc.Type>(shared.registry).forEach(makeValuesPlain);
   return {
     type,
     json,
@@ -53,6 +54,16 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
       };
     },
   };
+}
+
+/** avsc generates a class for each record and branch, so equal values of two versions would not be deeply equal. */
+function makeValuesPlain(type: avsc.Type): void {
+  const { recordConstructor, _branchConstructor } = type as unknown as Record<
+    string,
+    { prototype: object } | undefined
+  >;
+  for (const generated of [recordConstructor, _branchConstructor])
+    if (generated) generated.prototype = Object.prototype;
 }
 
 const strict = { noUndeclaredFields: true };
@@ -139,6 +150,7 @@ const UnwrappedUnion = withAnyDefault(avsc.types.UnwrappedUnionType, false);
 
 function unionOf(schema: readonly unknown[], context: avsc.ForSchemaOptions): avsc.Type {
   const branches = schema.map((branch) => avsc.Type.forSchema(branch as avsc.Schema, context));
+  branches.forEach(makeValuesPlain);
   const { typeName } = avsc.Type.forSchema(branches as unknown as avsc.Schema, { wrapUnions: context.wrapUnions });
   // avsc does not know that our long is a number.
   const numbers = branches.filter(({ branchName }) => /^(int|long|float|double)$/.test(branchName!));

@@ -41,7 +41,7 @@ export function describeValue(value: unknown): JsonObject & { readonly type: Kin
   return { const: value, type: value === null ? 'null' : Array.isArray(value) ? 'array' : (typeof value as Kind) };
 }
 
-/** Whether a schema guarantees what a keyword with this value demands. A missing bound is NaN, which fails all tests. */
+/** Whether a schema guarantees what a keyword with this value demands. A missing bound is NaN, so it fails. */
 type Guarantee = (schema: JsonObject, demanded: never, kind: Kind) => boolean;
 
 function sizeBounds(name: string): Record<string, Guarantee> {

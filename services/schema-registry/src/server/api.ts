@@ -165,7 +165,7 @@ function usesOf(call: Call, deleted = call.deleted): StoredVersion[] {
 }
 
 function versionOf({ state, subject, version, deleted }: Call): StoredVersion {
-  // Clients always add deleted=true in some calls, and still expect the latest version that is not deleted.
+  // Even with deleted=true, `latest` prefers a version that is not deleted.
   return state.find(subject, version) ?? state.version(subject, version, deleted);
 }
 

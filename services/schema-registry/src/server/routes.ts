@@ -62,6 +62,7 @@ function responseOf({ headers }: HttpRequest, result: unknown): HttpResponse {
 
 function translated(error: unknown): unknown {
   if (error instanceof SchemaError) return restError('invalidSchema', error.message);
-  if (error instanceof KafkaError) return restError('storeFailed', `The schemas cannot be stored: ${error.message}`);
+  if (error instanceof KafkaError)
+    return restError('storeFailed', `The brokers did not confirm the change: ${error.message}`);
   return error;
 }

@@ -107,6 +107,8 @@ export class StoreWriter {
         this.#producer = undefined;
         if (error instanceof RecordTooLargeError) fail('schemaTooLarge', `The schema is too large: ${error.message}`);
         if (error instanceof AuthorizationError || error instanceof AuthenticationError || this.#isClosed) throw error;
+        // If the commit has succeeded, a second deletion of the latest version would delete another version.
+        if (error.outcome === 'indefinite') throw error;
         logger[attempt < 5 ? 'debug' : 'warn']({ reason: error.message, attempt }, 'repeating a change');
       }
       // Usually, another instance has taken the transactional id. It would starve if this one took it back at once.
