@@ -56,11 +56,11 @@ describe('the release', () => {
     const listed = (components as Component[]).map(({ name, version }) => `${name}@${version}`);
     // These packages are in the bundle.
     const installed = [...(await installedPackages()), '@bufbuild/protobuf', 'fzstd', 'jose'];
-    expect(listed.sort()).toEqual(
-      installed
-        .map((path) => `${path.split('/node_modules/').at(-1)}@${packages[`node_modules/${path}`].version}`)
-        .sort(),
+    const versions = installed.map(
+      (path) => `${path.split('/node_modules/').at(-1)}@${packages[`node_modules/${path}`].version}`,
     );
+    // A version that is installed in two places is listed once.
+    expect(listed.sort()).toEqual([...new Set(versions)].sort());
     expect(installed.filter((name) => packages[`node_modules/${name}`].dev)).toEqual([]);
     expect(installed).toEqual(
       expect.arrayContaining(['@node-rs/crc32-linux-x64-gnu', '@node-rs/crc32-linux-arm64-gnu']),

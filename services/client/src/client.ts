@@ -23,7 +23,7 @@ import {
   GuardedDeserializers,
 } from './consumer/deserialization.ts';
 import type { GroupAssignor } from './consumer/groups/assignors/assignor.ts';
-import { GroupMember, type GroupMemberOptions } from './consumer/groups/group-member.ts';
+import { CustomMember, type CustomMemberOptions } from './consumer/groups/group-member.ts';
 import type { DeadLetterWriter } from './consumer/record-runner.ts';
 import { ConfigError, IllegalStateError } from './errors.ts';
 import { type ClientLogger, loggerOf } from './logger.ts';
@@ -178,10 +178,10 @@ export class Client {
   }
 
   /** Creates a member of a group that does not consume. It has the group settings of a consumer. @internal */
-  groupMember(settings: ConsumerConfigInput, options: GroupMemberOptions): GroupMember {
+  groupMember(settings: ConsumerConfigInput, options: CustomMemberOptions): CustomMember {
     const config = parseConsumerConfig(this.#settings, settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
-    return this.#opened(new GroupMember(cluster, config, options), cluster);
+    return this.#opened(new CustomMember(cluster, config, options), cluster);
   }
 
   /**

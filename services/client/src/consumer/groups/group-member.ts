@@ -2,18 +2,24 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { CoordinatorLink } from '../../cluster/coordinator-link.ts';
 import type { ConsumerConfig } from '../../config.ts';
 import { IllegalStateError } from '../../errors.ts';
-import { ClassicMembership, type ClassicMembershipParts } from './classic-membership.ts';
+import { ClassicMembership } from './classic-membership.ts';
 
-/** @internal */
-export type GroupMemberOptions = Pick<ClassicMembershipParts, 'protocolType' | 'onRejoin' | 'onLost'>;
+/** @internal Repeats fields of `ClassicMembershipParts`, whose other types must stay out of the published API. */
+export interface CustomMemberOptions {
+  readonly protocolType: string;
+  readonly onRejoin: (reason: string) => void;
+  readonly onLost: () => void;
+}
 
 /** @internal A member of a classic group that shares something other than partitions, such as Connect's tasks. */
-export class GroupMember {
+export class CustomMember {
+  /** @internal */
   readonly membership: ClassicMembership;
   readonly #cluster: Cluster;
   readonly #link: CoordinatorLink;
 
-  constructor(cluster: Cluster, config: ConsumerConfig, options: GroupMemberOptions) {
+  /** @internal */
+  constructor(cluster: Cluster, config: ConsumerConfig, options: CustomMemberOptions) {
     this.#cluster = cluster;
     this.#link = new CoordinatorLink(cluster, { kind: 'group', id: config['group.id'] }, config['session.timeout.ms']);
     this.membership = new ClassicMembership(cluster, config, { ...options, link: this.#link, sincePollMs: () => 0 });
