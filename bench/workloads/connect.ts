@@ -37,7 +37,7 @@ export async function benchConnect(scale: number): Promise<Figure[]> {
   const setup: Setup = {
     client,
     input: join(cluster.dataDirectory, 'input.txt'),
-    lines: Math.ceil(300 * scale) * linesPerWrite,
+    lines: Math.ceil(200 * scale) * linesPerWrite,
     start: (command) => startStandalone(command, { 'bootstrap.servers': bootstrapServers }),
   };
   for (let first = 0; first < setup.lines; first += linesPerWrite) {
