@@ -127,6 +127,7 @@ describe.for(products)('the sink for $product', ({ product, start, types }) => {
     const records = [1, 2].map((id) => [null, { id, n: 7 }]);
     await deliver('known', { 'insert.mode': 'update', 'pk.mode': 'record_value', 'pk.fields': 'id' }, records);
     expect(await rows('SELECT * FROM known')).toEqual([[1, 7]]);
+    expect(stage.worker.logs()).toContain('skips records whose row is missing');
   });
 
   it('fails on a refused row, or sets exactly the refused rows aside', async () => {

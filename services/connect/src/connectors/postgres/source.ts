@@ -1,5 +1,5 @@
 import { type SourceConnector, type SourceItem, source } from '../../api/connector.ts';
-import { ConnectError } from '../../api/errors.ts';
+import { ConnectError, RetriableError } from '../../api/errors.ts';
 import type { SourceFields } from '../../api/record.ts';
 import { type Capture, openCapture } from './capture.ts';
 import { formatLsn, parseLsn } from './pgoutput.ts';
@@ -25,7 +25,9 @@ export const PostgresSource: SourceConnector<typeof settings> = source({
       const capture = await openCapture({ ...context, signal });
       await checkServer(capture);
       const intervalMs = context.config['heartbeat.interval.ms'] || settings['heartbeat.interval.ms'].default;
-      watchSlot(capture, intervalMs).catch((error) => end.abort(error));
+      watchSlot(capture, intervalMs).catch((cause: Error) =>
+        end.abort(new RetriableError(`PostgreSQL does not answer: ${cause.message}`, { cause })),
+      );
       yield* readAll(capture);
     } catch (error) {
       throw signal.aborted ? signal.reason : error;

@@ -1,6 +1,7 @@
 import type { TopicPartition } from '@naru/client';
 import { type SinkConnector, type SinkContext, type SinkTask, sink } from '../../../api/connector.ts';
 import { ConnectError, DataError } from '../../../api/errors.ts';
+import { partitionKey } from '../../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../../api/record.ts';
 import { connectTimeoutMs } from '../../postgres/client.ts';
 import { openDatabase, warnOfUnusedParameters } from '../connection.ts';
@@ -40,8 +41,6 @@ export const SqlSink: SinkConnector<typeof settings> = sink({
   },
 });
 
-const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
-
 /** Each batch is one transaction, so a task that fails again and again on a record does not repeat those before it. */
 class SqlSinkTask implements SinkTask {
   readonly #context: SinkContext<Config>;
@@ -49,6 +48,7 @@ class SqlSinkTask implements SinkTask {
   /** With `exactly.once`, the offsets from which the consumer reads. */
   readonly #positions = new Map<string, bigint>();
   #database: Database | undefined;
+  #unmatched = 0;
 
   constructor(context: SinkContext<Config>) {
     this.#context = context;
@@ -62,7 +62,7 @@ class SqlSinkTask implements SinkTask {
       const stored: TopicOffset[] = [];
       for (const partition of partitions) {
         const offset = await offsets?.read(partition);
-        this.#positions.set(keyOf(partition), offset ?? 0n);
+        this.#positions.set(partitionKey(partition), offset ?? 0n);
         if (offset !== undefined) stored.push({ ...partition, offset });
       }
       return stored;
@@ -76,12 +76,13 @@ class SqlSinkTask implements SinkTask {
       await database.run(database.dialect.begin);
       // Records are already written if the answer to a commit was lost, or if the partition's previous task was slow.
       const written = new Map<string, bigint | undefined>();
-      for (const end of ends) written.set(keyOf(end), await offsets?.advance(end));
-      const isNew = ({ record: { origin } }: Row): boolean => origin.offset >= (written.get(keyOf(origin)) ?? 0n);
+      for (const end of ends) written.set(partitionKey(end), await offsets?.advance(end));
+      const isNew = ({ record: { origin } }: Row): boolean =>
+        origin.offset >= (written.get(partitionKey(origin)) ?? 0n);
       await this.#write(database, offsets ? rows.filter(isNew) : rows);
       await this.#context.errors.flush();
       await database.run('COMMIT');
-      for (const end of ends) this.#positions.set(keyOf(end), end.offset);
+      for (const end of ends) this.#positions.set(partitionKey(end), end.offset);
     });
   }
 
@@ -108,9 +109,11 @@ class SqlSinkTask implements SinkTask {
   #endsOf(records: readonly SinkRecord[]): TopicOffset[] {
     const last = new Map<string, TopicOffset>();
     for (const { origin } of records) {
-      const key = keyOf(origin);
+      const key = partitionKey(origin);
       if (origin.offset < (this.#positions.get(key) ?? 0n))
-        throw new ConnectError(`${key} ends before its stored offset, as a recreated topic does: reset the offsets`);
+        throw new ConnectError(
+          `${origin.topic} ends before its stored offset, as a recreated topic does: reset the offsets`,
+        );
       last.set(key, origin);
     }
     return [...last.values()].map(({ topic, partition, offset }) => ({ topic, partition, offset: offset + 1n }));
@@ -132,17 +135,25 @@ class SqlSinkTask implements SinkTask {
     return rows;
   }
 
+  /** Warns at each power of ten. */
+  #countUnmatched(count: number): void {
+    for (let i = 0; i < count; i++)
+      if (Number.isInteger(Math.log10(++this.#unmatched)))
+        this.#context.log.warn({ records: this.#unmatched }, 'insert.mode=update skips records whose row is missing');
+    if (count > 0) this.#context.gauge('unmatched_records', this.#unmatched);
+  }
+
   /** Halves refused rows until the single rows that cause it are found. */
   async #write(database: Database, rows: readonly Row[]): Promise<void> {
     await database.run('SAVEPOINT part');
-    const refusal = await writeRows(database, rows, this.#context.config['batch.size']).catch(async (error) => {
+    const result = await writeRows(database, rows, this.#context.config['batch.size']).catch(async (error) => {
       if (!(error instanceof DataError)) throw error;
       await database.run('ROLLBACK TO SAVEPOINT part');
       return error;
     });
     await database.run('RELEASE SAVEPOINT part');
-    if (!refusal) return;
-    if (rows.length === 1) return this.#context.errors.report((rows[0] as Row).record, refusal);
+    if (typeof result === 'number') return this.#countUnmatched(result);
+    if (rows.length === 1) return this.#context.errors.report((rows[0] as Row).record, result);
     await this.#write(database, rows.slice(0, rows.length >> 1));
     await this.#write(database, rows.slice(rows.length >> 1));
   }
