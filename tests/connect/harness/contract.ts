@@ -17,6 +17,8 @@ export type { Arrival, Item };
 export const contractRecords: number = Number(process.env.NARU_CONTRACT_RECORDS ?? 100_000);
 /** The time limit for a test that checks the contract. */
 export const contractTimeoutMs = 900_000;
+/** Less than the limit of the test, so that a failure shows the worker's log. */
+const transferTimeoutMs = 600_000;
 
 interface Contract extends Promised {
   /** The name of the connector. Each check on a cluster needs its own name. */
@@ -101,7 +103,7 @@ export async function checkSink(cluster: ConnectCluster, contract: SinkContract)
     },
   });
   // A committed offset is the sink's claim that the target has the record.
-  await worker.until('the sink has committed all offsets', isCommitted);
+  await worker.until('the sink has committed all offsets', isCommitted, transferTimeoutMs);
   await worker.kill();
   const arrivals = new Arrivals(records, contract);
   for (const arrival of await contract.read()) arrivals.add(arrival);
@@ -131,7 +133,7 @@ export async function checkSource(cluster: ConnectCluster, contract: SourceContr
   };
   await using worker = await startConnector(cluster, contract);
   await transferWithKills(cluster, worker, contract, { write: contract.write, count, isPushed: contract.isPushed });
-  await worker.until('no record is missing', async () => (await count()) === records);
+  await worker.until('no record is missing', async () => (await count()) === records, transferTimeoutMs);
   // Duplicates can follow the last new record.
   await worker.stop();
   for (const end of await consumer.endOffsets(assigned))
