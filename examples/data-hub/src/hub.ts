@@ -1,6 +1,6 @@
 /**
- * Rows of PostgreSQL are written to the log once. From there they reach a search index and a bulk store, each at its own
- * pace. See docs/connect/data-hub.md.
+ * Rows of PostgreSQL are written to the log once. From there they reach a search index and a bulk store, each at its
+ * own pace. See docs/connect/data-hub.md.
  */
 import { deepStrictEqual } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';

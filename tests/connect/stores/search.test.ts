@@ -103,9 +103,11 @@ it('authenticates, and continues with the next server after a failure', async ()
 
 it('keeps the contract', { timeout: contractTimeoutMs }, async () => {
   const { cluster, server } = fixture;
+  // The check reads whole documents, so the server need not spend time on indexing their fields.
+  await server.request('PUT', '/items', { mappings: { dynamic: false }, settings: { refresh_interval: -1 } });
   await checkSink(cluster, {
     name: 'items',
-    config: server.settings,
+    config: { ...server.settings, 'errors.retry.delay.max.ms': 1_000 },
     duplicates: 'none',
     keeps: 'latest',
     server,

@@ -8,7 +8,7 @@ export function valueBytes(value: unknown): Buffer {
   return Buffer.from(value instanceof Date ? jsonText(value).slice(1, -1) : jsonText(value));
 }
 
-/** Returns the identifier for a key, if it has one. A key with one field, such as a primary key, stands for its value. */
+/** Returns the identifier for a key, if any. A key with one field, such as a primary key, stands for its value. */
 export function keyBytes(key: unknown): Buffer | undefined {
   const fields = isFields(key) ? Object.values(key) : [];
   const id = fields.length === 1 ? fields[0] : key;

@@ -1,6 +1,7 @@
 import type { TopicPartition } from '@naru/client';
 import type { SinkContext, SinkTask } from '../../api/connector.ts';
 import { ConnectError, DataError } from '../../api/errors.ts';
+import { partitionKey } from '../../api/partition-key.ts';
 import type { SinkRecord, TopicOffset } from '../../api/record.ts';
 import { type Encoder, sizeOf } from './encoder.ts';
 import type { Format, Row } from './formats.ts';
@@ -14,7 +15,7 @@ interface OpenFile {
   readonly encoder: Encoder;
   readonly rows: unknown[];
   readonly first: bigint;
-  /** Counts the earlier files with this first offset, which exist if a transform splits a record into several schemas. */
+  /** Counts the earlier files with this first offset. A transform can split a record into several schemas. */
   readonly part: number;
   last: bigint;
 }
@@ -53,8 +54,6 @@ const batchFilesMax = 200;
 /** The worker commits no more than it has delivered, which includes the records that transforms have dropped. */
 const everything = 2n ** 63n - 1n;
 
-const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
-
 /** Collects records in memory, and commits them to a store as files. */
 export class RollingTask implements SinkTask {
   readonly #context: SinkContext<RollingConfig>;
@@ -73,7 +72,7 @@ export class RollingTask implements SinkTask {
     for (const one of assigned) {
       const journal = new Journal(this.#options.store, this.#layout.journalOf(this.#context.connector, one));
       const offset = await journal.recover();
-      this.#partitions.set(keyOf(one), { ...one, journal, rolled: [], open: undefined, stored: offset ?? 0n });
+      this.#partitions.set(partitionKey(one), { ...one, journal, rolled: [], open: undefined, stored: offset ?? 0n });
       if (offset !== undefined) offsets.push({ ...one, offset });
     }
     return offsets;
@@ -118,7 +117,7 @@ export class RollingTask implements SinkTask {
   }
 
   close(revoked: readonly TopicPartition[]): void {
-    for (const partition of revoked) this.#partitions.delete(keyOf(partition));
+    for (const partition of revoked) this.#partitions.delete(partitionKey(partition));
   }
 
   stop(): void {
@@ -127,7 +126,7 @@ export class RollingTask implements SinkTask {
 
   #add(record: SinkRecord, { encoder, data }: Row, nowMs: number): void {
     const { offset } = record.origin;
-    const partition = this.#partitions.get(keyOf(record.origin)) as Partition;
+    const partition = this.#partitions.get(partitionKey(record.origin)) as Partition;
     if (offset < partition.stored) {
       throw new ConnectError(
         `${partition.topic}-${partition.partition} is at offset ${offset}, but its files reach ${partition.stored}; ` +

@@ -61,7 +61,7 @@ export class SearchClient {
     return [...(await this.bulk(actions.slice(0, half))), ...(await this.bulk(actions.slice(half)))];
   }
 
-  /** Creates the index, and sets its mapping unless it has one, for example from a template. Returns why that failed. */
+  /** Creates the index, and sets its mapping unless it or its template has one. Returns why that failed. */
   async prepare(index: string, mapping: object | undefined): Promise<string | undefined> {
     const name = encodeURIComponent(index);
     const tolerated = [400, 403, 404];
