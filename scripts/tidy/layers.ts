@@ -11,6 +11,8 @@ export interface Layer {
   readonly within?: readonly string[] | 'anything';
   /** Modules of Node besides the pure ones. */
   readonly node?: readonly string[] | 'anything';
+  /** Libraries that the user installs. Only their types may be imported, which packing verifies. */
+  readonly drivers?: readonly string[];
 }
 
 const streamsBasics = ['record.ts', 'errors.ts', 'duration.ts', 'awaitable.ts', 'option-checks.ts'];
@@ -39,12 +41,12 @@ export const layers: Readonly<Record<string, Layer>> = {
   // The edge of a node: signals, exit status, standard streams, files that its settings refer to.
   'packages/service-process': {
     packages: ['runtime', 'config', 'observability'],
-    node: ['node:process', 'node:perf_hooks', 'node:fs'],
+    node: ['node:process', 'node:perf_hooks', 'node:fs', 'node:v8'],
   },
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
-    packages: ['runtime', 'observability'],
-    node: ['node:http', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:path'],
+    packages: ['runtime', 'observability', 'config'],
+    node: ['node:http', 'node:https', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:os'],
   },
   'packages/raft': { packages: ['runtime'] },
   'packages/coordinator-client': { packages: ['runtime', 'rpc', 'observability'] },
@@ -225,6 +227,27 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: 'anything',
     node: ['node:os', 'node:process'],
   },
+  // Kafka Connect. Converters and transforms are pure, and connectors use only the interface that users have.
+  'services/connect/src/api': { packages: ['client', 'config'], within: ['data'] },
+  'services/connect/src/data': { packages: [], within: ['api'] },
+  'services/connect/src/transforms': { packages: [], within: ['api', 'data'] },
+  'services/connect/src/converters': { packages: ['client', 'schema-registry'], within: ['api', 'data'] },
+  'services/connect/src/connectors': {
+    packages: ['client', 'config', 'runtime', 'http'],
+    within: ['api', 'data', 'converters'],
+    drivers: ['@aws-sdk/client-s3', 'hyparquet-writer', 'ioredis', 'mysql2', 'pg', 'snappy'],
+    node: 'anything',
+  },
+  'services/connect/src': {
+    packages: ['client', 'config', 'runtime', 'http', 'observability', 'service-process'],
+    within: 'anything',
+    node: 'anything',
+  },
+  'services/schema-registry/src': {
+    packages: ['client', 'config', 'runtime', 'http', 'observability', 'service-process'],
+    within: 'anything',
+    node: 'anything',
+  },
   // Reads the files of its page once and takes the types out of them. The digests of crypto are pure.
   'services/console/src': {
     packages: ['client', 'http', 'runtime'],
@@ -251,6 +274,8 @@ export const layers: Readonly<Record<string, Layer>> = {
       'record',
       'broker',
       'coordinator',
+      'connect',
+      'schema-registry',
     ],
     within: 'anything',
     node: 'anything',
@@ -270,6 +295,7 @@ export const ambientAllowed = [
   'packages/rpc/src/http2/',
   'packages/rpc/src/wire/',
   'services/cli/',
+  'services/connect/src/connectors/',
   'services/console/src/page/',
   'bench/',
   'scripts/',

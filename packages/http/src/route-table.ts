@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { HttpError } from './http-error.ts';
 
-export type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+export type Method = 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
 
 export interface HttpRequest {
   readonly method: Method;
@@ -14,6 +14,8 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
   /** Reads the body as JSON. Fails with status 400, or 413 if it is too large. */
   json(): Promise<unknown>;
+  /** Reads a body of any content type instead. Fails like `json`. */
+  bytes(): Promise<Buffer>;
   /**
    * Writes the audit entry for this request immediately, with the given details. If this is not called, the entry for a
    * request other than GET is written after the route returns.
@@ -44,6 +46,8 @@ export interface Route {
    * be open to other machines for metrics collection.
    */
   readonly isLocal?: boolean;
+  /** A `RestServer` serves the route without authentication. Set this for health checks. */
+  readonly isPublic?: boolean;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
 }
 

@@ -15,8 +15,9 @@ import {
   writeLayout,
 } from './layout.ts';
 import { prepareCertificates } from './node-certificates.ts';
-import { NodeProcess, type NodeStatus } from './node-process.ts';
+import { NodeProcess, type NodeStart, type NodeStatus } from './node-process.ts';
 import { isSecured } from './security-files.ts';
+import { writeServiceProperties } from './services.ts';
 import { updateFile } from './update-file.ts';
 
 export interface SupervisorOptions {
@@ -99,7 +100,7 @@ export class Supervisor {
     await node.start();
   }
 
-  /** Stops the brokers first: they need the coordinators to deregister. */
+  /** Services need the brokers to commit their offsets, and brokers need the coordinators to deregister. */
   stop(): Promise<void> {
     this.#stopped ??= (async () => {
       const stopAll = (kind: string) =>
@@ -108,6 +109,7 @@ export class Supervisor {
             .filter((node) => node.name.startsWith(kind))
             .map((node) => node.stop({ withCluster: true })),
         );
+      for (const name of [...(this.#options.layout.services ?? [])].reverse()) await stopAll(name);
       await stopAll('broker');
       await stopAll('coordinator');
       this.#control?.close();
@@ -116,7 +118,7 @@ export class Supervisor {
   }
 
   async #startAll(): Promise<void> {
-    const { layout, onDeath } = this.#options;
+    const { dataDirectory, layout, onDeath } = this.#options;
     let failuresAllowed = this.#hasRunBefore ? Math.ceil(layout.coordinators / 2) - 1 : 0;
     const start = async (node: NodeProcess): Promise<void> => {
       try {
@@ -131,6 +133,21 @@ export class Supervisor {
     const started = nodes.map(start);
     const coordinators = started.filter((_, i) => nodes[i]?.name.startsWith('coordinator'));
     await Promise.all([...started, Promise.all(coordinators).then(() => this.#prepareFirstUser())]);
+    for (const name of layout.services ?? []) {
+      if (this.#stopped !== undefined) return;
+      await this.#add({ name, kind: name }, writeServiceProperties(dataDirectory, name, layout)).start();
+    }
+  }
+
+  #add(node: NodeStart['node'], properties: string): NodeProcess {
+    const added = new NodeProcess({
+      node,
+      properties,
+      onDeath: (status) => this.#options.onDeath?.(status),
+      onNotice: (name, notice) => this.#noticed(name, notice),
+    });
+    this.#nodes.set(node.name, added);
+    return added;
   }
 
   async #prepareFirstUser(): Promise<void> {
@@ -162,25 +179,18 @@ export class Supervisor {
     try {
       await this.#disk.makeDirectory(dataDirectory);
       checkLayout(dataDirectory, layout);
-      ignoreInGit(dataDirectory, ['broker-*', 'coordinator-*', 'security', 'client.properties', 'cluster.json']);
+      const { services = [] } = layout;
+      const generated = ['broker-*', 'coordinator-*', 'security', 'client.properties', 'cluster.json', ...services];
+      ignoreInGit(dataDirectory, generated);
       this.#hasRunBefore = readLayout(dataDirectory) !== undefined;
       const nodes = nodesOf(layout);
       if (layout.isSecure) {
-        const names = nodes.map(({ name }) => name);
+        const names = [...nodes.map(({ name }) => name), ...services];
         prepareCertificates(dataDirectory, names, Date.now());
       }
       for (const node of nodes) {
         await this.#writeProperties(node);
-        const properties = propertiesFile(dataDirectory, node);
-        this.#nodes.set(
-          node.name,
-          new NodeProcess({
-            node,
-            properties,
-            onDeath: (status) => this.#options.onDeath?.(status),
-            onNotice: (name, notice) => this.#noticed(name, notice),
-          }),
-        );
+        this.#add(node, propertiesFile(dataDirectory, node));
       }
       writeLayout(dataDirectory, layout);
     } catch (error) {
