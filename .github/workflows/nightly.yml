@@ -24,6 +24,7 @@ jobs:
           - workflows
           - slow
           - streams
+          - connect
           - partitions
           - seeds
           - damage

@@ -27,6 +27,7 @@ jobs:
           - compatibility
           - docs
           - workflows
+          - connect
           - seeds
           - damage
           - conformance

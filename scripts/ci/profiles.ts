@@ -24,6 +24,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
   ip: 'iproute2',
   javac: 'default-jdk-headless',
   kubectl: 'kubernetes-client',
+  mariadbd: 'mariadb-server',
   mvn: 'maven',
   pg_ctlcluster: 'postgresql',
   pgrep: 'procps',
@@ -59,6 +60,12 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
   // Designed for 20 minutes on two cores, including the installation. It must stay below 25 minutes.
   'pull-request': [
     ...common,
+    {
+      name: 'connect',
+      // The files that need neither Java nor another server.
+      command: 'npm run test:connect -- tasks/ worker/rest worker/commands http/http registry/api registry/serdes',
+      minutesMax: 10,
+    },
     // From 20 seeds on, a sweep also applies statistical checks, which a sample this small could fail by chance.
     { name: 'seeds', command: 'npm run sim -- --seeds 16 --from code', minutesMax: 5 },
     { name: 'damage', command: 'npm run sim:damage -- --sample 150 --seed code', minutesMax: 5 },
@@ -79,6 +86,12 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       command: 'NARU_SEEDS=100 NARU_INTERRUPTIONS=25 npm run test:streams',
       minutesMax: 120,
       programs: java,
+    },
+    {
+      name: 'connect',
+      command: 'npm run test:connect',
+      minutesMax: 60,
+      programs: ['pg_ctlcluster', 'mariadbd', 'redis-server', 'openssl', ...java],
     },
     {
       name: 'partitions',
