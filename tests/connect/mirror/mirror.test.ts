@@ -222,7 +222,7 @@ describe('MirrorCheckpoint', { timeout: 180_000 }, () => {
     expect(await copied('orders')).toEqual([...'abcde']);
   });
 
-  it("writes checkpoints that Java's RemoteClusterUtils reads", async ({ skip }) => {
+  it("writes checkpoints that Java's RemoteClusterUtils reads", { timeout: installTimeoutMs }, async ({ skip }) => {
     const library = 'org.apache.kafka:connect-mirror-client:4.3.0';
     const jars = await ifAvailable(() => mavenClassPath('mirror-client', [library]));
     if (jars instanceof Unavailable) return skip(jars.message);

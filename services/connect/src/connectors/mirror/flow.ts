@@ -7,6 +7,7 @@ import {
 } from '@naru/client';
 import type { TaskContext } from '../../api/connector.ts';
 import { ConnectError } from '../../api/errors.ts';
+import { partitionKey } from '../../api/partition-key.ts';
 import type { Properties } from '../../api/plugin.ts';
 import { problemOf } from '../../data/values.ts';
 import { byteConverters, type FlowConfig, matcher } from './settings.ts';
@@ -133,10 +134,6 @@ export async function existingTopics(admin: Admin, names: readonly string[]): Pr
     else if (!(topic.error instanceof UnknownTopicOrPartitionError)) throw topic.error;
   }
   return topics;
-}
-
-export function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic}:${partition}`;
 }
 
 /** Returns a lookup of the first offsets or the end offsets of the partitions. */

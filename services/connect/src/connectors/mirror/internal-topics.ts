@@ -9,7 +9,7 @@ export async function ensureInternalTopic(admin: Admin, name: string, replicatio
   await admin.createTopics([{ name, partitions: 1, replicationFactor, configs }], { ifNotExists: true }).orThrow();
 }
 
-/** Encodes a key of MirrorMaker 2. A string is a STRING of Kafka's protocol, a number an INT32 and a bigint an INT64. */
+/** Encodes a key of MirrorMaker 2. A string is Kafka's STRING, a number an INT32 and a bigint an INT64. */
 export function encodeKey(...fields: (string | number | bigint)[]): Buffer {
   return Buffer.concat(
     fields.flatMap((field) => {

@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type GroupOffset, type TopicPartition, UnknownMemberIdError } from '@naru/client';
 import { type SourceConnector, type SourceContext, type SourceItem, source } from '../../api/connector.ts';
+import { partitionKey } from '../../api/partition-key.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceFields } from '../../api/record.ts';
-import { existingTopics, Flow, flowDefinition, offsetsAt, partitionKey, type TopicPair } from './flow.ts';
+import { existingTopics, Flow, flowDefinition, offsetsAt, type TopicPair } from './flow.ts';
 import { encodeKey, encodeValue, ensureInternalTopic } from './internal-topics.ts';
 import { OffsetSyncs } from './offset-syncs.ts';
 import { flowSettings, matcher, patterns, replicas, seconds } from './settings.ts';

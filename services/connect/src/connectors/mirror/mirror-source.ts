@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Consumer, ConsumerRecord, TopicPartition } from '@naru/client';
 import { type SourceConnector, type SourceContext, source } from '../../api/connector.ts';
+import { partitionKey } from '../../api/partition-key.ts';
 import type { PluginConfig, PluginSettings } from '../../api/plugin.ts';
 import type { SourceRecord } from '../../api/record.ts';
-import { clientSettings, Flow, flowDefinition, offsetsAt, partitionKey, type TopicPair } from './flow.ts';
+import { clientSettings, Flow, flowDefinition, offsetsAt, type TopicPair } from './flow.ts';
 import { ensureInternalTopic } from './internal-topics.ts';
 import { type OffsetSync, OffsetSyncs } from './offset-syncs.ts';
 import { flowSettings, replicas, seconds } from './settings.ts';
@@ -161,6 +162,8 @@ class MirrorTask {
     }
     this.#consumer.assign(assigned);
     await this.#seek(added);
+    // A client may have caused the brokers to create the copy with their default retention.
+    await this.#copySettings(added.map(({ from }) => from));
   }
 
   async #seek(copies: readonly Copy[]): Promise<void> {
@@ -183,9 +186,9 @@ class MirrorTask {
     }
   }
 
-  async #copySettings(): Promise<void> {
+  async #copySettings(partitions = this.#consumer.assignment()): Promise<void> {
     if (!this.#context.config['sync.topic.configs.enabled']) return;
-    const firsts = this.#consumer.assignment().filter(({ partition }) => partition === 0);
+    const firsts = partitions.filter(({ partition }) => partition === 0);
     await this.#topics.copySettings(firsts.map(({ topic }) => topic));
   }
 
