@@ -79,7 +79,10 @@ describe.each(stores)('$name', ({ start, offsets, denied }) => {
         ...server.settings,
         'tasks.max': 2,
         'format.class': 'ParquetFormat',
-        'flush.size': Math.ceil(contractRecords / 40),
+        'flush.size': Math.ceil(contractRecords / 20),
+        // On a busy machine, the schedule rolls a file after every poll.
+        'consumer.override.max.poll.records': 4_000,
+        'errors.retry.delay.max.ms': 1_000,
         'rotate.schedule.interval.ms': 500,
         'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner',
         'path.format': 'YYYY-MM-dd-HH-mm-ss',
