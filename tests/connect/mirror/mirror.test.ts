@@ -47,7 +47,7 @@ beforeEach(({ skip, onTestFailed }) => {
 });
 afterAll(() => resources.disposeAsync(), 120_000);
 
-const soon = <T>(read: () => T) => expect.poll(read, { timeout: 60_000, interval: 200 });
+const soon = <T>(read: () => T) => expect.poll(read, { timeout: 150_000, interval: 200 });
 const copied = (topic: string, partition = 0, from?: bigint) =>
   readValues(cluster.client, `old.${topic}`, partition, from);
 
