@@ -256,7 +256,7 @@ class SinkRun {
   async #close(partitions: readonly TopicPartition[], mayCommit: boolean): Promise<void> {
     if (partitions.length === 0) return;
     this.#revocations++;
-    // The undelivered batch is discarded as a whole, and its records are read again by whoever owns their partitions.
+    // The undelivered batch is discarded as a whole, and the owners of its partitions read its records again.
     const first = new Map(this.#batch.toReversed().map((record) => [partitionKey(record), record]));
     for (const record of first.values()) this.#consumer.seek(record, record.offset);
     this.#batch = [];

@@ -25,7 +25,7 @@ const stagedName = (sequence: number, id: string, index: number): string =>
 
 /**
  * Commits files together with the offset of one partition. Files are first staged in the journal's directory. Creating
- * the commit file with the next sequence number is the commit point, which only one task can pass. Whoever finds a
+ * the commit file with the next sequence number is the commit point, which only one task can pass. A task that finds a
  * commit then publishes its files. Exactly-once delivery therefore does not depend on where files are rolled.
  */
 export class Journal {

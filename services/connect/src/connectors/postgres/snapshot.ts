@@ -50,7 +50,7 @@ export async function openSnapshot(capture: Capture): Promise<Snapshot> {
 export async function* readSnapshot(capture: Capture, { client, lsn, tables }: Snapshot): AsyncGenerator<SourceItem[]> {
   const origin: Origin = { timeUs: Date.now() * 1_000, xid: null, snapshot: 'true', commitLsn: null };
   const items: SourceItem[] = [];
-  // One row is held back, because the last one is marked.
+  // Each row waits for the next one, because the last row of the snapshot is marked.
   let held: (Change & { readonly captured: CapturedTable }) | undefined;
   let rows = 0;
   for (const table of tables) {
