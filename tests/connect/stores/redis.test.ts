@@ -67,6 +67,9 @@ it('reads from the end of a stream, misses nothing while stopped, and skips bina
   await using _second = await fixture.start('tail', settings);
   const value = { id: '3-0', stream: 'tail', body: { n: 'after' } };
   await expect.poll(() => fixture.read('tail'), patiently).toEqual([['3-0', value]]);
+  expect(fixture.worker.logs()).not.toContain('was trimmed');
+  await client.multi().xadd('tail', '4-0', 'n', 'lost').xadd('tail', 'MAXLEN', 1, '5-0', 'n', 'kept').exec();
+  await expect.poll(() => fixture.worker.logs(), patiently).toContain('was trimmed');
 });
 
 it('keeps the contract with hashes', { timeout: contractTimeoutMs }, async () => {

@@ -44,11 +44,12 @@ export const RedisStreamSource: SourceConnector = source({
       ? {}
       : { topic: `'${topicOf(config)}' is not a valid topic: set topic to letters, digits, '.', '_' and '-'` },
   supportsExactlyOnce: () => true,
-  async *read({ config, offsets, errors, signal, requestCommit }) {
+  async *read({ config, offsets, errors, log, signal, requestCommit }) {
     const { 'redis.stream.name': stream, 'redis.stream.encoding': encoding, 'batch.size': count } = config;
     const [partition, topic] = [{ stream }, topicOf(config)];
     const connection = new Connection(config, signal);
     let id = String(offsets.get(partition)?.offset ?? config['redis.stream.offset']);
+    let hasWarned = false;
     try {
       if (id === '$') {
         // The end is determined once and stored, or a restart would skip the entries that were added meanwhile.
@@ -61,6 +62,10 @@ export const RedisStreamSource: SourceConnector = source({
         const reply = await connection.run((redis) =>
           redis.xreadBuffer('COUNT', count, 'BLOCK', blockMs, 'STREAMS', stream, id),
         );
+        if (reply !== null && id !== '0-0' && !hasWarned && (await isTrimmed(connection, stream, id))) {
+          log.warn({ stream, id }, "the stream was trimmed beyond the connector's offset, so entries may be missing");
+          hasWarned = true;
+        }
         const items: SourceItem[] = [];
         for (const [entry, fields] of reply?.[0]?.[1] ?? []) {
           id = String(entry);
@@ -82,6 +87,11 @@ export const RedisStreamSource: SourceConnector = source({
     }
   },
 });
+
+/** Ids are not consecutive, so the only sign of a gap is that no entry up to the offset remains. */
+async function isTrimmed(connection: Connection, stream: string, id: string): Promise<boolean> {
+  return (await connection.run((redis) => redis.xrange(stream, '-', id, 'COUNT', 1))).length === 0;
+}
 
 function topicOf(config: { readonly topic: string; readonly 'redis.stream.name': string }): string {
   return config.topic.replaceAll(streamPlaceholder, () => config['redis.stream.name']);
