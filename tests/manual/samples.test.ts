@@ -47,7 +47,9 @@ declare module '@nestjs/core' {
 /** The package `naru` exists only after a build, so the samples import its sources. */
 const paths = {
   naru: [join(root, 'services/client/src/index.ts')],
+  'naru/connect': [join(root, 'services/connect/src/index.ts')],
   'naru/opentelemetry': [join(root, 'services/client/src/opentelemetry/index.ts')],
+  'naru/schema-registry': [join(root, 'services/schema-registry/src/index.ts')],
   'naru/streams': [join(root, 'services/streams/src/index.ts')],
   'naru/testing': [join(root, 'services/testing/src/index.ts')],
 };

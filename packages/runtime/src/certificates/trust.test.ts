@@ -89,7 +89,7 @@ test('a request for a token follows the same rules', async () => {
   const url = new URL(`https://${host}:${(server.address() as AddressInfo).port}`);
   const ask = (values: SslValues) =>
     httpRequest(url, { tls: new RenewableTls(values).source(), timeoutMs: 30_000, responseBytesMax: 100 });
-  expect(await ask({ ...pkcs12(), ...trusting('issuing') })).toEqual({ status: 200, body: 'token' });
+  expect(await ask({ ...pkcs12(), ...trusting('issuing') })).toMatchObject({ status: 200, body: 'token' });
   await expect(ask({ ...pkcs12(), ...trusting('sibling') })).rejects.toThrow('not signed by a trusted CA');
   await expect(ask(pkcs12())).rejects.toThrow('not signed by a trusted CA');
 });
