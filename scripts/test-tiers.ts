@@ -34,14 +34,18 @@ const slow = [
 ];
 
 const simulationsBesideCode = 'services/**/*.{simulation,faults}.test.ts';
-/** It runs `openssl`, and `npm test` must not need a system package. */
-const withOpenssl = 'packages/runtime/src/certificates/trust.test.ts';
+const processesBesideCode = [
+  // It runs `openssl`, and `npm test` must not need a system package.
+  'packages/runtime/src/certificates/trust.test.ts',
+  // It starts many processes in sequence.
+  'services/coordinator/src/main.test.ts',
+];
 
 export const tiers: Readonly<Record<string, Tier>> = {
   quick: {
     script: 'test',
     include: ['{packages,services,scripts,tests/harness,tests/fuzz}/**/*.test.ts', 'tests/*.test.ts', ...smoke],
-    exclude: [simulationsBesideCode, withOpenssl],
+    exclude: [simulationsBesideCode, ...processesBesideCode],
   },
   simulation: {
     script: 'test:simulation',
@@ -50,7 +54,7 @@ export const tiers: Readonly<Record<string, Tier>> = {
   },
   'end-to-end': {
     script: 'test:end-to-end',
-    include: ['tests/{processes,console,package,manual,chaos,conformance,deploy}/**/*.test.ts', withOpenssl],
+    include: ['tests/{processes,console,package,manual,chaos,conformance,deploy}/**/*.test.ts', ...processesBesideCode],
     exclude: [...smoke, ...slow],
   },
   // The script selects the whole folder, so it also repeats the short test of the data formats.
