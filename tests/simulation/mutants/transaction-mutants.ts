@@ -75,7 +75,7 @@ export const transactionMutants: readonly Mutant[] = [
     wrong: 'const needsId = producer.epoch > epochMax;',
     guard: 'KAFKA-19367: T10',
     needsTransactions: true,
-    known: { seed: 10, taken: 2 },
+    known: { seed: 6, taken: 1 },
   },
   {
     name: 'forget-decided-transactions',
