@@ -27,7 +27,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
-    known: { seed: 6, taken: 5 },
+    known: { seed: 6, taken: 6 },
   },
   {
     name: 'compare-offsets-without-epochs',
@@ -69,7 +69,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return progress?.brokerEpoch === member.brokerEpoch ? progress : undefined;',
     wrong: 'return progress;',
     guard: 'rows 9, 10 (KIP-903): R4',
-    known: { seed: 5, taken: 4 },
+    known: { seed: 5, taken: 5 },
   },
   {
     name: 'admit-below-the-epoch-start',
@@ -127,7 +127,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 39, taken: 3 },
+    known: { seed: 39, taken: 4 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -232,7 +232,7 @@ export const mutants: readonly Mutant[] = [
     line: "return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;",
     wrong: "return this.#role.kind === 'leader';",
     guard: 'row 15: C10',
-    known: { seed: 4, taken: 3 },
+    known: { seed: 4, taken: 4 },
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
