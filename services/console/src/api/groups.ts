@@ -1,0 +1,49 @@
+import type { LagTrend } from './history.ts';
+
+/** `GET groups`, and `GET topics/:topic/groups`, in which the lag covers only that topic. */
+export interface GroupPage {
+  readonly total: number;
+  readonly groups: readonly GroupSummary[];
+}
+
+export interface GroupSummary {
+  readonly id: string;
+  readonly state: string;
+  readonly type: string;
+  /** Null if it was not requested. */
+  readonly members: number | null;
+  readonly lag: number | null;
+  /** Absent until the lag has been sampled twice. */
+  readonly trend?: LagTrend | undefined;
+}
+
+export interface GroupDetail {
+  readonly id: string;
+  readonly state: string;
+  readonly assignor: string;
+  readonly coordinator: number;
+  readonly lag: number;
+  /** Absent until the lag has been sampled twice. */
+  readonly trend?: LagTrend | undefined;
+  readonly members: readonly GroupMember[];
+  readonly offsets: readonly GroupPosition[];
+}
+
+export interface GroupMember {
+  readonly id: string;
+  readonly instanceId: string | null;
+  readonly clientId: string;
+  readonly host: string;
+  readonly partitions: number;
+}
+
+export interface GroupPosition {
+  readonly topic: string;
+  readonly partition: number;
+  /** Null if no offset is committed. */
+  readonly committed: number | null;
+  readonly endOffset: number | null;
+  readonly lag: number | null;
+  /** The member that reads the partition. */
+  readonly memberId: string | null;
+}
