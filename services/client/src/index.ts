@@ -15,6 +15,7 @@ export * from './admin/log-results.ts';
 export { type MayFail, type Outcomes, orThrow } from './admin/outcomes.ts';
 export * from './admin/placement-results.ts';
 export * from './admin/quota-results.ts';
+export * from './admin/rebalance/rebalance-results.ts';
 export * from './admin/transaction-results.ts';
 export * from './admin/user-results.ts';
 export { Client, type ClientOptions, type ConsumerOptions, type ProducerOptions } from './client.ts';
