@@ -22,8 +22,8 @@ export interface ChangeInputs {
   'delete-user': { user: string };
   /** Null removes a limit. */
   'set-quota': { entity: QuotaEntity; limits: Partial<Record<QuotaName, number | null>> };
-  /** `throttle` is in bytes per second. */
-  rebalance: { throttle?: number };
+  /** `throttle` is in bytes per second. `include` names drained brokers that receive replicas again. */
+  rebalance: { throttle?: number; include?: readonly number[] };
   drain: { broker: number; throttle?: number };
   'cancel-reassignments': Record<string, never>;
   /** Aborts the open transaction of a transactional id, and fences its producer. */

@@ -18,7 +18,9 @@ export interface Overview {
   readonly controller: number | null;
   readonly problems: readonly Problem[];
   readonly brokers: readonly BrokerSummary[];
+  /** The number of topics, including the internal ones. */
   readonly topics: number;
+  readonly internalTopics: number;
   readonly partitions: PartitionCounts;
 }
 
@@ -67,13 +69,28 @@ export interface DataDirectory {
   readonly largest: readonly { readonly topic: string; readonly partition: number; readonly sizeBytes: number }[];
 }
 
-/** `GET reassignments` returns the progress of a rebalance or drain. */
+/** `GET reassignments` returns the progress of the current or most recent rebalance or drain. */
 export interface Reassignments {
-  /** The number of partitions that are moving. The response may contain fewer. */
+  /** Absent if the cluster has never been rebalanced. */
+  readonly job?: RebalanceJob | undefined;
+  /** The number of partitions that have yet to move. */
   readonly total: number;
   readonly copiedBytes: number;
   readonly totalBytes: number;
+  /** The partitions that are being copied now, including those that other tools have reassigned. */
   readonly moves: readonly PartitionMove[];
+}
+
+export interface RebalanceJob {
+  /** For example `drain of broker 2`. */
+  readonly description: string;
+  readonly state: 'running' | 'cancelling' | 'completed' | 'cancelled';
+  readonly movesDone: number;
+  readonly movesTotal: number;
+  readonly remainingMs: number | null;
+  /** The reasons why moves cannot proceed. */
+  readonly obstacles: readonly string[];
+  readonly drainedBrokers: readonly number[];
 }
 
 export interface PartitionMove {

@@ -23,6 +23,7 @@ export function overviewOf(view: BrokerView): Overview {
     ),
     brokers: brokersOf(cluster),
     topics: cluster.topics.size,
+    internalTopics: [...cluster.topics.keys()].filter((name) => name.startsWith('__')).length,
     partitions: counts,
   };
 }

@@ -4,6 +4,8 @@ import { Distribution, Meter } from '@naru/observability';
 export class TopicTraffic {
   readonly topic: string;
   readonly messagesIn: Meter;
+  /** Offsets that consumers have read. This includes transaction markers and the gaps of compacted topics. */
+  readonly messagesOut: Meter;
   readonly bytesIn: Meter;
   readonly bytesOut: Meter;
   /** Records that the leader rejected. */
@@ -16,6 +18,7 @@ export class TopicTraffic {
   constructor(topic: string, all?: TopicTraffic) {
     this.topic = topic;
     this.messagesIn = new Meter(all?.messagesIn);
+    this.messagesOut = new Meter(all?.messagesOut);
     this.bytesIn = new Meter(all?.bytesIn);
     this.bytesOut = new Meter(all?.bytesOut);
     this.bytesRejected = new Meter(all?.bytesRejected);
