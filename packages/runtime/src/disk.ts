@@ -43,6 +43,19 @@ export interface Disk {
    * removed manually.
    */
   lock(directory: string): Promise<DiskLock>;
+  /** Resolves a path, which need not exist. */
+  locate?(path: string): Promise<DiskLocation>;
+  /** The number of asynchronous calls that can block at the same time. All further calls of the process then wait. */
+  readonly threadsCount?: number | undefined;
+}
+
+export interface DiskLocation {
+  /** The absolute path without symbolic links. */
+  readonly realPath: string;
+  /** The directory at which the file system of the path is mounted. */
+  readonly mountPoint: string;
+  /** Equal for two paths of the same directory, including bind mounts. */
+  readonly identity: string;
 }
 
 /** Name of the lock in a directory, as in Kafka. `lock` does not remove it, so callers of `list` must skip it. */

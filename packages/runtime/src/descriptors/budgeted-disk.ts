@@ -39,6 +39,8 @@ export function budgetedDisk(disk: Disk, share: FileShare): Disk {
     freeBytes: (path) => disk.freeBytes(path),
     totalBytes: (path) => disk.totalBytes(path),
     lock: (directory) => disk.lock(directory),
+    ...(disk.locate && { locate: disk.locate.bind(disk) }),
+    threadsCount: disk.threadsCount,
   };
 }
 

@@ -11,11 +11,13 @@ import {
 } from 'node:fs';
 import { mkdir, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import process from 'node:process';
 import { promisify } from 'node:util';
 import { type Disk, type DiskFile, isDiskError } from '../disk.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { toDiskError } from './disk-error.ts';
 import { NodeDiskFile } from './disk-file.ts';
+import { locate } from './disk-location.ts';
 
 const openDescriptor = promisify(openCallback);
 // Plain descriptors cost much less than the file handles of `node:fs/promises`, which matters for many small files.
@@ -182,4 +184,6 @@ export const nodeDisk: Disk = {
       return blocks * bsize;
     }),
   lock: lockDirectory,
+  locate: (path) => attempt('locate', path, () => locate(path)),
+  threadsCount: Number(process.env.UV_THREADPOOL_SIZE) || 4,
 };

@@ -3,8 +3,9 @@ import { type DiskImage, imageOf, writeImage } from './disk-image.ts';
 import type { EventLoop } from './event-loop.ts';
 import type { PowerLossMode } from './file-content.ts';
 import { FileTree } from './file-tree.ts';
-import { parentOf } from './paths.ts';
+import { namesOf, parentOf } from './paths.ts';
 import type { Delay, SeededRandom } from './seeded-random.ts';
+import { SimulatedVolume } from './volume.ts';
 
 export interface DiskTimes {
   /** An asynchronous call without a sync: read, open, rename, list. */
@@ -34,6 +35,7 @@ export class SimulatedDisk {
   readonly #random: SeededRandom;
   readonly #syncFaults: Fault[] = [];
   readonly #readFaults: Fault[] = [];
+  readonly #volumes = new Map<string, SimulatedVolume>();
   /** Can be changed at any time to simulate a slow disk. */
   times: DiskTimes;
 
@@ -43,6 +45,23 @@ export class SimulatedDisk {
     this.tree = this.#newTree();
     this.#random = random;
     this.times = times;
+  }
+
+  /** The volume at a top-level directory, such as `/b`. */
+  volume(path: string): SimulatedVolume {
+    const volume = this.#volumes.get(path) ?? new SimulatedVolume(path, () => this.tree);
+    this.#volumes.set(path, volume);
+    return volume;
+  }
+
+  /** @internal Whether the volume that contains the path has this fault. */
+  hasFault(path: string, fault: 'failed' | 'full' | 'hung' | 'unmounted'): boolean {
+    return this.#volumes.size > 0 && (this.#volumes.get(`/${namesOf(path)[0]}`)?.faults.has(fault) ?? false);
+  }
+
+  /** @internal Throws if the volume that contains the path has failed. */
+  checkVolume(action: string, path: string): void {
+    if (this.hasFault(path, 'failed')) throw inputOutputError(action, path);
   }
 
   /** The next `count` syncs of paths that contain `path` fail with an input/output error and lose the data. */
@@ -140,11 +159,12 @@ export class SimulatedDisk {
 
   /** @internal True if this sync must fail. */
   takeSyncFault(path: string): boolean {
-    return takeFault(this.#syncFaults, path);
+    return this.hasFault(path, 'failed') || takeFault(this.#syncFaults, path);
   }
 
   /** @internal Throws if this read must fail. */
   checkReadable(path: string): void {
+    this.checkVolume('read', path);
     if (takeFault(this.#readFaults, path)) throw inputOutputError('read', path);
   }
 }

@@ -1,8 +1,18 @@
-import { type Disk, DiskError, type DiskFile, type DiskLock, type DiskStat, lockName } from '../disk.ts';
+import {
+  type Disk,
+  DiskError,
+  type DiskFile,
+  type DiskLocation,
+  type DiskLock,
+  type DiskStat,
+  lockName,
+} from '../disk.ts';
 import { inputOutputError, type SimulatedDisk } from './disk.ts';
 import { FileContent } from './file-content.ts';
-import { nameOf, parentOf } from './paths.ts';
+import { nameOf, namesOf, parentOf } from './paths.ts';
 import type { SimulatedProcess } from './process.ts';
+
+const hungPollMs = 100;
 
 /** Faults of file descriptors; they can be changed at any time. */
 export interface DescriptorFaults {
@@ -50,6 +60,7 @@ export class ProcessDisk implements Disk {
     this.#checkDescriptor('create', path);
     if (this.#process.alive) this.#disk.tree.makeDirectory(path);
     await this.#process.wait(this.#disk.syncMs());
+    while (this.#disk.hasFault(path, 'hung')) await this.#process.wait(hungPollMs);
     this.#disk.tree.syncNamesTo(path);
   }
 
@@ -62,6 +73,7 @@ export class ProcessDisk implements Disk {
 
   stat(path: string): Promise<DiskStat | undefined> {
     return this.#operation(() => {
+      this.#disk.checkVolume('stat', path);
       const entry = this.#disk.tree.find(path);
       if (entry === undefined) return undefined;
       if (entry.kind === 'directory') return { kind: 'directory', size: 0, modifiedMs: 0 };
@@ -95,6 +107,7 @@ export class ProcessDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.#operation(() => {
+      this.#disk.checkVolume('rename', from);
       if (this.#process.alive) this.#disk.tree.rename(from, to);
     });
   }
@@ -106,6 +119,7 @@ export class ProcessDisk implements Disk {
       for (const name of entry.names.list()) await this.remove(`${path}/${name}`);
     }
     await this.#operation(() => {
+      this.#disk.checkVolume('remove', path);
       if (this.#process.alive && this.#disk.tree.find(path)) this.#disk.tree.unlink(path);
     });
   }
@@ -115,18 +129,25 @@ export class ProcessDisk implements Disk {
     const { names } = this.#disk.tree.directoryAt(path);
     const { changeCount } = names;
     await this.#process.wait(this.#disk.syncMs());
+    while (this.#disk.hasFault(path, 'hung')) await this.#process.wait(hungPollMs);
     if (this.#disk.takeSyncFault(path)) throw inputOutputError('sync', path);
     names.syncTo(changeCount);
   }
 
   async freeBytes(path: string): Promise<number> {
     if (this.#disk.tree.find(path) === undefined) throw this.#notFound('stat', path);
-    return this.#disk.tree.freeBytes;
+    return this.#disk.hasFault(path, 'full') ? 0 : this.#disk.tree.freeBytes;
   }
 
   async totalBytes(path: string): Promise<number> {
     if (this.#disk.tree.find(path) === undefined) throw this.#notFound('stat', path);
     return this.#disk.tree.totalBytes;
+  }
+
+  async locate(path: string): Promise<DiskLocation> {
+    const realPath = `/${namesOf(path).join('/')}`;
+    const mountPoint = this.#disk.hasFault(path, 'unmounted') ? '/' : `/${namesOf(path)[0]}`;
+    return { realPath, mountPoint, identity: realPath };
   }
 
   lock(directory: string): Promise<DiskLock> {
@@ -169,6 +190,7 @@ export class ProcessDisk implements Disk {
   }
 
   #checkDescriptor(action: string, path: string): void {
+    this.#disk.checkVolume(action, path);
     if (this.#openCount < this.#faults.openFilesMax) return;
     throw new DiskError('too-many-files', path, `cannot ${action} ${path}: too many open files`);
   }
@@ -223,7 +245,7 @@ class SimulatedFile implements DiskFile {
     if (!this.#mayWrite('append to')) return;
     const start = this.size;
     try {
-      for (const chunk of chunks) this.#disk.tree.write(this.path, this.#content, this.size, chunk);
+      for (const chunk of chunks) this.#write(this.size, chunk);
     } catch (error) {
       this.#disk.tree.resize(this.#content, start);
       throw error;
@@ -231,7 +253,14 @@ class SimulatedFile implements DiskFile {
   }
 
   writeAt(position: number, bytes: Uint8Array): void {
-    if (this.#mayWrite('write')) this.#disk.tree.write(this.path, this.#content, position, bytes);
+    if (this.#mayWrite('write')) this.#write(position, bytes);
+  }
+
+  #write(position: number, bytes: Uint8Array): void {
+    if (position + bytes.length > this.size && this.#disk.hasFault(this.path, 'full')) {
+      throw new DiskError('full', this.path, `cannot write ${this.path}: no space left on the device`);
+    }
+    this.#disk.tree.write(this.path, this.#content, position, bytes);
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -257,6 +286,7 @@ class SimulatedFile implements DiskFile {
     this.#mayWrite('sync');
     const { changeCount } = this.#content;
     await this.#process.wait(this.#disk.syncMs());
+    while (this.#disk.hasFault(this.path, 'hung')) await this.#process.wait(hungPollMs);
     if (this.#disk.takeSyncFault(this.path)) {
       this.#content.forgetTo(changeCount);
       this.#failure ??= inputOutputError('sync', this.path);
@@ -284,6 +314,7 @@ class SimulatedFile implements DiskFile {
   /** False if the process has exited (see `SimulatedProcess`). */
   #mayWrite(action: string): boolean {
     this.#checkOpen(action);
+    this.#disk.checkVolume(action, this.path);
     if (this.#failure) throw this.#failure;
     return this.#process.alive;
   }

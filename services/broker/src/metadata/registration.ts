@@ -145,7 +145,7 @@ async function replaceRegistration(
   return operations;
 }
 
-async function directoryWrites(
+export async function directoryWrites(
   session: CoordinatorSession,
   identity: BrokerIdentity,
 ): Promise<readonly WriteOperation[]> {

@@ -57,6 +57,12 @@ export interface ReplicaManagerOptions {
 /** The interval at which the lag of followers is checked, in milliseconds. */
 const tickMs = 250;
 
+/** The number of replicas, without those that a reassignment is adding. */
+function settledCount(topic: TopicImage | undefined, partition: number): number {
+  const image = topic?.partitions[partition];
+  return image === undefined ? Number.POSITIVE_INFINITY : image.replicas.length - image.adding.length;
+}
+
 /**
  * Manages all replicas of this broker. Receives the metadata in zxid order and assigns each replica its target role.
  * `HostedPartition` performs the role change.
@@ -196,6 +202,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   }
 
   apply(image: MetadataImage, delta: MetadataDelta): void {
+    const before = this.#image;
     this.#image = image;
     this.#revision++;
     const haveBrokersChanged = this.#brokers !== image.brokers;
@@ -215,7 +222,11 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       }
     }
     for (const { topic, partition } of delta.partitionsChanged) {
-      if (this.#impaired.length > 0) this.#updateAdmissible(this.#byTopicId.get(topic.id)?.get(partition));
+      const hosted = this.#byTopicId.get(topic.id)?.get(partition);
+      if (settledCount(before?.topics.get(topic.name), partition) !== settledCount(topic, partition)) {
+        hosted?.setConfig(this.#options.logConfigOf(topic.config));
+      }
+      if (this.#impaired.length > 0) this.#updateAdmissible(hosted);
       this.#retarget(topic, partition);
       for (const listener of this.#stateListeners) listener(topic.name, partition);
     }
@@ -270,8 +281,13 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const topic = this.#image?.topics.get(name);
     const image = topic?.partitions[partition];
     if (impaired.length === 0 || topic === undefined || image?.state === undefined) return [];
-    const minIsr = effectiveMinIsr(logConfigOf(topic.config)['min.insync.replicas'], image.replicas.length);
+    const minIsr = this.#minInSyncOf({ topic: name, partition }, logConfigOf(topic.config));
     return image.state.isr.length < minIsr ? [] : impaired;
+  }
+
+  /** Replicas that a reassignment is adding do not count, because writes would otherwise wait for the whole copy. */
+  #minInSyncOf({ topic, partition }: Omit<LogIdentity, 'topicId'>, config: LogConfig): number {
+    return effectiveMinIsr(config['min.insync.replicas'], settledCount(this.#image?.topics.get(topic), partition));
   }
 
   /** Damaged replicas wait for a live leader. */
@@ -350,7 +366,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
     const { clock, turnEnd, isrWriter, truncationGuard, logger, lagTimeMaxMs } = this.#options;
     return {
       rules: {
-        minInSyncReplicas: config['min.insync.replicas'],
+        minInSyncReplicas: this.#minInSyncOf(identity, config),
         lagTimeMaxMs,
         flushBeforeAck: config['flush.before.ack'],
       },
