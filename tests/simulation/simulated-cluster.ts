@@ -1,5 +1,5 @@
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
-import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
+import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import type { Logger } from '@naru/observability';
 import { silentLogger } from '@naru/observability';
 import { brokerMethods, createRpc } from '@naru/rpc';
@@ -102,9 +102,9 @@ export class SimulatedCluster {
     this.#coordinators.delete(id);
   }
 
-  async restartCoordinator(id: number): Promise<void> {
+  async restartCoordinator(id: number, config?: CoordinatorConfig): Promise<void> {
     this.node(`c${id}`).restart();
-    await this.sim.complete(this.#startCoordinator(id));
+    await this.sim.complete(this.#startCoordinator(id, config));
   }
 
   /** Starts the broker in the background, because it may be unable to start until another fault is healed. */
@@ -204,16 +204,24 @@ export class SimulatedCluster {
     ]);
   }
 
-  async #startCoordinator(id: number): Promise<void> {
-    const members = [...this.#coordinatorNodes.keys()].map((n) => `${n}@c${n}:${peerPort}:${coordinatorPort}`);
-    const config = parseCoordinatorConfig({
+  /** The settings of a coordinator. `memberIds` defaults to the initial coordinators. */
+  coordinatorConfig(id: number, memberIds = this.coordinatorIds): CoordinatorConfig {
+    return parseCoordinatorConfig({
       'node.id': id,
       'data.dir': '/coordinator',
       'listen.host': `c${id}`,
       'client.port': coordinatorPort,
       'peer.port': peerPort,
-      members,
+      members: memberIds.map((n) => `${n}@c${n}:${peerPort}:${coordinatorPort}`),
     });
+  }
+
+  /** The running coordinators. */
+  get coordinators(): readonly Coordinator[] {
+    return [...this.#coordinators.values()];
+  }
+
+  async #startCoordinator(id: number, config = this.coordinatorConfig(id)): Promise<void> {
     const { runtime } = this.node(`c${id}`);
     this.#coordinators.set(id, await createCoordinator(runtime, config, { logger: this.#logger(`c${id}`) }));
   }

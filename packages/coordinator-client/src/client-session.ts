@@ -3,6 +3,7 @@ import { createRpcWith, type Rpc, coordinator as wire } from '@naru/rpc';
 import { type Address, formatAddress, formatMs, type Runtime, sleep } from '@naru/runtime';
 import { coordinatorStatus } from './administration.ts';
 import { ClientWatch } from './client-watch.ts';
+import { KnownQuorum } from './known-quorum.ts';
 import { type Link, openLink } from './link.ts';
 import { PendingRequests } from './pending-requests.ts';
 import { Pinger } from './pinger.ts';
@@ -58,6 +59,9 @@ class ClientSession implements CoordinatorSession {
   readonly #logger: Logger;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
+  readonly #known: KnownQuorum;
+  /** The address of the leader that served this session last. */
+  #leaderAddress = '';
   readonly #pending = new PendingRequests();
   readonly #watches = new Map<number, ClientWatch>();
   readonly #stateListeners: ((state: SessionState) => void)[] = [];
@@ -83,6 +87,10 @@ class ClientSession implements CoordinatorSession {
     this.#options = options;
     this.#timeoutMs = options.timeoutMs ?? defaultSessionTimeoutMs;
     this.#servers = new ServerList(options.servers, runtime.random);
+    this.#known = options.known ?? new KnownQuorum();
+    this.#servers.follow(this.#known.addresses);
+    // Coordinators of earlier releases ignore the generation, but reject a zxid that they have not reached.
+    this.#lastZxid = this.#known.generation;
   }
 
   get id(): string {
@@ -220,6 +228,7 @@ class ClientSession implements CoordinatorSession {
       timeoutMs: this.#timeoutMs,
       lastZxid: this.#lastZxid,
       lastTerm: this.#lastTerm,
+      generation: this.#known.generation || undefined,
       unreachableLeaderId: this.#servers.unreachableLeaderId,
     };
     const attemptMs = Math.min(attemptMsMax, Math.ceil(this.#timeoutMs / 3));
@@ -263,7 +272,7 @@ class ClientSession implements CoordinatorSession {
         else reach?.failed(server, 'other-leader', `names ${leaderAddress}`);
         return new Error(`${server} is not the leader${leaderAddress === '' ? ' and does not know one' : ''}`);
       case wire.Refused_Reason.REASON_BEHIND:
-        reach?.failed(server, 'refused', 'is behind this session');
+        reach?.failed(server, 'refused', 'has older metadata than this node has seen');
         this.#logger.warn({ server, lastZxid: this.#lastZxid }, 'coordinator is behind this session');
         return new Error(`${server} is behind zxid ${this.#lastZxid}`);
       default:
@@ -281,6 +290,8 @@ class ClientSession implements CoordinatorSession {
     this.#lastZxid = Math.max(this.#lastZxid, zxid);
     this.#lastTerm = term;
     this.#link = link;
+    this.#leaderAddress = leaderAddress || formatAddress(address);
+    this.#learn(connected.quorum);
     this.#servers.succeeded({ id: leaderId, address: leaderAddress === '' ? address : parseAddress(leaderAddress) });
     link.handle({ onMessage: (message) => this.#onMessage(message), onBroken: (error) => this.#onBroken(error) });
     for (const watch of this.#watches.values()) link.send({ $case: 'watch', value: watch.request() });
@@ -303,6 +314,7 @@ class ClientSession implements CoordinatorSession {
         this.#pending.settle(message.value);
         return;
       case 'pong':
+        this.#learn(message.value.quorum);
         this.#sawZxid(message.value.zxid);
         return;
       case 'watchSnapshot':
@@ -333,6 +345,12 @@ class ClientSession implements CoordinatorSession {
     if (watch === undefined || failure === undefined) return;
     this.#logger.warn({ path: watch.path, reason: errorMessage }, 'watch failed');
     watch.listener.onFailed?.(failure);
+  }
+
+  #learn(view: wire.QuorumView | undefined): void {
+    if (view === undefined) return;
+    this.#known.learn(view.addresses.length > 0 ? view : { ...view, addresses: [this.#leaderAddress] });
+    this.#servers.follow(this.#known.addresses);
   }
 
   #sawZxid(zxid: Zxid): void {

@@ -29,7 +29,8 @@ interface Leader {
  * which then relay the session (row 71).
  */
 export class ServerList {
-  readonly #servers: readonly Address[];
+  readonly #configured: readonly Address[];
+  #servers: readonly Address[];
   #position: number;
   #triedInRound = 0;
   #hint: Address | undefined;
@@ -42,7 +43,8 @@ export class ServerList {
 
   constructor(servers: readonly string[], random: Random) {
     if (servers.length === 0) throw new CoordinatorError('connection-loss', 'no coordinator address is given');
-    this.#servers = servers.map(parseAddress);
+    this.#configured = servers.map(parseAddress);
+    this.#servers = this.#configured;
     this.#position = random.nextInt(servers.length);
   }
 
@@ -54,6 +56,17 @@ export class ServerList {
   /** The next server is the leader whose connection has just broken. */
   get isReconnecting(): boolean {
     return this.#isReconnecting;
+  }
+
+  /**
+   * Tries the current members first. The other configured servers remain as a last resort, because they may be the
+   * addresses under which this client can reach the members.
+   */
+  follow(addresses: readonly string[]): void {
+    const members = addresses.filter(isAddress).map(parseAddress);
+    const others = this.#configured.filter((server) => !members.some((member) => isSame(member, server)));
+    this.#servers = [...members, ...others];
+    if (members.length > 0 && others.length > 0) this.#position = 0;
   }
 
   next(): Address {
@@ -108,6 +121,14 @@ export class ServerList {
     this.#leader = leader;
     this.#unreachableLeaderId = 0;
     this.#skipped = undefined;
+  }
+}
+
+function isAddress(text: string): boolean {
+  try {
+    return parseAddress(text).port > 0;
+  } catch {
+    return false;
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Transport } from '@naru/rpc';
+import type { KnownQuorum } from './known-quorum.ts';
 import type { CoordinatorReach } from './reach.ts';
 
 /** Identifies a committed change: the Raft index of its log entry. 0: no change yet. */
@@ -111,6 +112,8 @@ export interface SessionOptions {
   readonly signal?: AbortSignal;
   /** Receives the result of every attempt to reach a coordinator. */
   readonly reach?: CoordinatorReach;
+  /** What earlier sessions have learned about the quorum. This session keeps it up to date. */
+  readonly known?: KnownQuorum;
   /** The gRPC implementation. The default is the built-in transport, which short-lived tools load faster. */
   readonly transport?: Transport;
 }

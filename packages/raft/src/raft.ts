@@ -150,6 +150,11 @@ export class Raft {
     this.campaign();
   }
 
+  /** Gives up leadership or a campaign without naming a successor. */
+  stepDown(): void {
+    this.#core.becomeFollower(this.#core.term, 0);
+  }
+
   /**
    * Campaigns with a simple majority, whether or not its members are confirmed. The caller must either have other
    * evidence that this log is complete, or accept the loss of committed entries that no member of the majority holds.

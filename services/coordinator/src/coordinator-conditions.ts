@@ -108,7 +108,7 @@ function withoutLeader(log: ReplicatedLog): string | undefined {
   if (leader !== 0) return undefined;
   const voters = members.filter(({ voter }) => voter);
   if (!voters.some(({ id }) => id === nodeId)) {
-    return 'waiting to be added to the quorum: run naru coordinator replace, or add it as a member at the leader';
+    return 'waiting to be added to the quorum: run naru coordinator add with its file, or stop it if it was removed';
   }
   const unreachable = log.unreachablePeers();
   const majority = Math.floor(voters.length / 2) + 1;

@@ -25,6 +25,8 @@ import { type NodeSecurity, openSecurity } from './node-security.ts';
 import { Quorum } from './quorum/quorum.ts';
 import type { QuorumStatus, RaftState, ReplicatedLog } from './quorum/state-machine.ts';
 import { checkRestart } from './restart-check.ts';
+import { promoteWhenCaughtUp } from './self-promotion.ts';
+import { generationOf, treeIdOf } from './tree/identity.ts';
 import type { Tree } from './tree/tree.ts';
 import { TreeMachine } from './tree/tree-machine.ts';
 
@@ -102,7 +104,8 @@ export async function createCoordinator(
     late.quorum = quorum;
     health.watchQuorum(quorum);
     registerMetrics(metrics, quorum, tree);
-    opened.push(quorum);
+    const wantsToVote = (): boolean => !config.join && (quorum.hasJoinedLater || generationOf(tree.tree) > 0);
+    opened.push(quorum, promoteWhenCaughtUp(security.runtime, quorum, wantsToVote, logger));
     const services = sessionServices(runtime, { config, security }, quorum, tree, logger);
     late.services = services;
     opened.push({ close: async () => services.recovery.close() });
@@ -225,6 +228,7 @@ function openQuorum(
       rpc: createRpcWith(config['coordinator.transport'], security.runtime),
       listening: security.listening,
       refusePeer: security.refusePeer,
+      lineage: { generation: () => generationOf(machine.tree), treeId: () => treeIdOf(machine.tree) },
       peerServices: [relayService(() => late.services)],
     },
     machine,

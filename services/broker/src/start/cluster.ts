@@ -8,6 +8,7 @@ import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
 import type { BrokerContext } from './broker-context.ts';
+import { CoordinatorLink } from './coordinator-link.ts';
 
 /** Returns the means of opening sessions with the coordinators. */
 export function coordinatorSessions({ config, health }: BrokerContext): SessionOptions {
@@ -48,6 +49,7 @@ async function findClusterId(
 export interface Cluster {
   readonly publisher: MetadataPublisher;
   readonly membership: ClusterMembership;
+  readonly coordinators: Pick<CoordinatorLink, 'addresses'>;
 }
 
 export interface ClusterIdentity {
@@ -59,20 +61,22 @@ export interface ClusterIdentity {
 
 /** Prepares the membership in the cluster. The broker only joins when its other parts are ready. */
 export function prepareMembership(context: BrokerContext, identity: ClusterIdentity): Cluster {
-  const { runtime, coordinatorRuntime, config, logger, health, parts, late } = context;
+  const { runtime, config, logger, health, parts, late } = context;
   const { sessions, clusterId, endpoints, logs } = identity;
   const { timers, random } = runtime;
   const publisher = new MetadataPublisher({ timers, logger });
+  const registered = {
+    brokerId: config['broker.id'],
+    endpoints,
+    rack: config['broker.rack'],
+    directoryId: logs.directoryId,
+    damaged: logs.damaged,
+  };
+  const link = new CoordinatorLink(context, { sessions, clusterId, identity: registered, logs, publisher });
   const membership = new ClusterMembership({
-    openSession: (signal) => openSession(coordinatorRuntime, { ...sessions, signal }, logger),
+    openSession: (signal) => link.open(signal),
     sessionTimeoutMs: config['session.timeout.ms'],
-    identity: {
-      brokerId: config['broker.id'],
-      endpoints,
-      rack: config['broker.rack'],
-      directoryId: logs.directoryId,
-      damaged: logs.damaged,
-    },
+    identity: registered,
     logEnds: () => logEndsOf(logs.logs),
     clusterId,
     publisher,
@@ -80,12 +84,16 @@ export function prepareMembership(context: BrokerContext, identity: ClusterIdent
     random,
     logger,
   });
+  membership.subscribe(link);
   late.membership = membership;
   late.publisher = publisher;
   health.watchMembership(membership);
-  parts.started('metadata', () => publisher.close());
+  parts.started('metadata', () => {
+    publisher.close();
+    return link.close();
+  });
   parts.started('membership', () => membership.stop());
-  return { publisher, membership };
+  return { publisher, membership, coordinators: link };
 }
 
 function logEndsOf(logs: Iterable<PartitionLog>): LogEnds {

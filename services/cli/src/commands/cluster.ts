@@ -1,18 +1,27 @@
 import { remarksOnEnvironment } from '../cluster-environment.ts';
-import type { Command } from '../command.ts';
+import { type Command, CommandError } from '../command.ts';
 import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
-import { askControl, dataDirFlag, successOf } from '../local-cluster/control.ts';
+import { askControl, type ControlRequest, dataDirFlag, successOf } from '../local-cluster/control.ts';
 import {
   bootstrapServers,
   brokersMax,
   type ClusterLayout,
-  consoleUrl,
+  consoleUrls,
   coordinatorsMax,
   defaultDataDirectory,
+  idsOf,
+  nextId,
   readLayout,
   serviceNames,
+  withIds,
 } from '../local-cluster/layout.ts';
-import { clientSettingsText, isSecured } from '../local-cluster/security-files.ts';
+import {
+  authorityFile,
+  clientSettingsText,
+  firstUser,
+  isSecured,
+  passwordFile,
+} from '../local-cluster/security-files.ts';
 import { serviceLine } from '../local-cluster/services.ts';
 import { Supervisor } from '../local-cluster/supervisor.ts';
 
@@ -26,6 +35,11 @@ const flags = {
     kind: 'value',
     value: 'count',
     doc: 'With start: number of coordinators, preferably odd (default: as at the last start, or 3)',
+  },
+  'log-dirs': {
+    kind: 'value',
+    value: 'count',
+    doc: 'With start: number of data directories of each broker (default: as at the last start, or 1)',
   },
   'data-dir': {
     kind: 'value',
@@ -45,23 +59,29 @@ const flags = {
   override: { kind: 'list', value: 'key=value', doc: 'With start: a setting of every broker' },
 } as const;
 
+const actions = ['start', 'status', 'restart', 'stop', 'add', 'remove', 'replace'];
+const logDirsMax = 16;
+
 export const command: Command<typeof flags> = {
   name: 'cluster',
   summary: 'Runs a cluster on this machine, with a process for each node.',
   usage: `naru cluster start [--brokers 3] [--coordinators 3] [--data-dir .naru] [--port-offset 0] [--secure]
-                          [--connect] [--schema-registry]
+                          [--log-dirs 1] [--connect] [--schema-registry]
        naru cluster status [--data-dir .naru]
        naru cluster restart <node> [--data-dir .naru]     for example broker-2; all restarts every node that is down
        naru cluster restart --rolling [--data-dir .naru]
-       naru cluster stop [--data-dir .naru]`,
+       naru cluster add broker|coordinator [--data-dir .naru]
+       naru cluster remove <node> [--data-dir .naru]      a coordinator, or a broker without replicas
+       naru cluster replace <coordinator> [--data-dir .naru]
+       naru cluster stop [<node>] [--data-dir .naru]`,
   flags,
-  actions: ['start', 'status', 'restart', 'stop'],
+  actions,
   run: async (argv) => {
     const { values, positional } = parseFlags(flags, argv, Number.POSITIVE_INFINITY);
     // `--override a=1 b=2` is the same as `--override a=1 --override b=2`.
     const isSetting = (word: string): boolean => values.override.length > 0 && word.includes('=');
     const [action, node, more] = positional.filter((word) => !isSetting(word));
-    const unexpected = action === 'restart' ? more : node;
+    const unexpected = action === 'start' || action === 'status' ? node : more;
     if (unexpected !== undefined) {
       const hint = unexpected.includes('=') ? '; settings must follow --override' : '';
       throw new UsageError(`unexpected argument '${unexpected}'${hint}`);
@@ -76,21 +96,33 @@ export const command: Command<typeof flags> = {
         if (node !== undefined) throw new UsageError('--rolling restarts every node; leave out the name');
         return (await import('../local-cluster/rolling-restart.ts')).restartRolling(values['data-dir']);
       case 'stop':
-        return stop(values['data-dir']);
+        return node === undefined
+          ? stop(values['data-dir'])
+          : change(values['data-dir'], { command: 'stop-node', node });
+      case 'add':
+        if (node !== 'broker' && node !== 'coordinator')
+          throw new UsageError("specify 'add broker' or 'add coordinator'");
+        return change(values['data-dir'], { command: 'add', kind: node });
+      case 'remove':
+      case 'replace':
+        if (node === undefined)
+          throw new UsageError(`the name of a node is missing, for example: naru cluster ${action} coordinator-2`);
+        return change(values['data-dir'], { command: action, node });
       default:
         throw new UsageError(
           action === undefined
-            ? 'an action is missing: start, status, restart or stop'
-            : `unknown action '${action}'; the actions are start, status, restart and stop`,
+            ? `an action is missing: ${actions.join(', ')}`
+            : `unknown action '${action}'; the actions are ${actions.join(', ')}`,
         );
     }
   },
 };
 
-async function start(values: FlagValues<typeof flags>): Promise<number> {
+function layoutOf(values: FlagValues<typeof flags>): ClusterLayout {
   const dataDirectory = values['data-dir'];
-  const { brokers = 3, coordinators = 3, portOffset = 0 } = readLayout(dataDirectory) ?? {};
+  const { brokers = 3, coordinators = 3, portOffset = 0, logDirs = 1, ids } = readLayout(dataDirectory) ?? {};
   const services = serviceNames.filter((name) => values[name]);
+  const logDirsCount = wholeNumber('log-dirs', values['log-dirs'] ?? `${logDirs}`, 1, logDirsMax);
   const layout: ClusterLayout = {
     version: 1,
     brokers: wholeNumber('brokers', values.brokers ?? `${brokers}`, 1, brokersMax),
@@ -99,7 +131,33 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
     // A cluster that was created with `--secure` remains secure without the flag.
     ...(values.secure || isSecured(dataDirectory) ? { isSecure: true } : {}),
     ...(services.length > 0 ? { services } : {}),
+    ...(logDirsCount > 1 ? { logDirs: logDirsCount } : {}),
+    ...(ids && { ids }),
   };
+  if (ids?.broker === undefined) return layout;
+  const firstNew = nextId(dataDirectory, layout, 'broker');
+  const known = idsOf(layout, 'broker');
+  return withIds(
+    layout,
+    'broker',
+    Array.from({ length: layout.brokers }, (_, i) => known[i] ?? firstNew + i - known.length),
+  );
+}
+
+function consoleText(dataDirectory: string, layout: ClusterLayout): string {
+  const [first, ...others] = consoleUrls(layout);
+  const lines = [`Web console: ${first}`];
+  if (others.length > 0) lines.push(`  The other brokers serve it too: ${others.join(' ')}`);
+  if (layout.isSecure) {
+    lines.push(`  Sign in as ${firstUser} with the password in ${passwordFile(dataDirectory)}`);
+    lines.push(`  The browser shows a warning unless it trusts ${authorityFile(dataDirectory)}`);
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+async function start(values: FlagValues<typeof flags>): Promise<number> {
+  const dataDirectory = values['data-dir'];
+  const layout = layoutOf(values);
   for (const line of remarksOnEnvironment(process.env)) process.stderr.write(`${line}\n`);
   const began = performance.now();
   const signal = nextSignal();
@@ -128,12 +186,9 @@ async function start(values: FlagValues<typeof flags>): Promise<number> {
   process.stdout.write(
     `Naru is ready after ${seconds} s: ${layout.brokers} brokers, ${layout.coordinators} coordinators, data in ${dataDirectory}; bootstrap servers: ${bootstrapServers(layout)}\n`,
   );
-  process.stdout.write(
-    layout.isSecure
-      ? clientSettingsText(dataDirectory, bootstrapServers(layout))
-      : `Web console: ${consoleUrl(layout)}\n`,
-  );
-  for (const name of services) process.stdout.write(serviceLine(dataDirectory, name, layout));
+  const clients = layout.isSecure ? clientSettingsText(dataDirectory, bootstrapServers(layout)) : '';
+  process.stdout.write(`${consoleText(dataDirectory, layout)}${clients}`);
+  for (const name of layout.services ?? []) process.stdout.write(serviceLine(dataDirectory, name, layout));
   const requested = await Promise.race([signal, stopRequest]);
   if (requested !== undefined) process.stderr.write(`${requested}: stopping\n`);
   await supervisor.stop();
@@ -169,6 +224,13 @@ async function restart(dataDirectory: string, node: string | undefined): Promise
     const status = nodes.find((candidate) => candidate.name === names[i]);
     process.stdout.write(`${names[i]} is running (pid ${status?.pid})\n`);
   }
+  return 0;
+}
+
+async function change(dataDirectory: string, request: ControlRequest): Promise<number> {
+  const { lines } = successOf(await askControl(dataDirectory, request), dataDirectory);
+  if (lines === undefined) throw new CommandError('an earlier release runs this cluster; stop it and start it again');
+  process.stdout.write(`${lines.join('\n')}\n`);
   return 0;
 }
 

@@ -20,7 +20,7 @@ export const command: Command<typeof flags> = {
   run: async (argv) => {
     if (argv.some((word) => /^(add|remove|unregister)-controller$/.test(word))) {
       throw new CommandError(
-        "the quorum consists of coordinators; add or replace one with 'naru coordinator replace' (docs/operations/maintenance.md)",
+        "the quorum consists of coordinators; use 'naru coordinator add', 'naru coordinator remove' or 'naru coordinator replace' (docs/operations/coordinators.md)",
       );
     }
     const { values, positional } = parseFlags(flags, argv, 1);

@@ -1,9 +1,5 @@
-import { readFileSync } from 'node:fs';
 import type { CoordinatorStart } from '@naru/broker/main';
-import { readProperties } from '@naru/config';
 import type { Command } from '../command.ts';
-import { withProviders } from '../config-providers.ts';
-import { formatHelp, keyValues, parseFlags } from '../flags.ts';
 
 /** `naru broker` and `naru coordinator` run the main function of the service in this process. */
 export function nodeCommand(
@@ -35,47 +31,15 @@ export async function loadBroker(): Promise<{ main: (argv: readonly string[]) =>
 
 const runCoordinator = nodeCommand('coordinator', () => import('@naru/coordinator/main') as never);
 
+/** The actions of `naru coordinator` that administer the quorum instead of running a node. */
+export const quorumActions = ['status', 'add', 'remove', 'replace', 'elect', 'recover', 'snapshot'];
+
 export const coordinatorCommand: Command = {
   ...runCoordinator,
-  run: (argv) => {
-    const [action, ...rest] = argv;
-    return action === 'replace' || action === 'elect' ? runAction(action, rest) : runCoordinator.run(argv);
+  run: async (argv) => {
+    const actions = () => import('./coordinator-actions.ts');
+    if (quorumActions.includes(argv[0] ?? '')) return (await actions()).runAction(argv);
+    if (argv.includes('--help')) process.stdout.write((await actions()).actionsText());
+    return runCoordinator.run(argv);
   },
 };
-
-const actionFlags = {
-  config: {
-    kind: 'value',
-    value: 'file',
-    required: true,
-    doc: 'Properties file of the coordinator',
-  },
-  override: { kind: 'words', value: 'key=value', doc: 'Settings that override the file' },
-} as const;
-
-const actions = {
-  replace: {
-    summary: 'Replaces the damaged or lost state of a stopped coordinator with a copy from the others.',
-    load: async () => (await import('../local-cluster/replace-coordinator.ts')).replaceCoordinator,
-  },
-  elect: {
-    summary: 'Lets the running majority of the coordinators elect a leader without waiting for the missing ones.',
-    load: async () => (await import('../local-cluster/elect-coordinator.ts')).electCoordinator,
-  },
-} as const;
-
-async function runAction(name: keyof typeof actions, argv: readonly string[]): Promise<number> {
-  const { summary, load } = actions[name];
-  if (argv.includes('--help')) {
-    process.stdout.write(formatHelp(`naru coordinator ${name} --config FILE`, summary, actionFlags));
-    return 0;
-  }
-  const { values } = parseFlags(actionFlags, argv);
-  const { parseCoordinatorConfig } = await import('@naru/coordinator');
-  const { createNodeRuntime } = await import('@naru/runtime/node');
-  const action = await load();
-  const file = readProperties(readFileSync(values.config)).values;
-  const config = parseCoordinatorConfig(withProviders({ ...file, ...keyValues('override', values.override) }));
-  await action(createNodeRuntime(), config, (line) => void process.stdout.write(`${line}\n`));
-  return 0;
-}

@@ -88,7 +88,7 @@ export const coordinatorCommand: Command = {
        zookeeper-server-stop.sh [FILE]
        naru coordinator --help     lists the settings`,
   flags: startFlags,
-  actions: ['start', 'stop', 'replace', 'elect'],
+  actions: ['start', 'stop', ...node.quorumActions],
   run: async (argv) => {
     const [action, ...rest] = argv;
     if (action === 'stop') return (await background()).stopNodes('coordinator', rest);

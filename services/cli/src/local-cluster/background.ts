@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readProperties } from '@naru/config';
 import { CommandError } from '../command.ts';
+import { quorumActions } from '../commands/node.ts';
 import { hostSources, withProviders } from '../config-providers.ts';
 import { keyValues, parseFlags, UsageError } from '../flags.ts';
 import { readBytes } from '../text-file.ts';
@@ -142,7 +143,7 @@ function standaloneNodes(kind: Kind): readonly Process[] {
   return processes().flatMap(({ pid, argv }) => {
     const at = argv.indexOf(program());
     const rest = argv.slice(at + 2);
-    const isNode = at !== -1 && argv[at + 1] === kind && !['stop', 'replace', 'elect'].includes(rest[0] ?? '');
+    const isNode = at !== -1 && argv[at + 1] === kind && !['stop', ...quorumActions].includes(rest[0] ?? '');
     return isNode && !rest.includes('--supervised') ? [{ pid, argv: rest }] : [];
   });
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { CommandError } from '../command.ts';
-import { type ClusterLayout, defaultDataDirectory, readLayout } from './layout.ts';
+import { type ClusterLayout, defaultDataDirectory, type NodeKind, readLayout } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 
 /**
@@ -15,7 +15,8 @@ import type { NodeStatus } from './node-process.ts';
 export type ControlRequest =
   | { readonly command: 'status' }
   | { readonly command: 'stop' }
-  | { readonly command: 'restart'; readonly node: string };
+  | { readonly command: 'add'; readonly kind: NodeKind }
+  | { readonly command: 'restart' | 'stop-node' | 'remove' | 'replace'; readonly node: string };
 
 export interface ControlSuccess {
   readonly ok: true;
@@ -23,6 +24,8 @@ export interface ControlSuccess {
   readonly pid: number;
   readonly layout: ClusterLayout;
   readonly nodes: readonly NodeStatus[];
+  /** The steps of a change of the nodes. */
+  readonly lines?: readonly string[];
 }
 
 export type ControlResponse = ControlSuccess | { readonly ok: false; readonly message: string };

@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseProperties } from '@naru/config';
 import { securityProperties } from './security-files.ts';
 import { updateFile } from './update-file.ts';
 
@@ -8,6 +9,10 @@ export interface ClusterLayout {
   readonly version: 1;
   readonly brokers: number;
   readonly coordinators: number;
+  /** The ids of the nodes, if they may differ from 1, 2, 3 and so on. */
+  readonly ids?: Readonly<Partial<Record<NodeKind, readonly number[]>>>;
+  /** The number of data directories of each broker. The default is 1. */
+  readonly logDirs?: number;
   readonly portOffset: number;
   /** Connections use TLS, and clients must authenticate. */
   readonly isSecure?: boolean;
@@ -18,10 +23,12 @@ export interface ClusterLayout {
 export const serviceNames = ['schema-registry', 'connect'] as const;
 export type ServiceName = (typeof serviceNames)[number];
 
+export type NodeKind = 'broker' | 'coordinator';
+
 export interface NodeLayout {
   /** For example `broker-2`. It is also the name of the directory. */
   readonly name: string;
-  readonly kind: 'broker' | 'coordinator';
+  readonly kind: NodeKind;
   readonly id: number;
   readonly clientPort: number;
 }
@@ -37,17 +44,40 @@ function port(base: number, id: number, layout: ClusterLayout): number {
   return base + 10 * (id - 1) + layout.portOffset;
 }
 
-export function nodesOf(layout: ClusterLayout): NodeLayout[] {
-  const node = (kind: NodeLayout['kind'], base: number) => (_: unknown, i: number) => ({
-    name: `${kind}-${i + 1}`,
-    kind,
-    id: i + 1,
-    clientPort: port(base, i + 1, layout),
-  });
-  return [
-    ...Array.from({ length: layout.coordinators }, node('coordinator', 2181)),
-    ...Array.from({ length: layout.brokers }, node('broker', 9092)),
-  ];
+export function idsOf(layout: ClusterLayout, kind: NodeKind): readonly number[] {
+  return layout.ids?.[kind] ?? Array.from({ length: layout[`${kind}s`] }, (_, i) => i + 1);
+}
+
+export function withIds(layout: ClusterLayout, kind: NodeKind, ids: readonly number[]): ClusterLayout {
+  return { ...layout, [`${kind}s`]: ids.length, ids: { ...layout.ids, [kind]: ids } };
+}
+
+/** The id of the next node. A removed node keeps its directory, and thereby its id. */
+export function nextId(dataDirectory: string, layout: ClusterLayout, kind: NodeKind): number {
+  let id = Math.max(...idsOf(layout, kind)) + 1;
+  while (existsSync(join(dataDirectory, `${kind}-${id}`))) id++;
+  return id;
+}
+
+export function nodeOf(layout: ClusterLayout, kind: NodeKind, id: number): NodeLayout {
+  return { name: `${kind}-${id}`, kind, id, clientPort: port(kind === 'broker' ? 9092 : 2181, id, layout) };
+}
+
+export function nodesOf(layout: ClusterLayout, kinds: readonly NodeKind[] = ['coordinator', 'broker']): NodeLayout[] {
+  return kinds.flatMap((kind) => idsOf(layout, kind).map((id) => nodeOf(layout, kind, id)));
+}
+
+function logDirectories(nodeDirectory: string, { logDirs = 1 }: ClusterLayout): string[] {
+  return Array.from({ length: logDirs }, (_, i) => join(nodeDirectory, i === 0 ? 'data' : `data-${i + 1}`));
+}
+
+/** The cluster id in the directories of the brokers. */
+export function clusterIdIn(dataDirectory: string, layout: ClusterLayout): string | undefined {
+  const file = nodesOf(layout, ['broker'])
+    .flatMap(({ name }) => logDirectories(join(dataDirectory, name), layout))
+    .map((directory) => join(directory, 'meta.properties'))
+    .find((path) => existsSync(path));
+  return file && parseProperties(readFileSync(file, 'utf8'))['cluster.id'];
 }
 
 export function bootstrapServers(layout: ClusterLayout): string {
@@ -57,9 +87,14 @@ export function bootstrapServers(layout: ClusterLayout): string {
     .join(',');
 }
 
-/** Returns the console URL of the first broker. Every broker serves the console. */
+/** Every broker serves the console. */
+export function consoleUrls(layout: ClusterLayout): string[] {
+  const scheme = layout.isSecure ? 'https' : 'http';
+  return nodesOf(layout, ['broker']).map((node) => `${scheme}://${httpAddress(node, layout)}/console`);
+}
+
 export function consoleUrl(layout: ClusterLayout): string {
-  return `http://${host}:${port(9404, 1, layout)}/console`;
+  return consoleUrls(layout)[0] as string;
 }
 
 export function coordinatorAddresses(layout: ClusterLayout): string[] {
@@ -99,9 +134,9 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
   const directory = join(dataDirectory, node.name);
   const security = layout.isSecure ? securityProperties(dataDirectory, node) : {};
   if (node.kind === 'coordinator') {
-    const members = Array.from({ length: layout.coordinators }, (_, i) => {
-      return `${i + 1}@${host}:${port(2888, i + 1, layout)}:${port(2181, i + 1, layout)}`;
-    });
+    const members = idsOf(layout, 'coordinator').map(
+      (id) => `${id}@${host}:${port(2888, id, layout)}:${port(2181, id, layout)}`,
+    );
     return {
       'node.id': String(node.id),
       'data.dir': directory,
@@ -117,7 +152,7 @@ export function nodeProperties(dataDirectory: string, node: NodeLayout, layout: 
   return {
     'broker.id': String(node.id),
     'node.dir': directory,
-    'log.dirs': join(directory, 'data'),
+    'log.dirs': logDirectories(directory, layout).join(','),
     listeners: `${clients}://${host}:${node.clientPort},INTERNAL://${host}:${port(9093, node.id, layout)}`,
     'listener.security.protocol.map': `${clients}:${clients},INTERNAL:${layout.isSecure ? 'SSL' : 'PLAINTEXT'}`,
     'inter.broker.listener.name': 'INTERNAL',

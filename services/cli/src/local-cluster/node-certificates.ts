@@ -14,16 +14,22 @@ const hosts = ['localhost', '127.0.0.1', '::1'];
 /**
  * Issues the certificates of all nodes and of the operator, as `naru certificates` does, unless all of them remain
  * valid. They are issued together while no node is running, and the key of the CA is then discarded, so no file on this
- * machine can be used to issue another certificate that the cluster trusts.
+ * machine can be used to issue another certificate that the cluster trusts. `spare` names nodes that may be
+ * added while the cluster runs.
  */
-export function prepareCertificates(dataDirectory: string, nodes: readonly string[], nowMs: number): void {
+export function prepareCertificates(
+  dataDirectory: string,
+  nodes: readonly string[],
+  nowMs: number,
+  spare: readonly string[] = [],
+): void {
   const names = [...nodes, operatorName];
   const directory = securityDirectory(dataDirectory);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   if (areUsable(dataDirectory, names, nowMs + leftMsMin)) return;
   const untilMs = nowMs + validityMs;
   const authority = new CertificateAuthority('Naru on this machine', { untilMs });
-  for (const name of names) issueKeystore(directory, authority, { name, hosts }, untilMs);
+  for (const name of [...names, ...spare]) issueKeystore(directory, authority, { name, hosts }, untilMs);
   writePrivately(authorityFile(dataDirectory), authority.certificate);
 }
 

@@ -5,7 +5,7 @@ import { createNodeRuntime } from '@naru/runtime/node';
 import { describeTopics, readClientSettings } from '../connection.ts';
 import { encryptedConnection } from '../doctor/encrypted-connection.ts';
 import { askControl, successOf } from './control.ts';
-import { bootstrapServers, coordinatorAddresses } from './layout.ts';
+import { bootstrapServers, type ClusterLayout, coordinatorAddresses, idsOf } from './layout.ts';
 import type { NodeStatus } from './node-process.ts';
 import { clientFile } from './security-files.ts';
 import { serviceUrl } from './services.ts';
@@ -21,8 +21,8 @@ export async function printStatus(dataDirectory: string): Promise<number> {
   const { layout, nodes } = successOf(await askControl(dataDirectory, { command: 'status' }), dataDirectory);
   // The file is created together with the first user, during the first start of the cluster.
   const file = layout.isSecure && existsSync(clientFile(dataDirectory)) ? clientFile(dataDirectory) : undefined;
-  const coordinators = await coordinatorLines(coordinatorAddresses(layout), nodes, file);
-  const brokers = await brokerReport(bootstrapServers(layout), nodes, file);
+  const coordinators = await coordinatorLines(layout, nodes, file);
+  const brokers = await brokerReport(layout, nodes, file);
   const { services = [] } = layout;
   const serviceLines = services.map((name) => `${name}: ${serviceUrl(name, layout)}, ${processText(nodes, name)}`);
   process.stdout.write(`${[...coordinators.lines, ...brokers.lines, ...serviceLines].join('\n')}\n`);
@@ -49,7 +49,7 @@ function processText(nodes: readonly NodeStatus[], name: string): string {
 }
 
 async function coordinatorLines(
-  addresses: readonly string[],
+  layout: ClusterLayout,
   nodes: readonly NodeStatus[],
   clientProperties: string | undefined,
 ): Promise<Report> {
@@ -58,8 +58,8 @@ async function coordinatorLines(
   let leaders = 0;
   let isAnswerMissing = false;
   const lines = await Promise.all(
-    addresses.map(async (address, i) => {
-      const name = `coordinator-${i + 1}`;
+    coordinatorAddresses(layout).map(async (address, i) => {
+      const name = `coordinator-${idsOf(layout, 'coordinator')[i]}`;
       const left = `${name.padEnd(15)}${address.padEnd(18)}${processText(nodes, name)}`;
       try {
         const status = await coordinatorStatus(runtime, address, { timeoutMs: responseTimeoutMs });
@@ -77,13 +77,15 @@ async function coordinatorLines(
 }
 
 async function brokerReport(
-  servers: string,
+  layout: ClusterLayout,
   nodes: readonly NodeStatus[],
   clientProperties: string | undefined,
 ): Promise<Report> {
+  const servers = bootstrapServers(layout);
+  const ids = idsOf(layout, 'broker');
   const settings = readClientSettings(clientProperties);
   const client = new Client({ clientId: 'naru-cli', ...settings, 'bootstrap.servers': servers });
-  const names = servers.split(',').map((address, i) => [`broker-${i + 1}`, address] as const);
+  const names = servers.split(',').map((address, i) => [`broker-${ids[i]}`, address] as const);
   const line = ([name, address]: readonly [string, string], rest: string) =>
     withConditions(`${name.padEnd(15)}${address.padEnd(18)}${processText(nodes, name)}${rest}`, nodes, name);
   try {
@@ -100,7 +102,7 @@ async function brokerReport(
     const underReplicated = partitions.filter((partition) => partition.isr.length < partition.replicas.length);
     const offline = partitions.filter((partition) => partition.leader === undefined);
     const lines = names.map(([name, address], i) => {
-      const id = i + 1;
+      const id = ids[i];
       const registered = cluster.brokers.some((broker) => broker.id === id);
       const leads = partitions.filter((partition) => partition.leader === id).length;
       const role = cluster.controller === id ? ', controller' : '';

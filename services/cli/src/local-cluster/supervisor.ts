@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
@@ -8,6 +8,7 @@ import { askControl, type ControlRequest, type ControlResponse, serveControl } f
 import {
   type ClusterLayout,
   type NodeLayout,
+  nextId,
   nodeProperties,
   nodesOf,
   propertiesFile,
@@ -16,6 +17,7 @@ import {
 } from './layout.ts';
 import { prepareCertificates } from './node-certificates.ts';
 import { NodeProcess, type NodeStart, type NodeStatus } from './node-process.ts';
+import type { Resizable } from './resize.ts';
 import { isSecured } from './security-files.ts';
 import { writeServiceProperties } from './services.ts';
 import { updateFile } from './update-file.ts';
@@ -47,11 +49,12 @@ const startGraceMs = 5_000;
  * failures.
  */
 export class Supervisor {
-  readonly #options: SupervisorOptions;
+  #options: SupervisorOptions;
   readonly #disk = createNodeRuntime().disk;
   readonly #nodes = new Map<string, NodeProcess>();
   #control: { close(): void } | undefined;
   #hasRunBefore = false;
+  #isResizing = false;
   #stopped: Promise<void> | undefined;
   /** The last notice of each node during the start; undefined afterwards. */
   #startNotices: Map<string, Notice> | undefined = new Map();
@@ -93,11 +96,18 @@ export class Supervisor {
   }
 
   async restart(name: string): Promise<void> {
-    const node = this.#nodes.get(name);
-    if (node === undefined)
-      throw new CommandError(`unknown node '${name}'; available: ${[...this.#nodes.keys()].join(', ')}`);
+    const node = this.#named(name);
     await node.stop();
+    // The file is lost together with the directory of a node.
+    const layout = nodesOf(this.#options.layout).find((each) => each.name === name);
+    if (layout && !existsSync(propertiesFile(this.#options.dataDirectory, layout))) await this.#writeProperties(layout);
     await node.start();
+  }
+
+  #named(name: string): NodeProcess {
+    const node = this.#nodes.get(name);
+    if (node !== undefined) return node;
+    throw new CommandError(`unknown node '${name}'; available: ${[...this.#nodes.keys()].join(', ')}`);
   }
 
   /** Services need the brokers to commit their offsets, and brokers need the coordinators to deregister. */
@@ -186,16 +196,53 @@ export class Supervisor {
       const nodes = nodesOf(layout);
       if (layout.isSecure) {
         const names = [...nodes.map(({ name }) => name), ...services];
-        prepareCertificates(dataDirectory, names, Date.now());
+        const spare = (['broker', 'coordinator'] as const).flatMap((kind) =>
+          [0, 1, 2].map((i) => `${kind}-${nextId(dataDirectory, layout, kind) + i}`),
+        );
+        prepareCertificates(dataDirectory, names, Date.now(), spare);
       }
-      for (const node of nodes) {
-        await this.#writeProperties(node);
-        this.#add(node, propertiesFile(dataDirectory, node));
-      }
-      writeLayout(dataDirectory, layout);
+      await this.#apply(layout);
     } catch (error) {
       if (error instanceof CommandError) throw error;
       throw new CommandError(`cannot use the data directory ${dataDirectory}: ${(error as Error).message}`);
+    }
+  }
+
+  async #apply(layout: ClusterLayout): Promise<void> {
+    if (this.#stopped !== undefined) throw new CommandError('the cluster is stopping');
+    const { dataDirectory, layout: before } = this.#options;
+    this.#options = { ...this.#options, layout };
+    const nodes = nodesOf(layout);
+    for (const node of nodes) {
+      await this.#writeProperties(node);
+      if (!this.#nodes.has(node.name)) this.#add(node, propertiesFile(dataDirectory, node));
+    }
+    writeLayout(dataDirectory, layout);
+    for (const { name } of nodesOf(before)) {
+      if (nodes.some((node) => node.name === name)) continue;
+      await this.#named(name).stop();
+      this.#nodes.delete(name);
+    }
+  }
+
+  async #resize(request: ControlRequest, report: (line: string) => void): Promise<void> {
+    const { addNode, removeNode, replaceNode } = await import('./resize.ts');
+    if (this.#isResizing)
+      throw new CommandError('another node is being added or removed; repeat the command afterwards');
+    const cluster: Resizable = {
+      dataDirectory: this.#options.dataDirectory,
+      layout: () => this.#options.layout,
+      apply: (layout) => this.#apply(layout),
+      process: (name) => this.#named(name),
+      report,
+    };
+    this.#isResizing = true;
+    try {
+      if (request.command === 'add') await addNode(cluster, request.kind);
+      if (request.command === 'remove') await removeNode(cluster, request.node);
+      if (request.command === 'replace') await replaceNode(cluster, request.node);
+    } finally {
+      this.#isResizing = false;
     }
   }
 
@@ -223,7 +270,17 @@ export class Supervisor {
   }
 
   async #handle(request: ControlRequest): Promise<ControlResponse> {
+    const lines: string[] = [];
     switch (request.command) {
+      case 'add':
+      case 'remove':
+      case 'replace':
+        await this.#resize(request, (line) => lines.push(line));
+        break;
+      case 'stop-node':
+        await this.#named(request.node).stop();
+        lines.push(`${request.node} has stopped`);
+        break;
       case 'restart':
         await this.restart(request.node);
         break;
@@ -234,7 +291,7 @@ export class Supervisor {
       case 'status':
         break;
     }
-    return { ok: true, pid: process.pid, layout: this.#options.layout, nodes: this.statuses };
+    return { ok: true, pid: process.pid, layout: this.#options.layout, nodes: this.statuses, lines };
   }
 }
 
@@ -247,6 +304,11 @@ function checkLayout(dataDirectory: string, layout: ClusterLayout): void {
   if (layout.isSecure && !isSecured(dataDirectory)) {
     throw new CommandError(
       `${dataDirectory} holds a cluster without TLS and authentication, and --secure does not change it; use another --data-dir`,
+    );
+  }
+  if ((layout.logDirs ?? 1) < (previous.logDirs ?? 1)) {
+    throw new CommandError(
+      `the brokers in ${dataDirectory} have ${previous.logDirs} data directories, which may hold replicas; --log-dirs can only increase`,
     );
   }
   // The members of a quorum are in its log, so a start with another number of coordinators cannot resize it.

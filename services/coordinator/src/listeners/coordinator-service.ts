@@ -8,6 +8,7 @@ import {
   coordinator as wire,
 } from '@naru/rpc';
 import type { MembershipChange, QuorumMember } from '../quorum/state-machine.ts';
+import { treeIdOf } from '../tree/identity.ts';
 import { acceptSession } from './accept-session.ts';
 import type { RecoveryElection } from './recovery-election.ts';
 import type { SessionRelays } from './session-relay.ts';
@@ -86,6 +87,7 @@ export function statusOf({ log, machine }: SessionServices, version: string): wi
     members: status.members.map(memberMessage),
     isChanging: status.isChanging,
     isUnconfirmed: status.standing !== 'confirmed',
+    treeId: treeIdOf(machine.tree),
     version,
   };
 }

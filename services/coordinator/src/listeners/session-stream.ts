@@ -3,6 +3,7 @@ import { type Clock, Fifo, type PeerCertificate, type Random } from '@naru/runti
 import type { ProposalOutcome, ReplicatedLog } from '../quorum/state-machine.ts';
 import type { Command, Failure, Outcome, SessionId } from '../tree/command.ts';
 import { encodeCommand } from '../tree/command-codec.ts';
+import { generationOf } from '../tree/identity.ts';
 import { limits } from '../tree/limits.ts';
 import { pathProblem } from '../tree/path.ts';
 import { writeProblem } from '../tree/tree.ts';
@@ -66,6 +67,8 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #paused = false;
   /** A watch snapshot waits for the connection to drain. */
   #awaitsDrain = false;
+  /** The members that the client knows. */
+  #sentAddresses: string | undefined;
 
   constructor(stream: Stream, services: SessionServices, peer?: PeerCertificate) {
     this.#stream = stream;
@@ -142,6 +145,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   // Connecting
 
   async #connect(request: wire.Connect): Promise<void> {
+    if ((request.generation ?? 0) > generationOf(this.#services.machine.tree)) return this.#refuse('behind');
     const status = this.#services.log.status();
     if (!status.serving) {
       this.#finish(notLeader(status));
@@ -199,8 +203,17 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
       this.#state = 'attached';
       const { session: sessionId, password, timeoutMs } = granted;
       const { term, nodeId: leaderId } = this.#services.log.status();
-      this.#stream.send(connected({ sessionId, password, timeoutMs, zxid, term, leaderId, leaderAddress: '' }));
+      const quorum = this.#changedQuorum();
+      this.#stream.send(connected({ sessionId, password, timeoutMs, zxid, term, leaderId, leaderAddress: '', quorum }));
     }
+  }
+
+  #changedQuorum(): wire.QuorumView | undefined {
+    const { members } = this.#services.log.status();
+    const addresses = members.length > 1 ? members.map(({ clientAddress }) => clientAddress) : [];
+    if (addresses.join() === this.#sentAddresses) return undefined;
+    this.#sentAddresses = addresses.join();
+    return { generation: generationOf(this.#services.machine.tree), addresses };
   }
 
   #refuse(reason: RefusalReason): void {
@@ -315,7 +328,7 @@ export class SessionStream implements SessionHolder, StreamEvents<wire.SessionRe
   #respondTo(slot: Slot): boolean {
     switch (slot.kind) {
       case 'pong':
-        this.#stream.send(pong(this.#services.machine.tree.zxid));
+        this.#stream.send(pong(this.#services.machine.tree.zxid, this.#changedQuorum()));
         return true;
       case 'write':
         if (slot.response === undefined) return false;

@@ -78,8 +78,8 @@ export function notLeader({ nodeId, leader, leaderAddress }: QuorumStatus): Resp
   return leader === nodeId ? refused('not-leader') : refused('not-leader', { leaderId: leader, leaderAddress });
 }
 
-export function pong(zxid: Zxid): Response {
-  return { message: { $case: 'pong', value: { zxid } } };
+export function pong(zxid: Zxid, quorum?: wire.QuorumView): Response {
+  return { message: { $case: 'pong', value: { zxid, quorum } } };
 }
 
 export function sessionClosed(expired: boolean): Response {

@@ -16,6 +16,8 @@ export interface PeerLinkEvents {
   /** A message was dropped, so Raft must not assume that it arrived. */
   onDropped(peer: NodeId): void;
   onSnapshotSent(peer: NodeId, delivered: boolean): void;
+  /** The fields that a restored coordinator adds to each envelope. */
+  generation?(): Partial<quorum.RaftEnvelope> | undefined;
   /** Reads the newest durable snapshot. */
   readSnapshot(): Promise<StoredSnapshot | undefined>;
 }
@@ -88,7 +90,7 @@ export class PeerLink {
     const { clusterId, ownAddress } = this.#options;
     const fromAddress = this.#introduced ? '' : ownAddress;
     this.#introduced = true;
-    return { clusterId, message, fromAddress };
+    return { clusterId, message, fromAddress, ...this.#options.events.generation?.() };
   }
 
   /** The peer has sent a message, so it is reachable: reconnects without waiting for the next attempt. */

@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import type { Message, NodeId } from '@naru/raft';
 import { quorum, quorumMethods, RpcError, type RpcStream, type ServiceBinding, stream } from '@naru/rpc';
 import type { PeerCertificate } from '@naru/runtime';
+import type { GenerationFence } from './generation-fence.ts';
 import { fromWire } from './message-codec.ts';
 import { type ReceivedSnapshot, SnapshotReceiver } from './snapshot-transfer.ts';
 
@@ -13,6 +14,7 @@ export interface PeerServerOptions {
   readonly clusterId: string;
   readonly logger: Logger;
   readonly refusePeer: RefusePeer;
+  readonly fence?: GenerationFence | undefined;
   /** Called for the first message of a stream. `address` is where the sender listens. */
   onPeer(node: NodeId, address: string): void;
   onMessage(message: Message): void;
@@ -61,8 +63,7 @@ function receive(
   receiver: SnapshotReceiver,
   envelope: quorum.RaftEnvelope,
 ): void {
-  const problem =
-    envelopeProblem(options, envelope) ?? deliver(options, receiver, envelope.message as quorum.RaftMessage);
+  const problem = envelopeProblem(options, envelope) ?? deliver(options, receiver, envelope);
   if (problem === undefined) return;
   options.logger.warn({ from: envelope.message?.from, reason: problem.message }, 'rejected a message from a peer');
   incoming.fail(problem);
@@ -71,8 +72,14 @@ function receive(
 function deliver(
   options: PeerServerOptions,
   receiver: SnapshotReceiver,
-  wire: quorum.RaftMessage,
+  envelope: quorum.RaftEnvelope,
 ): RpcError | undefined {
+  const verdict = options.fence?.judge(envelope);
+  if (verdict === 'ignore') return undefined;
+  if (verdict === 'foreign') {
+    return new RpcError('permission-denied', `the peer was restored from another cluster, ${envelope.treeId}`);
+  }
+  const wire = envelope.message as quorum.RaftMessage;
   if (wire.kind === quorum.RaftMessage_Kind.KIND_SNAPSHOT) {
     const received = receiver.add(wire);
     if (received === 'malformed') return new RpcError('invalid-argument', 'malformed snapshot part');

@@ -2,6 +2,7 @@ import type { Logger } from '@naru/observability';
 import { type Configuration, type Message, membersMax, membersOf, type NodeId, type Raft } from '@naru/raft';
 import type { Rpc, RpcServer, ServiceBinding } from '@naru/rpc';
 import { type Address, assert, formatAddress, type NetworkListenOptions, type Runtime } from '@naru/runtime';
+import { GenerationFence, type Lineage } from './generation-fence.ts';
 import { type Membership, parseAddress } from './membership.ts';
 import { PeerLink } from './peer-link.ts';
 import { peerService, type RefusePeer } from './peer-server.ts';
@@ -27,7 +28,10 @@ export interface PeersOptions {
   readonly services: readonly ServiceBinding[];
   readonly membership: Membership;
   readonly raft: Raft;
+  readonly lineage: Lineage | undefined;
   readonly logger: Logger;
+  /** Whether all committed entries are applied. */
+  isApplied(): boolean;
   /** Runs an event on Raft and schedules its effects. */
   guard(event: () => void): void;
   receiveSnapshot(received: ReceivedSnapshot): void;
@@ -39,6 +43,7 @@ export interface PeersOptions {
 export class Peers {
   readonly #options: PeersOptions;
   readonly #raft: Raft;
+  readonly #fence: GenerationFence | undefined;
   readonly #links = new Map<NodeId, PeerLink>();
   /** Time of the last message of each peer, by the monotonic clock. */
   readonly #lastFrom = new Map<NodeId, number>();
@@ -50,6 +55,11 @@ export class Peers {
   constructor(options: PeersOptions) {
     this.#options = options;
     this.#raft = options.raft;
+    const onSuperseded = (from: NodeId): void => {
+      options.logger.warn({ from }, 'the coordinators were restored; their state replaces the state of this node');
+      options.guard(() => this.#raft.stepDown());
+    };
+    this.#fence = options.lineage && new GenerationFence(options.lineage, options.isApplied, onSuperseded);
   }
 
   /** Listens, then connects to all members. Fails with `NetworkError` if the port is in use. */
@@ -62,6 +72,7 @@ export class Peers {
       clusterId,
       logger,
       refusePeer,
+      fence: this.#fence,
       onPeer: (peer, from) => this.#linkUnknownPeer(peer, from),
       onLost: (peer) => this.#onPeerLost(peer),
       onMessage: (message) => this.#receive(message),
@@ -143,6 +154,7 @@ export class Peers {
       onDropped: (node: NodeId) => this.#raft.reportUnreachable(node),
       onSnapshotSent: (node: NodeId, delivered: boolean) => guard(() => this.#raft.reportSnapshot(node, delivered)),
       readSnapshot,
+      generation: () => this.#fence?.stamp(),
     };
     const ownAddress = this.#ownAddress();
     this.#links.set(peer, new PeerLink({ runtime, rpc, clusterId, peer, address, ownAddress, logger, events }));

@@ -13,6 +13,7 @@ import {
 import { createRpc, type Rpc, type ServiceBinding } from '@naru/rpc';
 import { type Address, assert, type NetworkListenOptions, type Runtime, type Timer } from '@naru/runtime';
 import { QuorumError } from './errors.ts';
+import type { Lineage } from './generation-fence.ts';
 import { promotionLagMax, proposalBytesMax, proposalsPendingMax } from './limits.ts';
 import { type MemberConfig, Membership } from './membership.ts';
 import type { NodeDirectory } from './node-directory.ts';
@@ -55,6 +56,7 @@ export interface QuorumOptions {
   /** The TLS options of the peer port. By default the port is not encrypted. */
   readonly listening?: NetworkListenOptions;
   readonly refusePeer?: RefusePeer;
+  readonly lineage?: Lineage;
   /** Additional services of the peer port. */
   readonly peerServices?: readonly ServiceBinding[];
 }
@@ -172,6 +174,8 @@ export class Quorum implements ReplicatedLog {
       refusePeer: options.refusePeer ?? (() => undefined),
       services: options.peerServices ?? [],
       membership: this.#membership,
+      lineage: options.lineage,
+      isApplied: () => this.#driver.applied >= this.#raft.commitIndex,
       raft: this.#raft,
       logger,
       guard: (event) => this.#driver.guard(event),
@@ -229,6 +233,11 @@ export class Quorum implements ReplicatedLog {
       standing: this.#raft.standing,
       logEnd: this.#raft.logEnd,
     };
+  }
+
+  /** This node was added to a running quorum instead of being one of its initial voters. */
+  get hasJoinedLater(): boolean {
+    return !this.#directory.bootstrapVoters.includes(this.#options.nodeId);
   }
 
   logState(): Pick<RaftStatus, 'vote' | 'lastIndex'> {

@@ -50,7 +50,8 @@ export async function openStoredState(
   }
 }
 
-async function readState(
+/** Fails with `corrupt` if the files are damaged. */
+export async function readState(
   runtime: Runtime,
   directory: NodeDirectory,
   path: string,

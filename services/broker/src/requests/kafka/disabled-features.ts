@@ -11,7 +11,9 @@ function unsupported(errorMessage: string) {
 
 const noTokens = { errorCode: errorCodes.DELEGATION_TOKEN_AUTH_DISABLED };
 const noShareGroups = unsupported('Share groups are not supported. Use a consumer group.');
-const noKraft = unsupported("The quorum consists of coordinators. Add or replace one with 'naru coordinator replace'.");
+const noKraft = unsupported(
+  "The quorum consists of coordinators. Change it with 'naru coordinator add|remove|replace'.",
+);
 const noDescriptions = unsupported('The brokers do not store descriptions of topologies.');
 
 /** No permission is required, because the response reveals nothing about the cluster. */

@@ -79,7 +79,11 @@ export interface Connect {
   /** A leader that this client cannot reach. A follower of that leader relays the stream instead of rejecting it. */
   unreachableLeaderId: number;
   /** Only for Quorum.Relay: the subject of the client's certificate, whose permissions the leader applies. */
-  relayedSubject?: string | undefined;
+  relayedSubject?:
+    | string
+    | undefined;
+  /** The newest generation that this client has seen. A node of an older generation rejects the session. */
+  generation?: number | undefined;
 }
 
 export interface Ping {
@@ -198,6 +202,15 @@ export interface Connected {
   leaderId: number;
   /** Set if the stream is relayed: the address at which the leader serves clients directly. */
   leaderAddress: string;
+  quorum?: QuorumView | undefined;
+}
+
+/** What a client needs to find the same quorum again. */
+export interface QuorumView {
+  /** The zxid at which the coordinators were last restored; 0 if they never were. */
+  generation: number;
+  /** The client addresses of the members. Empty for a single coordinator, which may not know its public address. */
+  addresses: string[];
 }
 
 export interface Refused {
@@ -231,6 +244,8 @@ export namespace Refused_Reason {
 
 export interface Pong {
   zxid: number;
+  /** Set if it has changed since the previous message of this stream. */
+  quorum?: QuorumView | undefined;
 }
 
 export interface SessionClosed {
@@ -353,6 +368,8 @@ export interface StatusResponse {
    * more vote.
    */
   isUnconfirmed: boolean;
+  /** The id in /cluster/id, which the brokers' directories also hold. Absent before the first broker has started. */
+  treeId?: string | undefined;
 }
 
 export interface Member {
@@ -515,6 +532,7 @@ function createBaseConnect(): Connect {
     lastTerm: 0,
     unreachableLeaderId: 0,
     relayedSubject: undefined,
+    generation: undefined,
   };
 }
 
@@ -540,6 +558,9 @@ export const Connect: MessageFns<Connect> = {
     }
     if (message.relayedSubject !== undefined) {
       writer.uint32(58).string(message.relayedSubject);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(64).int64(message.generation);
     }
     return writer;
   },
@@ -611,6 +632,14 @@ export const Connect: MessageFns<Connect> = {
             }
 
             message.relayedSubject = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.generation = longToNumber(reader.int64());
             continue;
           }
         }
@@ -1609,7 +1638,16 @@ export const SessionResponse: MessageFns<SessionResponse> = {
 };
 
 function createBaseConnected(): Connected {
-  return { sessionId: "", password: new Uint8Array(0), timeoutMs: 0, zxid: 0, term: 0, leaderId: 0, leaderAddress: "" };
+  return {
+    sessionId: "",
+    password: new Uint8Array(0),
+    timeoutMs: 0,
+    zxid: 0,
+    term: 0,
+    leaderId: 0,
+    leaderAddress: "",
+    quorum: undefined,
+  };
 }
 
 export const Connected: MessageFns<Connected> = {
@@ -1634,6 +1672,9 @@ export const Connected: MessageFns<Connected> = {
     }
     if (message.leaderAddress !== "") {
       writer.uint32(58).string(message.leaderAddress);
+    }
+    if (message.quorum !== undefined) {
+      QuorumView.encode(message.quorum, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1705,6 +1746,71 @@ export const Connected: MessageFns<Connected> = {
             }
 
             message.leaderAddress = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.quorum = QuorumView.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseQuorumView(): QuorumView {
+  return { generation: 0, addresses: [] };
+}
+
+export const QuorumView: MessageFns<QuorumView> = {
+  encode(message: QuorumView, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.generation !== 0) {
+      writer.uint32(8).int64(message.generation);
+    }
+    for (const v of message.addresses) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QuorumView {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuorumView();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.generation = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
             continue;
           }
         }
@@ -1789,13 +1895,16 @@ export const Refused: MessageFns<Refused> = {
 };
 
 function createBasePong(): Pong {
-  return { zxid: 0 };
+  return { zxid: 0, quorum: undefined };
 }
 
 export const Pong: MessageFns<Pong> = {
   encode(message: Pong, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.zxid !== 0) {
       writer.uint32(8).int64(message.zxid);
+    }
+    if (message.quorum !== undefined) {
+      QuorumView.encode(message.quorum, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1819,6 +1928,14 @@ export const Pong: MessageFns<Pong> = {
             }
 
             message.zxid = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.quorum = QuorumView.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -2641,6 +2758,7 @@ function createBaseStatusResponse(): StatusResponse {
     version: "",
     isChanging: false,
     isUnconfirmed: false,
+    treeId: undefined,
   };
 }
 
@@ -2690,6 +2808,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     if (message.isUnconfirmed !== false) {
       writer.uint32(120).bool(message.isUnconfirmed);
+    }
+    if (message.treeId !== undefined) {
+      writer.uint32(130).string(message.treeId);
     }
     return writer;
   },
@@ -2825,6 +2946,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             }
 
             message.isUnconfirmed = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.treeId = reader.string();
             continue;
           }
         }

@@ -24,6 +24,9 @@ export interface RaftEnvelope {
    * respond to a leader that it does not know yet.
    */
   fromAddress: string;
+  /** Set if the sender's state descends from a restore: the zxid of that restore, and the content of /cluster/id. */
+  generation?: number | undefined;
+  treeId?: string | undefined;
 }
 
 export interface RaftEnvelopeAck {
@@ -144,7 +147,7 @@ export interface SnapshotPart {
 }
 
 function createBaseRaftEnvelope(): RaftEnvelope {
-  return { clusterId: "", message: undefined, fromAddress: "" };
+  return { clusterId: "", message: undefined, fromAddress: "", generation: undefined, treeId: undefined };
 }
 
 export const RaftEnvelope: MessageFns<RaftEnvelope> = {
@@ -157,6 +160,12 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
     }
     if (message.fromAddress !== "") {
       writer.uint32(26).string(message.fromAddress);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(32).int64(message.generation);
+    }
+    if (message.treeId !== undefined) {
+      writer.uint32(42).string(message.treeId);
     }
     return writer;
   },
@@ -196,6 +205,22 @@ export const RaftEnvelope: MessageFns<RaftEnvelope> = {
             }
 
             message.fromAddress = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.generation = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.treeId = reader.string();
             continue;
           }
         }

@@ -1,0 +1,89 @@
+import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
+import { assignmentOf } from '../metadata/topic-draft.ts';
+import {
+  decodeConfig,
+  decodeTopic,
+  encodeConfig,
+  encodeTopic,
+  type TopicAssignment,
+} from '../metadata/znode-codecs.ts';
+import { encodeJson, ZnodeFields } from '../metadata/znode-fields.ts';
+
+/** The metadata that determines which records brokers keep, at one zxid. It contains no secrets. */
+export interface Catalog {
+  readonly zxid: number;
+  /** The brokers that are registered or have replicas. */
+  readonly brokers: readonly number[];
+  /** The settings of the whole cluster that topics inherit, such as their retention. */
+  readonly defaults: ConfigOverrides;
+  readonly topics: ReadonlyMap<string, CatalogTopic>;
+}
+
+export interface CatalogTopic {
+  readonly assignment: TopicAssignment;
+  readonly config: ConfigOverrides;
+}
+
+export const clusterDefaults = '<default>';
+
+export function isInherited(setting: string): boolean {
+  return /^(?:log\.|min\.insync\.replicas$|unclean\.leader\.election\.enable$)/.test(setting);
+}
+
+export function catalogOf(image: MetadataImage): Catalog {
+  const brokers = new Set(
+    [...image.directories.keys()].filter((id) => image.brokers.has(id) || !image.absences.has(id)),
+  );
+  const topics = new Map<string, CatalogTopic>();
+  for (const topic of image.topics.values()) {
+    topics.set(topic.name, { assignment: assignmentOf(topic), config: topic.config });
+    for (const { replicas } of topic.partitions) for (const id of replicas) brokers.add(id);
+  }
+  const defaults = new Map([...(image.brokerConfigs.get(clusterDefaults) ?? [])].filter(([name]) => isInherited(name)));
+  return { zxid: image.zxid, brokers: [...brokers], defaults, topics };
+}
+
+/** Lines of JSON: a header, the defaults, and the contents of the two znodes of each topic. */
+function encodeCatalog({ zxid, brokers, defaults, topics }: Catalog): Uint8Array[] {
+  return [
+    encodeJson({ version: 1, zxid, brokers, topics: [...topics.keys()] }),
+    encodeConfig(defaults),
+    ...[...topics.values()].flatMap(({ assignment, config }) => [encodeTopic(assignment), encodeConfig(config)]),
+  ];
+}
+
+/** Throws `ZnodeDecodeError`. */
+function decodeCatalog(source: string, lines: readonly Uint8Array[]): Catalog {
+  const line = (index: number): Uint8Array => lines[index] ?? new Uint8Array();
+  const header = ZnodeFields.parse(source, line(0));
+  header.version(1);
+  const topicAt = (index: number): CatalogTopic => ({
+    assignment: decodeTopic(source, line(2 + 2 * index)),
+    config: decodeConfig(source, line(3 + 2 * index)),
+  });
+  return {
+    zxid: header.integer('zxid', 0, Number.MAX_SAFE_INTEGER),
+    brokers: header.integers('brokers'),
+    defaults: decodeConfig(source, line(1)),
+    topics: new Map(header.texts('topics').map((name, index) => [name, topicAt(index)])),
+  };
+}
+
+/** Encodes a line with `header`, followed by the catalog. */
+export function withCatalog(header: object, catalog: Catalog): Buffer {
+  const newline = Buffer.from('\n');
+  return Buffer.concat(
+    [encodeJson({ version: 1, ...header }), ...encodeCatalog(catalog)].flatMap((line) => [line, newline]),
+  );
+}
+
+/** Reverses `withCatalog`. Throws `ZnodeDecodeError`. */
+export function splitCatalog(source: string, bytes: Uint8Array): { header: ZnodeFields; catalog: Catalog } {
+  const [first = new Uint8Array(), ...lines] = Buffer.from(bytes)
+    .toString()
+    .split('\n')
+    .map((line) => Buffer.from(line));
+  const header = ZnodeFields.parse(source, first);
+  header.version(1);
+  return { header, catalog: decodeCatalog(source, lines) };
+}

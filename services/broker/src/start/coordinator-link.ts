@@ -1,0 +1,153 @@
+import {
+  type CoordinatorSession,
+  KnownQuorum,
+  openSession,
+  readTree,
+  type SessionOptions,
+} from '@naru/coordinator-client';
+import { sleep } from '@naru/runtime';
+import type { LogManager } from '../log/log-manager.ts';
+import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
+import { ForeignClusterError } from '../metadata/membership.ts';
+import { applySnapshot } from '../metadata/metadata-builder.ts';
+import { emptyImage, topicById } from '../metadata/metadata-image.ts';
+import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { type BrokerIdentity, createIfMissing, directoryWrites } from '../metadata/registration.ts';
+import { decodeClusterId } from '../metadata/znode-codecs.ts';
+import { paths } from '../metadata/znode-paths.ts';
+import { adopt, publishReport, recoveryPaths } from '../recovery/adoption.ts';
+import { reportOf } from '../recovery/log-report.ts';
+import { MetadataBackup } from '../recovery/metadata-backup.ts';
+import type { BrokerContext } from './broker-context.ts';
+
+const retryMs = 1_000;
+
+export interface CoordinatorLinkOptions {
+  readonly sessions: SessionOptions;
+  readonly clusterId: string;
+  readonly identity: BrokerIdentity;
+  readonly logs: LogManager;
+  readonly publisher: MetadataPublisher;
+}
+
+/**
+ * Opens the sessions through which the broker registers. It follows changes of the quorum, and withholds a session of
+ * restored coordinators until their metadata accounts for this broker's logs.
+ */
+export class CoordinatorLink {
+  readonly #context: BrokerContext;
+  readonly #options: CoordinatorLinkOptions;
+  /** Contains only quorums that were verified to serve this cluster. */
+  readonly #known = new KnownQuorum();
+  readonly #backup: MetadataBackup;
+  #opened: Promise<void> | undefined;
+  /** The view of the latest session. */
+  #latest = new KnownQuorum();
+  #reportedGeneration = 0;
+  /** The brokers that the recovery waits for. */
+  #missing = '';
+
+  constructor(context: BrokerContext, options: CoordinatorLinkOptions) {
+    const { coordinatorRuntime: runtime, config, logger } = context;
+    this.#context = context;
+    this.#options = options;
+    const delayMs = config['metadata.backup.delay.ms'];
+    const directories = delayMs < 0 ? [] : [config['log.dirs']];
+    this.#backup = new MetadataBackup({ ...options, runtime, directories, delayMs, known: this.#known, logger });
+  }
+
+  /** The client addresses of the current coordinators. */
+  get addresses(): readonly string[] {
+    return this.#known.addresses.length > 0 ? this.#known.addresses : this.#options.sessions.servers;
+  }
+
+  async open(signal: AbortSignal): Promise<CoordinatorSession> {
+    const { coordinatorRuntime, runtime, logger, health } = this.#context;
+    this.#opened ??= this.#backup.open();
+    await this.#opened;
+    for (;;) {
+      const known = new KnownQuorum();
+      known.learn(this.#known);
+      const session = await openSession(coordinatorRuntime, { ...this.#options.sessions, known, signal }, logger);
+      let isReady = known.generation === 0;
+      try {
+        isReady ||= await this.#reconcile(session, known);
+      } catch (error) {
+        if (!isCoordinatorError(error, 'node-exists', 'bad-version', 'connection-loss', 'session-expired')) throw error;
+      } finally {
+        if (!isReady) await session.close();
+      }
+      if (isReady) {
+        health.begin('start-slow', undefined);
+        this.#latest = known;
+        return session;
+      }
+      await sleep(runtime.timers, retryMs * (0.5 + runtime.random.nextFloat()), signal);
+    }
+  }
+
+  /** The broker has registered through the latest session, which proves that the quorum serves this cluster. */
+  onJoined(): void {
+    const latest = this.#latest;
+    latest.onChange = () => this.#known.learn(latest);
+    this.#known.learn(latest);
+  }
+
+  close(): Promise<void> {
+    return this.#backup.close();
+  }
+
+  /** Returns whether the broker may register. It has no registration, so it neither leads nor follows. */
+  async #reconcile(session: CoordinatorSession, known: KnownQuorum): Promise<boolean> {
+    const { clusterId, identity, logs } = this.#options;
+    const node = await session.getData(paths.clusterId);
+    const served = node && decodeClusterId(node.path, node.data);
+    if (served !== clusterId) {
+      throw new ForeignClusterError(
+        `the data directory belongs to cluster ${clusterId}, but the coordinators were restored as cluster ${served}`,
+      );
+    }
+    if (known.generation > this.#known.generation) {
+      this.#known.learn(known);
+      await this.#backup.save();
+    }
+    if (await session.exists(recoveryPaths.done)) {
+      if (!(await session.exists(recoveryPaths.adopted(identity.brokerId)))) await this.#joinLate(session);
+      return true;
+    }
+    if (this.#reportedGeneration !== known.generation) {
+      const report = reportOf(logs.logs, this.#backup.catalog);
+      await publishReport(session, identity.brokerId, report, () => directoryWrites(session, identity));
+      this.#reportedGeneration = known.generation;
+    }
+    const missing = (await adopt(session, this.#context.logger)).join(',');
+    if (missing !== this.#missing && missing !== '') {
+      const fix = `start it or, if it is lost, run 'naru coordinator recover --without-brokers ${missing}'`;
+      this.#context.health.begin(
+        'start-slow',
+        `the restored coordinators wait for the logs of broker ${missing} (${fix})`,
+      );
+    }
+    this.#missing = missing;
+    // Closing the session releases the lock.
+    return false;
+  }
+
+  /** The recovery did not see this broker's logs, so an assignment without this broker does not justify a deletion. */
+  async #joinLate(session: CoordinatorSession): Promise<void> {
+    const { identity, logs, publisher } = this.#options;
+    const { nodes, zxid } = await readTree(session);
+    const image = applySnapshot(emptyImage, nodes, zxid, () => {});
+    for (const { topic, topicId, partition } of [...logs.logs]) {
+      const replicas = topicById(image, topicId)?.partitions[partition]?.replicas;
+      if (replicas?.includes(identity.brokerId) || image.deletedTopicIds.has(topicId)) continue;
+      this.#context.logger.warn({ topic, partition }, 'the recovery of the coordinators did not adopt this log');
+      if (replicas === undefined) continue;
+      // Replication still holds the log open.
+      if (publisher.ready)
+        throw new ForeignClusterError('the coordinators were restored without this broker; restart it');
+      await logs.quarantine(topicId, partition);
+    }
+    await createIfMissing(session, recoveryPaths.adopted(identity.brokerId), new Uint8Array());
+  }
+}
