@@ -11,7 +11,7 @@ import { workerProgram } from './worker-program.ts';
 const target = 'node20';
 
 /** Besides the workspace packages, a bundle contains these small JavaScript packages without dependencies. */
-export const bundledPackages = ['@bufbuild/protobuf', 'fzstd', 'jose'];
+export const bundledPackages = ['@bufbuild/protobuf', 'fzstd', 'jose', 'preact', 'uplot'];
 
 export interface Bundling {
   /** The service's folder. */
@@ -32,6 +32,7 @@ export interface Bundling {
 /** Writes each source as an ES module (`.js`) and as CommonJS (`.cjs`). */
 export async function writeBundles(bundling: Bundling): Promise<void> {
   const { service, sources, dist, formats, manifest, commit, isProgram = false } = bundling;
+  const pageInputs: string[] = [];
   const bundle = await rolldown({
     cwd: service,
     input: Object.fromEntries(Object.entries(sources).map(([subpath, source]) => [bundleName(subpath), source])),
@@ -39,7 +40,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
     external: (id) => isExternal(id) && !(isProgram && isLazyBuiltIn(id)),
     plugins: [
       versionOnly(commit),
-      consolePage(),
+      consolePage((path) => pageInputs.push(path)),
       workerProgram({ external: isExternal, transform: { target } }),
       isProgram && lazyBuiltIns(),
     ],
@@ -67,7 +68,7 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
       chunks.push(...output.filter((part) => part.type === 'chunk'));
     }
     checkImports(manifest, chunks);
-    writeFileSync(join(dist, 'NOTICE.txt'), noticesOf(chunks.flatMap((chunk) => chunk.moduleIds)));
+    writeFileSync(join(dist, 'NOTICE.txt'), noticesOf([...chunks.flatMap((chunk) => chunk.moduleIds), ...pageInputs]));
   } finally {
     await bundle.close();
   }

@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { type Plugin, rolldown } from 'rolldown';
 import { stampOf } from '../../services/cli/src/bundle-cache.ts';
 import { isExternal } from './bundle.ts';
+import { consolePage } from './console-page.ts';
 import { isLazyBuiltIn, lazyBuiltIns } from './lazy-built-ins.ts';
 import { root } from './manifest.ts';
 
@@ -17,7 +18,9 @@ const service = join(root, 'services/cli');
 
 // These files decide how imports are resolved and translated. An added source matters only once another imports it.
 const settings = ['{.,packages/*,services/*}/package.json', 'package-lock.json', 'tsconfig.json'];
-const tools = ['checkout-bundle.ts', 'bundle.ts', 'lazy-built-ins.ts'].map((name) => join(import.meta.dirname, name));
+const tools = ['checkout-bundle.ts', 'bundle.ts', 'console-page.ts', 'lazy-built-ins.ts'].map((name) =>
+  join(import.meta.dirname, name),
+);
 const inputs = new Map(
   [...tools, ...globSync(settings, { cwd: root }).map((path) => join(root, path))].map((path) => [path, stampOf(path)]),
 );
@@ -48,7 +51,7 @@ const bundle = await rolldown({
   input: { main: join(service, 'src/program.ts') },
   platform: 'node',
   external: (id) => isExternal(id) && !isLazyBuiltIn(id),
-  plugins: [likeSources, lazyBuiltIns()],
+  plugins: [likeSources, consolePage((path) => inputs.set(path, stampOf(path))), lazyBuiltIns()],
   treeshake: { moduleSideEffects: false },
   onLog: (_level, log) => {
     throw new Error(log.message);

@@ -248,14 +248,14 @@ export const layers: Readonly<Record<string, Layer>> = {
     within: 'anything',
     node: 'anything',
   },
-  // Reads the files of its page once and takes the types out of them. The digests of crypto are pure.
+  // Builds its page in a child process when it runs from its sources. The digests of crypto are pure.
   'services/console/src': {
-    packages: ['client', 'http', 'runtime'],
+    packages: ['client', 'http', 'runtime', 'record', 'kafka-protocol', 'schema-registry'],
     within: 'anything',
-    node: ['node:fs', 'node:module', 'node:process', 'node:crypto'],
+    node: ['node:child_process', 'node:process', 'node:crypto', 'node:vm', 'node:zlib'],
   },
   // Runs in a browser.
-  'services/console/src/page': { packages: [], within: ['api-types.ts'] },
+  'services/console/src/page': { packages: [], within: ['api', 'api-types.ts'] },
   // A cluster in the calling process, for tests of applications.
   'services/testing/src': {
     packages: ['runtime', 'observability', 'broker', 'coordinator'],

@@ -4,7 +4,7 @@ import { anchorsOf, codeOf, linesOf, type PagePart } from './markdown.ts';
 import type { Repository, Source } from './repository.ts';
 
 /** A relative path that ends with a slash or with the extension of a source file or a page. */
-const pathLike = /^[\w.][\w./-]*(?:\/|\.(?:ts|md|proto|yml|j2|c))$/;
+const pathLike = /^[\w.][\w./-]*(?:\/|\.(?:tsx?|md|proto|yml|j2|c))$/;
 
 /** A part in capitals, such as `inputs/TARGET.txt`, stands for any name. */
 const placeholder = /(?:^|\/)(?!README)[A-Z]+[./]/;

@@ -43,7 +43,7 @@ export function repositoryOf(files: readonly string[], read: (file: string) => s
     files,
     read,
     sources: files
-      .filter((file) => file.endsWith('.ts') && !file.includes('/generated/'))
+      .filter((file) => /\.tsx?$/.test(file) && !file.includes('/generated/'))
       .map((file) => sourceOf(file, read(file))),
     pages: files.filter((file) => file.endsWith('.md')).map((path) => ({ path, text: read(path) })),
     paths: new Set(files.flatMap((file) => [file, ...foldersOf(file)])),

@@ -1,30 +1,17 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { stripTypeScriptTypes } from 'node:module';
-import { extname, join } from 'node:path';
-import process from 'node:process';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { execPath } from 'node:process';
+import { promisify } from 'node:util';
+
+export type PageFiles = Readonly<Record<'index.html' | 'main.js' | 'style.css', string>>;
 
 /**
- * Returns the files of the page by name, ready for a browser. In a release, this module contains the precomputed
- * result; see `scripts/package/console-page.ts`.
+ * Builds the page in a child process, so that the broker does not load a bundler. Only a broker that runs from its
+ * sources does this: in a bundle, `scripts/package/console-page.ts` replaces this module with the result.
  */
-export function readPageFiles(): ReadonlyMap<string, string> {
-  const folder = join(import.meta.dirname, 'page');
-  const names = readdirSync(folder).filter((name) => /\.(?:ts|css|html)$/.test(name));
-  return new Map(names.map((name) => [name, readPageFile(join(folder, name))]));
-}
-
-function readPageFile(path: string): string {
-  const text = readFileSync(path, 'utf8');
-  return extname(path) === '.ts' ? withoutTypes(text) : text;
-}
-
-/** Node warns once that this function is experimental. The warning is irrelevant to the operator of a broker. */
-function withoutTypes(source: string): string {
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return stripTypeScriptTypes(source);
-  } finally {
-    process.emitWarning = emitWarning;
-  }
+export async function readPageFiles(): Promise<PageFiles> {
+  const builder = join(import.meta.dirname, '../../../scripts/package/console-page.ts');
+  // The options of the broker's Node, such as a debugger's port, must not apply to the child.
+  const { stdout } = await promisify(execFile)(execPath, [builder], { env: {}, maxBuffer: 16 << 20, timeout: 120_000 });
+  return JSON.parse(stdout);
 }

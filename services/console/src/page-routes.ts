@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import { HttpError, type HttpRequest, type HttpResponse, type Route } from '@naru/http';
-import { readPageFiles } from './page-files.ts';
+import { sections } from './api/sections.ts';
+import { type PageFiles, readPageFiles } from './page-files.ts';
 
 /** The page loads everything from this broker, and no other site may embed it in a frame. */
 const policy = [
@@ -15,91 +18,63 @@ const policy = [
   "require-trusted-types-for 'script'",
 ].join('; ');
 
-const types: Readonly<Record<string, string>> = {
-  html: 'text/html; charset=utf-8',
-  css: 'text/css; charset=utf-8',
-  ts: 'text/javascript; charset=utf-8',
+const types: Readonly<Record<keyof PageFiles, string>> = {
+  'index.html': 'text/html; charset=utf-8',
+  'main.js': 'text/javascript; charset=utf-8',
+  'style.css': 'text/css; charset=utf-8',
 };
 
-/** The views. All are served by the same document. */
-const views = ['topics', 'groups', 'brokers', 'timeline'];
-
-export interface PageOptions {
-  /** Whether the page shows the controls that change the cluster. */
-  readonly isWritable: boolean;
+interface Page {
+  readonly version: string;
+  readonly files: ReadonlyMap<string, { readonly type: string; readonly text: string; readonly gzipped: Uint8Array }>;
 }
 
-/** Serves the page. Its files are read on the first request. */
-export function pageRoutes(options: PageOptions): Route[] {
-  const files = new PageFiles(options);
-  const document = (path: string): Route => ({
-    method: 'GET',
-    path,
-    isPrivate: true,
-    handle: (request) => {
-      const { view } = request.params;
-      if (view !== undefined && !views.includes(view)) throw new HttpError(404, `the console has no page ${view}`);
-      return files.serve('index.html', request);
+/** Serves the page, which contains no data of the cluster. Its files are prepared on the first request. */
+export function pageRoutes(_options?: unknown): Route[] {
+  let page: Promise<Page> | undefined;
+  const handle = async (request: HttpRequest): Promise<HttpResponse> => {
+    const { section } = request.params;
+    if (section !== undefined && !sections.some((known) => known === section)) {
+      throw new HttpError(404, `the console has no page ${section}`);
+    }
+    page ??= preparePage().catch((error: Error) => {
+      page = undefined;
+      throw new HttpError(500, `the page of the console cannot be built; run 'npm install': ${error.message}`);
+    });
+    return serve(await page, request);
+  };
+  const paths = ['/assets/:version/:file', '', '/', '/:section', '/:section/:name', '/:section/:name/:tab'];
+  return paths.map((path) => ({ method: 'GET', path: `/console${path}`, isPrivate: true, handle }));
+}
+
+async function preparePage(): Promise<Page> {
+  const built = await readPageFiles();
+  const version = createHash('sha256').update(JSON.stringify(built)).digest('base64url').slice(0, 22);
+  const document = built['index.html'].replaceAll('/console/assets/', `/console/assets/${version}/`);
+  const files = Object.entries({ ...built, 'index.html': document }).map(
+    async ([name, text]) =>
+      [name, { type: types[name as keyof PageFiles], text, gzipped: await promisify(gzip)(text) }] as const,
+  );
+  return { version, files: new Map(await Promise.all(files)) };
+}
+
+function serve(page: Page, { headers, params }: HttpRequest): HttpResponse {
+  const { file: name = 'index.html', version = page.version } = params;
+  const file = page.files.get(name);
+  if (file === undefined || version !== page.version) throw new HttpError(404, `the console has no file ${name}`);
+  // The browser revalidates the document on each load. The other files have their version in the path.
+  const caching = name === 'index.html' ? 'no-cache' : 'max-age=31536000, immutable';
+  const common = { etag: `W/"${version}"`, 'cache-control': caching, vary: 'accept-encoding' };
+  if (headers['if-none-match'] === common.etag) return { status: 304, headers: common, body: '' };
+  const isGzipped = /\bgzip\b/.test(String(headers['accept-encoding'] ?? ''));
+  return {
+    headers: {
+      ...common,
+      ...(isGzipped && { 'content-encoding': 'gzip' }),
+      'content-type': file.type,
+      'content-security-policy': policy,
+      'referrer-policy': 'no-referrer',
     },
-  });
-  return [
-    {
-      method: 'GET',
-      path: '/console/assets/:version/:file',
-      isPrivate: true,
-      handle: (request) => files.serve(request.params.file as string, request),
-    },
-    ...['', '/', '/:view', '/:view/:name', '/:view/:name/:tab'].map((path) => document(`/console${path}`)),
-  ];
-}
-
-/** The browser revalidates the document on each load. The other files have their version in the path. */
-const caching = (name: string): string => (name === 'index.html' ? 'no-cache' : 'max-age=31536000, immutable');
-
-class PageFiles {
-  readonly #options: PageOptions;
-  #files: ReadonlyMap<string, string> | undefined;
-  #version = '';
-
-  constructor(options: PageOptions) {
-    this.#options = options;
-  }
-
-  serve(name: string, { headers, params }: HttpRequest): HttpResponse {
-    const files = this.#read();
-    const text = files.get(name);
-    const { version = this.#version } = params;
-    if (text === undefined || version !== this.#version) throw new HttpError(404, `the console has no file ${name}`);
-    const common = { etag: `"${version}"`, 'cache-control': caching(name) };
-    if (headers['if-none-match'] === common.etag) return { status: 304, headers: common, body: '' };
-    return {
-      headers: {
-        ...common,
-        'content-type': types[name.slice(name.lastIndexOf('.') + 1)] ?? 'text/plain',
-        'content-security-policy': policy,
-        'referrer-policy': 'no-referrer',
-      },
-      body: text,
-    };
-  }
-
-  #read(): ReadonlyMap<string, string> {
-    if (this.#files !== undefined) return this.#files;
-    const files = new Map(readPageFiles());
-    const hash = createHash('sha256').update(JSON.stringify([...files, this.#options]));
-    this.#version = hash.digest('base64url').slice(0, 22);
-    files.set('index.html', documentOf(files, this.#version, this.#options));
-    this.#files = files;
-    return files;
-  }
-}
-
-/** Lets the browser load all modules concurrently. */
-function documentOf(files: ReadonlyMap<string, string>, version: string, { isWritable }: PageOptions): string {
-  const modules = [...files.keys()].filter((name) => name.endsWith('.ts'));
-  const links = modules.map((name) => `<link rel="modulepreload" href="/console/assets/${name}">`).join('');
-  return (files.get('index.html') as string)
-    .replace('</head>', `${links}</head>`)
-    .replace('<body>', isWritable ? '<body data-writable>' : '<body>')
-    .replaceAll('/console/assets/', `/console/assets/${version}/`);
+    body: isGzipped ? file.gzipped : file.text,
+  };
 }

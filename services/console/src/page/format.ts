@@ -47,3 +47,13 @@ export function durationText(durationMs: number): string {
   if (seconds < 7_200) return `${Math.round(seconds / 60)} min`;
   return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
+
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+
+/** Formats a rounded number, such as `12.3K`. */
+export const compactText = (value: number): string => compact.format(value);
+
+export const rateText = (bytes: number): string => `${bytesText(bytes)}/s`;
+
+export const sum = (values: readonly (number | null | undefined)[]): number =>
+  values.reduce<number>((total, value) => total + (value ?? 0), 0);
