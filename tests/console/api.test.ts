@@ -204,10 +204,10 @@ test('without console.write.enable nothing can be changed', async () => {
 test('a browser keeps the files of the page until another version serves it', async () => {
   const page = await fetch(`${cluster.url()}/console`);
   expect(page.headers.get('cache-control')).toBe('no-cache');
-  const path = /src="(.*?main\.ts)"/.exec(await page.text())?.[1];
+  const path = /src="(.*?main.js)"/.exec(await page.text())?.[1];
   const script = await fetch(cluster.url() + path);
   expect(script.status).toBe(200);
   expect(script.headers.get('cache-control')).toContain('immutable');
-  const other = await fetch(`${cluster.url()}/console/assets/other/main.ts`);
+  const other = await fetch(`${cluster.url()}/console/assets/other/main.js`);
   expect(other.status).toBe(404);
 });

@@ -4,14 +4,13 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
 import { Client } from '@naru/client';
-import type { Console } from '@naru/console';
 import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { createLogger, Metrics } from '@naru/observability';
 import { formatAddress } from '@naru/runtime';
 import { CertificateAuthority } from '@naru/runtime/certificates';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { addConsole } from '../../services/broker/src/observability/console-view.ts';
+import { addConsole } from '../../services/broker/src/console/add-console.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'naru-secrets-'));
 const authority = new CertificateAuthority('Ours');
@@ -45,11 +44,12 @@ const settings = {
   'super.users': 'User:admin;User:ANONYMOUS',
   'metrics.port': 0,
   'console.enable': true,
+  'console.authentication.enable': false,
 };
 
 let coordinator: Coordinator;
 let broker: Broker;
-let console: Console | undefined;
+let console: ReturnType<typeof addConsole>;
 const clients: Client[] = [];
 
 beforeAll(async () => {

@@ -4,16 +4,23 @@ import type { AdmitConnection } from '@naru/runtime';
 
 /** Limits the number of connections of a server. An idle connection may be closed to admit a new one. */
 export function admitConnections(server: Server, admit: AdmitConnection): void {
-  const requestCounts = new WeakMap<Socket, number>();
-  const count = (socket: Socket, change: number): void => {
-    requestCounts.set(socket, (requestCounts.get(socket) ?? 0) + change);
-  };
+  // With TLS, a request has another socket object than its connection, but the same addresses.
+  const keyOf = (socket: Socket): string => `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
+  const requestCounts = new Map<string, number>();
   server.on('connection', (socket) => {
-    const release = admit({ isIdle: () => !requestCounts.get(socket), close: () => socket.destroy() });
+    const key = keyOf(socket);
+    requestCounts.set(key, 0);
+    socket.once('close', () => requestCounts.delete(key));
+    const release = admit({ isIdle: () => !requestCounts.get(key), close: () => socket.destroy() });
     if (release !== undefined) socket.once('close', release);
   });
   server.on('request', ({ socket }, response) => {
-    count(socket, 1);
-    response.once('close', () => count(socket, -1));
+    const key = keyOf(socket);
+    const count = (change: number): void => {
+      const before = requestCounts.get(key);
+      if (before !== undefined) requestCounts.set(key, before + change);
+    };
+    count(1);
+    response.once('close', () => count(-1));
   });
 }

@@ -52,6 +52,10 @@ export class ChangeGuard {
     }
   }
 
+  hasToken(authorization: string): boolean {
+    return this.#token?.matches(tokenIn(authorization)) === true;
+  }
+
   /** Fails with status 401 if the request requires the token and does not include it. */
   authenticate(request: ChangeRequest): void {
     const given = tokenIn(request.authorization);

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Address } from '@naru/runtime';
 import { toNetworkError } from '@naru/runtime/node';
 import { HttpError } from './http-error.ts';
-import type { HttpResponse } from './route-table.ts';
+import type { HttpRequest, HttpResponse } from './route-table.ts';
 
 /** Size limit for the request line and headers. */
 const headBytesMax = 16_384;
@@ -38,6 +38,11 @@ export async function close(server: Server): Promise<void> {
   const closed = new Promise<void>((resolve) => server.close(() => resolve()));
   server.closeAllConnections();
   await closed;
+}
+
+/** An IPv4 address has the same form as on a broker's listeners, even if the port is bound to an IPv6 address. */
+export function peerOf({ socket }: IncomingMessage): HttpRequest['peer'] {
+  return { host: (socket.remoteAddress ?? '').replace(/^::ffff:(?=[\d.]+$)/, ''), isEncrypted: 'encrypted' in socket };
 }
 
 export function send(outgoing: ServerResponse, { status = 200, headers, body }: HttpResponse): void {

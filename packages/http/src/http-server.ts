@@ -1,10 +1,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Logger } from '@naru/observability';
-import type { Address, AdmitConnection } from '@naru/runtime';
+import type { Address, AdmitConnection, TlsSource } from '@naru/runtime';
 import { admitConnections } from './admit-connections.ts';
 import { ChangeGuard, type ChangePolicy, type ChangeRequest } from './change-guard.ts';
 import { HttpError } from './http-error.ts';
-import { boundAddress, close, limits, listen, readBody, readJson, send } from './http-io.ts';
+import { boundAddress, close, limits, listen, peerOf, readBody, readJson, send } from './http-io.ts';
+import { OptionalTls } from './optional-tls.ts';
 import { isLoopback, isOwnName } from './own-name.ts';
 import { type HttpRequest, type HttpResponse, type Method, type Route, RouteTable } from './route-table.ts';
 
@@ -27,11 +28,13 @@ export class HttpServer {
   readonly #routes = new RouteTable();
   readonly #server: Server;
   readonly #guard: ChangeGuard;
+  readonly #tls: OptionalTls;
 
   private constructor(options: HttpServerOptions) {
     this.#options = options;
     this.#guard = new ChangeGuard(options.changes ?? { tokenDirectory: undefined, audit: undefined }, options.logger);
     this.#server = createServer(limits, (request, response) => void this.#serve(request, response));
+    this.#tls = new OptionalTls(this.#server);
     if (options.admit === undefined) this.#server.maxConnections = connectionsMax;
     else admitConnections(this.#server, options.admit);
   }
@@ -54,7 +57,18 @@ export class HttpServer {
     this.#routes.add(routes);
   }
 
+  /** Serves HTTPS in addition to HTTP. */
+  acceptTls(source: TlsSource): void {
+    this.#tls.source = source;
+  }
+
+  /** Whether an `Authorization` header contains the token of this node. */
+  hasToken(authorization: string): boolean {
+    return this.#guard.hasToken(authorization);
+  }
+
   close(): Promise<void> {
+    this.#tls.close();
     return close(this.#server);
   }
 
@@ -71,7 +85,7 @@ export class HttpServer {
       const { authorization } = incoming.headers;
       const asked = { action: `${method} ${path}`, host: incoming.socket.remoteAddress ?? '', authorization };
       this.#admit(route, asked, incoming.headers.host);
-      let needsAudit = method !== 'GET';
+      let needsAudit = method !== 'GET' && !route.isPublic;
       const audit: HttpRequest['audit'] = (details = {}) => {
         if (needsAudit) this.#guard.changed(asked, details);
         needsAudit = false;
@@ -84,6 +98,7 @@ export class HttpServer {
         params,
         query: new URLSearchParams(query),
         headers: incoming.headers,
+        peer: peerOf(incoming),
         signal: gone.signal,
         json: () => readJson(incoming),
         bytes: () => readBody(incoming),
@@ -112,6 +127,6 @@ export class HttpServer {
       if (isChange) this.#guard.refused(asked, 'a connection from the same machine');
       throw new HttpError(403, `${asked.action} is accepted only from the same machine: send it there`);
     }
-    if (isChange) this.#guard.authenticate(asked);
+    if (isChange && !route.isPublic) this.#guard.authenticate(asked);
   }
 }

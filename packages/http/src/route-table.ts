@@ -10,6 +10,8 @@ export interface HttpRequest {
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
+  /** The address of the client, and whether it uses HTTPS. */
+  readonly peer: { readonly host: string; readonly isEncrypted: boolean };
   /** Aborted when the client has closed the connection. */
   readonly signal: AbortSignal;
   /** Reads the body as JSON. Fails with status 400, or 413 if it is too large. */
@@ -34,7 +36,7 @@ export interface HttpResponse {
 export interface Route {
   /** On a secured node, every method except GET requires authentication. */
   readonly method: Method;
-  /** For example `/v1/brokers/:id/maintenance`. Matches whole segments. */
+  /** For example `/v1/brokers/:id/maintenance`. Matches whole segments. A final `/*` matches any remainder. */
   readonly path: string;
   /**
    * Serve the route only if the client addresses the node by one of the node's own names. Set this for routes that
@@ -46,7 +48,7 @@ export interface Route {
    * be open to other machines for metrics collection.
    */
   readonly isLocal?: boolean;
-  /** A `RestServer` serves the route without authentication. Set this for health checks. */
+  /** The server neither authenticates nor audits. Set this for health checks, and for routes that do both themselves. */
   readonly isPublic?: boolean;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
 }
@@ -91,6 +93,7 @@ function decodeSegment(segment: string): string {
 }
 
 function paramsOf(pattern: readonly string[], segments: readonly string[]): Record<string, string> | undefined {
+  if (pattern.at(-1) === '*') return paramsOf(pattern.slice(0, -1), segments.slice(0, pattern.length - 1));
   if (pattern.length !== segments.length) return undefined;
   const params: Record<string, string> = {};
   for (const [i, expected] of pattern.entries()) {

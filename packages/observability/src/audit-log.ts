@@ -39,7 +39,7 @@ const minuteMs = 60_000;
 /** Limit for the lines buffered while the disk is full. Further lines are dropped and counted. */
 const waitingCharactersMax = 1_048_576;
 /** The maximum number of distinct denials that are counted separately. Further denials share one counter. */
-const refusalsMax = 1_000;
+const countersMax = 1_000;
 const textLengthMax = 1_000;
 
 /**
@@ -48,7 +48,7 @@ const textLengthMax = 1_000;
  */
 export class AuditLog {
   readonly #options: AuditLogOptions;
-  readonly #refusals = new Map<string, Counted>();
+  readonly #counters = new Map<string, Counted>();
   #lines: string[] = [];
   #waitingCharacters = 0;
   #lostLines = 0;
@@ -63,12 +63,19 @@ export class AuditLog {
 
   /** Records that the client of a connection failed to authenticate. */
   connectionRefused(client: { readonly host: string; readonly listener: string; readonly reason: string }): void {
-    this.#refused({ event: 'connection-refused', ...client });
+    this.#count({ event: 'connection-refused', ...client });
   }
 
   /** `needs` describes the missing permission, such as "Read on Topic 'orders'". */
   denied(caller: Caller, needs: string): void {
-    this.#refused({ event: 'denied', ...whoOf(caller), needs });
+    this.#count({ event: 'denied', ...whoOf(caller), needs });
+  }
+
+  /** Repeated reads are aggregated like denials. They use at most half of the counters, and are never left unnamed. */
+  read(caller: Caller, action: string): void {
+    const fields = { event: 'read', ...whoOf(caller), action };
+    if (this.#counters.size < countersMax / 2 || this.#counters.has(JSON.stringify(fields))) this.#count(fields);
+    else this.#add({ ...fields, times: 1 });
   }
 
   changed(caller: Caller, action: string, change: Fields): void {
@@ -83,14 +90,14 @@ export class AuditLog {
     this.#write();
   }
 
-  #refused(fields: Fields): void {
-    const hasRoom = this.#refusals.size < refusalsMax;
+  #count(fields: Fields): void {
+    const hasRoom = this.#counters.size < countersMax;
     const counted = hasRoom ? fields : { event: fields.event, others: true };
     const key = JSON.stringify(counted);
-    const found = this.#refusals.get(JSON.stringify(fields)) ?? this.#refusals.get(key);
+    const found = this.#counters.get(JSON.stringify(fields)) ?? this.#counters.get(key);
     if (found !== undefined) found.times++;
     else {
-      this.#refusals.set(key, { fields: counted, times: 0 });
+      this.#counters.set(key, { fields: counted, times: 0 });
       this.#add({ ...counted, times: 1 });
     }
     if (!this.#isClosed) this.#minuteTimer ??= this.#options.timers.after(minuteMs, () => this.#endMinute());
@@ -99,16 +106,16 @@ export class AuditLog {
   #endMinute(): void {
     this.#addCounts();
     this.#minuteTimer =
-      this.#refusals.size === 0 ? undefined : this.#options.timers.after(minuteMs, () => this.#endMinute());
+      this.#counters.size === 0 ? undefined : this.#options.timers.after(minuteMs, () => this.#endMinute());
   }
 
   /** Logs the counts of repeated denials and discards the denials that did not recur. */
   #addCounts(): void {
-    for (const [key, { fields, times }] of this.#refusals) {
-      if (times === 0) this.#refusals.delete(key);
+    for (const [key, { fields, times }] of this.#counters) {
+      if (times === 0) this.#counters.delete(key);
       else {
         this.#add({ ...fields, times });
-        this.#refusals.set(key, { fields, times: 0 });
+        this.#counters.set(key, { fields, times: 0 });
       }
     }
   }

@@ -1,4 +1,5 @@
 import { codecOf, type GeneratedMessage } from './codec/codec.ts';
+import { ActivityDefinition } from './generated/naru/broker/v1/activity.ts';
 import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
 import { ControllerDefinition, PeerDefinition, ReplicationDefinition } from './generated/naru/broker/v1/replication.ts';
@@ -62,6 +63,8 @@ export const replicationMethods = /* @__PURE__ */ methodsOf(ReplicationDefinitio
 export const controllerMethods = /* @__PURE__ */ methodsOf(ControllerDefinition);
 /** Requests between brokers. */
 export const peerMethods = /* @__PURE__ */ methodsOf(PeerDefinition);
+/** Requests between brokers for the charts of the console. */
+export const activityMethods = /* @__PURE__ */ methodsOf(ActivityDefinition);
 /** Client requests to a coordinator. */
 export const coordinatorMethods = /* @__PURE__ */ methodsOf(CoordinatorDefinition);
 /** Messages between coordinators. */

@@ -1,4 +1,6 @@
 /** The generated messages: `broker.ProduceRequest` is both a type and its generated codec. */
+
+export * as activity from './generated/naru/broker/v1/activity.ts';
 export * as broker from './generated/naru/broker/v1/broker.ts';
 export * as groups from './generated/naru/broker/v1/groups.ts';
 export * as quotas from './generated/naru/broker/v1/quotas.ts';

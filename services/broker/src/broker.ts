@@ -12,6 +12,7 @@ import type { Address, Runtime } from '@naru/runtime';
 import type { ProcessLoad } from '@naru/service-process';
 import type { BrokerConfig } from './config/broker-config.ts';
 import { DynamicConfig } from './config/dynamic-config.ts';
+import type { ConsoleParts } from './console/console-parts.ts';
 import type { Controller } from './controller/controller.ts';
 import type { GroupCoordinator } from './groups/coordinator/group-coordinator.ts';
 import { type Endpoint, formatEndpointUri } from './metadata/endpoint.ts';
@@ -32,6 +33,7 @@ import { type Cluster, clusterIdOf, coordinatorSessions, prepareMembership } fro
 import { type Control, prepareController } from './start/controller.ts';
 import { coordinatorAccessOf } from './start/coordinator-runtime.ts';
 import { coordinateGroups } from './start/groups.ts';
+import { prepareActivity } from './start/history.ts';
 import { reportImpairments } from './start/impairments.ts';
 import { bindPorts } from './start/listeners.ts';
 import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
@@ -65,6 +67,7 @@ export interface Broker {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly maintenance: MaintenanceMode;
+  readonly consoleParts: ConsoleParts;
   /** Current problems of the broker, or of the cluster as the broker sees it. */
   readonly conditions: readonly Condition[];
   /** Called once after a fatal error, such as a failed disk or a duplicate broker id. The process must then exit. */
@@ -130,7 +133,8 @@ async function start(
   disk: WatchedDisk,
   logThreshold: LogThreshold | undefined,
 ): Promise<Broker> {
-  const { config, logger, metrics, health, failure } = context;
+  const { config, logger, metrics, health, failure, audit } = context;
+  const brokerId = config['broker.id'];
   const tls = openListenerTls(context);
   const links = linkBrokers(context, tls);
   // The HTTP port opens first, because the metrics show why a startup is slow.
@@ -142,7 +146,7 @@ async function start(
   registerBrokerState(metrics, health);
   metrics.gauge('naru_disk_free_bytes', 'Free space for the data directory', () => disk.freeBytes);
   const logs = await openStorage(context, clusterId);
-  const { listeners, addresses, endpoints } = await bindPorts(context, tls, links.gate);
+  const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
   const rpc = createRpc(links.runtime, {
     onError: (error, path) => logger.error({ err: error, path }, 'unexpected error in a request'),
@@ -152,10 +156,11 @@ async function start(
   reportImpairments(context, cluster, { disk, replicas: replication.replicas, rpc });
   const control = prepareController(context, cluster, rpc);
   const groups = coordinateGroups(context, cluster, replication, control);
-  const producerIds = new ProducerIds(config['broker.id'], () => cluster.membership.session, context.runtime.clock);
+  const producerIds = new ProducerIds(brokerId, () => cluster.membership.session, context.runtime.clock);
   const parts = { cluster, replication, control, rpc, producerIds, groups };
   const transactions = coordinateTransactions(context, parts);
-  const serving = { ...parts, transactions, gate: links.gate, logThreshold };
+  const activity = prepareActivity(context, cluster, replication, groups.coordinator);
+  const serving = { ...parts, transactions, activity, gate: links.gate, logThreshold };
   const handlers = createHandlers(context, serving);
 
   await joinCluster(context, cluster, control);
@@ -164,9 +169,7 @@ async function start(
   registerMetrics(context, { ...serving, logs, disk, listeners, front });
   const maintenance = prepareMaintenance(context, cluster, handlers.admin, http);
   health.phase = 'running';
-  const brokerId = config['broker.id'];
   logger.info({ brokerId, endpoints: endpoints.map(formatEndpointUri), clusterId }, 'broker started');
-
   let closing: Promise<void> | undefined;
   return {
     id: brokerId,
@@ -184,6 +187,7 @@ async function start(
     groups: groups.coordinator,
     transactions: transactions.coordinator,
     maintenance,
+    consoleParts: { ...activity, logger, rpc, audit, authorizer: handlers.authorizer, tls, logins, cluster },
     get conditions() {
       return health.conditions.current;
     },

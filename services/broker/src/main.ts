@@ -5,8 +5,9 @@ import { type NodeEdges, type RunningNode, runService, type Service } from '@nar
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
 import { readBrokerConfig } from './config/process-config.ts';
+import { addConsole } from './console/add-console.ts';
+import { consoleModeOf } from './console/console-mode.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
-import { addConsole } from './observability/console-view.ts';
 
 const service: Service<BrokerConfig> = {
   name: 'broker',
@@ -22,6 +23,8 @@ const service: Service<BrokerConfig> = {
   }),
   remarksOn: (config) => config.remarks,
   start: async (runtime, config, edges) => {
+    // Wrong settings of the console must fail before the broker joins the cluster.
+    consoleModeOf(config);
     const broker = await createBroker(runtime, config, edges);
     const console = addConsole(runtime, config, broker);
     return {

@@ -11,6 +11,7 @@ export * from './admin/admin-options.ts';
 export * from './admin/admin-results.ts';
 export type { ApiVersionRange, FeatureMetadata, FeatureUpdate } from './admin/feature-admin.ts';
 export * from './admin/group-results.ts';
+export * from './admin/hanging-transactions.ts';
 export * from './admin/log-results.ts';
 export { type MayFail, type Outcomes, orThrow } from './admin/outcomes.ts';
 export * from './admin/placement-results.ts';

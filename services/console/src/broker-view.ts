@@ -1,4 +1,5 @@
 import type { Runtime } from '@naru/runtime';
+import type { Timeline, TrafficName } from './api-types.ts';
 
 /** The information that the broker serving the console has locally. */
 export interface BrokerView {
@@ -12,12 +13,37 @@ export interface BrokerView {
   readonly bootstrapServers: string;
   /** Whether the console may change anything: `console.write.enable`. */
   readonly isWritable: boolean;
+  readonly hasAuthorizer: boolean;
+  /** The broker's settings whose names begin with `console.`. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  readonly history: ActivityHistory;
+  /** Recent events of the cluster. Only the visible topics are named. */
+  timeline(isVisible?: (topic: string) => boolean): Timeline;
   /** In-sync replicas that `acks=all` requires for a topic. */
   minInsyncReplicas(topic: TopicImage): number;
   /** The default value of a setting. */
   defaultOf(setting: string): string | undefined;
-  /** The configured coordinators, with the roles of those that respond. */
+  /** Decodes a record of an internal topic. All properties besides `value` belong to the key. */
+  decodeInternalRecord(
+    topic: string,
+    key: Uint8Array,
+    value: Uint8Array | null,
+  ): { readonly value: unknown } | undefined;
+  /** The coordinators, with the roles of those that respond. */
   coordinators(): Promise<readonly CoordinatorState[]>;
+}
+
+/** `produceMs` is the total duration of the produce requests of one second. */
+export type BrokerColumn = TrafficName | 'produceRequests' | 'produceMs' | 'produceP99Ms' | 'diskBytes';
+
+/** The samples of the whole cluster. Each series has a value for each time, which is NaN if it is unknown. */
+export interface ActivityHistory {
+  readonly intervalMs: number;
+  readonly timesMs: readonly number[];
+  readonly brokerIds: readonly number[];
+  ofBroker(id: number, column: BrokerColumn): readonly number[];
+  ofTopic(topic: string, column: TrafficName): readonly number[];
+  lagOf(group: string, topic: string): readonly number[];
 }
 
 /** `error` means that something does not work. `warning` means that redundancy or spare capacity is reduced. */

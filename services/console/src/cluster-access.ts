@@ -1,12 +1,15 @@
 import { type Admin, Client, type Consumer, type Producer } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { Runtime, Timer } from '@naru/runtime';
+import type { ClientCredentials } from './security/console-security.ts';
 
 /** Connections are closed after the console has been idle for this long. */
 const idleMs = 60_000;
 /** The maximum number of idle consumers that are kept for later requests. */
 const spareMax = 2;
+/** The limits for one user and for all users. */
 const consumersMax = 12;
+const allConsumersMax = 24;
 const requestTimeoutMs = 5_000;
 
 const consumerSettings = {
@@ -15,10 +18,12 @@ const consumerSettings = {
   'fetch.max.bytes': 16 * 1_048_576,
 } as const;
 
-/** The console's SDK clients, which are connected only while the console is in use. */
+/** The SDK clients of one user, which are connected only while they are in use. */
 export class ClusterAccess {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>;
   readonly #bootstrapServers: string;
+  readonly #credentials: ClientCredentials | undefined;
+  readonly #allConsumers: { count: number };
   readonly #spare: Consumer[] = [];
   #client: Client | undefined;
   #admin: Admin | undefined;
@@ -26,9 +31,20 @@ export class ClusterAccess {
   #consumers = 0;
   #idle: Timer | undefined;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>, bootstrapServers: string) {
+  constructor(
+    runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>,
+    bootstrapServers: string,
+    credentials?: ClientCredentials,
+    allConsumers = { count: 0 },
+  ) {
+    this.#credentials = credentials;
+    this.#allConsumers = allConsumers;
     this.#runtime = runtime;
     this.#bootstrapServers = bootstrapServers;
+  }
+
+  get client(): Client {
+    return this.#used();
   }
 
   get admin(): Admin {
@@ -46,13 +62,14 @@ export class ClusterAccess {
   /** Lends a consumer without partitions. */
   async withConsumer<Result>(use: (consumer: Consumer) => Promise<Result>): Promise<Result> {
     const client = this.#used();
-    if (this.#consumers >= consumersMax) {
+    if (this.#consumers >= consumersMax || this.#allConsumers.count >= allConsumersMax) {
       throw new HttpError(
         503,
-        `${consumersMax} consumers are already in use by this console: close a live view, or use another broker`,
+        `${this.#allConsumers.count} consumers are already in use by this console: close a live view, or use another broker`,
       );
     }
     this.#consumers++;
+    this.#allConsumers.count++;
     const consumer = this.#spare.pop() ?? client.consumer(consumerSettings);
     let isIntact = false;
     try {
@@ -61,6 +78,7 @@ export class ClusterAccess {
       return result;
     } finally {
       this.#consumers--;
+      this.#allConsumers.count--;
       this.#giveBack(consumer, isIntact && client === this.#client);
     }
   }
@@ -91,6 +109,7 @@ export class ClusterAccess {
       'bootstrap.servers': this.#bootstrapServers,
       'client.id': 'naru-console',
       'default.api.timeout.ms': requestTimeoutMs,
+      ...(this.#credentials && { sasl: this.#credentials }),
       // Errors are reported in the response.
       logger: false,
       runtime: this.#runtime,

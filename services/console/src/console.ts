@@ -1,119 +1,151 @@
-import { KafkaError } from '@naru/client';
-import { HttpError, type HttpRequest, type HttpResponse, type Route } from '@naru/http';
-import type { Nodes } from './api-types.ts';
+import { AuthenticationError, AuthorizationError, KafkaError } from '@naru/client';
+import { HttpError, type HttpRequest, type HttpResponse, type Route, RouteTable } from '@naru/http';
+import { type ApiRoute, RawResponse } from './api-route.ts';
+import { operations, type SessionState } from './api-types.ts';
 import type { BrokerView } from './broker-view.ts';
-import { createTopic, produce, resetOffsets } from './changes.ts';
-import { LogSizes } from './cluster/extents.ts';
-import { groupDetail, groupPage } from './cluster/groups.ts';
-import { overviewOf } from './cluster/overview.ts';
-import { settingsOf } from './cluster/settings.ts';
-import { topicDetail, topicNamed, topicPage } from './cluster/topics.ts';
-import { ClusterAccess } from './cluster-access.ts';
+import { ClientPool } from './client-pool.ts';
 import { pageRoutes } from './page-routes.ts';
 import { Query } from './query.ts';
-import { RecordBrowser } from './records/record-browser.ts';
+import { apiRoutes } from './routes.ts';
+import { type Caller, restrictedView, unrestrictedCaller } from './security/caller.ts';
+import type { ConsoleSecurity } from './security/console-security.ts';
+import { checkOrigin, requireEncryption } from './security/request-checks.ts';
+import { Sessions } from './security/sessions.ts';
 
-/** The console of a broker: the routes of its page and API. */
-export interface Console {
-  readonly routes: readonly Route[];
-  close(): Promise<void>;
+const apiPrefix = '/console/api/';
+/** A browser that opens a response of the API as a document must not run or embed it. */
+const apiHeaders = {
+  'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+};
+
+export interface ConsoleOptions {
+  /** Undefined if the console does not authenticate its users. */
+  readonly security: ConsoleSecurity | undefined;
+  /** Whether the port accepts HTTPS. */
+  readonly hasTls: boolean;
 }
 
-interface ApiRequest {
-  readonly query: Query;
-  /** The topic in the path. */
-  readonly topic: string;
-  readonly signal: AbortSignal;
+/** Serves the page and the API. Every route of the API is authenticated, authorized and audited here. */
+export class Console {
+  readonly #view: BrokerView;
+  readonly #options: ConsoleOptions;
+  readonly #clients: ClientPool;
+  readonly #sessions: Sessions | undefined;
+  readonly #api = new RouteTable();
+  readonly #page = new RouteTable();
+
+  constructor(view: BrokerView, options: ConsoleOptions) {
+    this.#view = view;
+    this.#options = options;
+    this.#clients = new ClientPool(view);
+    this.#sessions = options.security && new Sessions(options.security, view.runtime.clock);
+    this.#page.add(pageRoutes());
+    this.#api.add(this.#sessionRoutes());
+    for (const route of apiRoutes(view, this.#clients)) {
+      const handle: Route['handle'] = (request) => this.#serve(route, request);
+      this.#api.add([{ method: route.method, path: apiPrefix + route.path, handle }]);
+    }
+  }
+
+  /** Responds to any request below `/console`. */
+  async handle(request: HttpRequest): Promise<HttpResponse> {
+    const { security, hasTls } = this.#options;
+    checkOrigin(request);
+    if (security !== undefined && !security.isNodeToken(request.headers.authorization ?? '')) {
+      const redirect = requireEncryption(request, hasTls);
+      if (redirect !== undefined) return redirect;
+    }
+    const isApi = request.path.startsWith(apiPrefix);
+    const { route, params } = (isApi ? this.#api : this.#page).find(request.method, request.path);
+    const response = await route.handle({ ...request, params });
+    return isApi ? { ...response, headers: { ...apiHeaders, ...response.headers } } : response;
+  }
+
+  close(): Promise<void> {
+    return this.#clients.close();
+  }
+
+  #sessionRoutes(): Route[] {
+    const path = `${apiPrefix}session`;
+    const sessions = this.#sessions;
+    const read: Route['handle'] = async (request) => json(this.#stateOf(await this.#callerOf(request)));
+    if (sessions === undefined) return [{ method: 'GET', path, handle: read }];
+    const signIn: Route['handle'] = async (request) => {
+      const { caller, cookie } = await sessions.signIn(request);
+      return json(this.#stateOf(caller), { 'set-cookie': cookie });
+    };
+    const signOut: Route['handle'] = async (request) =>
+      json(this.#stateOf(undefined), { 'set-cookie': await sessions.signOut(request) });
+    return [
+      { method: 'GET', path, handle: read },
+      { method: 'POST', path, handle: signIn },
+      { method: 'DELETE', path, handle: signOut },
+    ];
+  }
+
+  #stateOf(caller: Caller | undefined): SessionState {
+    const user = caller && {
+      principal: caller.principal,
+      csrfToken: caller.session?.csrfToken ?? '',
+      expiresMs: caller.session?.expiresMs ?? null,
+      clusterOperations: operations.filter((operation) => caller.may(operation, 'cluster')),
+      canCreateTopics: caller.mayCreateTopics(),
+    };
+    return { methods: this.#options.security?.methods ?? [], user: user ?? null, isWritable: this.#view.isWritable };
+  }
+
+  async #callerOf(request: HttpRequest): Promise<Caller | undefined> {
+    if (this.#sessions !== undefined) return this.#sessions.callerOf(request);
+    return unrestrictedCaller('User:ANONYMOUS', (_action, details) => request.audit(details));
+  }
+
+  async #serve(route: ApiRoute, request: HttpRequest): Promise<HttpResponse> {
+    const { method, path, params, headers, signal } = request;
+    const user = await this.#callerOf(request);
+    // Without a Basic challenge, browsers never store credentials that they would add to the requests of other sites.
+    if (user === undefined) throw new HttpError(401, 'sign in to use the console', { 'www-authenticate': 'Bearer' });
+    if (method !== 'GET' && !this.#view.isWritable) {
+      throw new HttpError(403, 'this console is read-only; console.write.enable=true on the broker allows changes');
+    }
+    const [query, topic] = [new Query(request.query), params.topic ?? ''];
+    if (route.needs !== 'per-item') {
+      const [operation, type] = route.needs;
+      user.require(operation, type, type === 'cluster' ? undefined : type === 'topic' ? topic : query.needed('id'));
+    }
+    const hasBody = Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
+    const body = hasBody ? await request.json() : undefined;
+    const view = user.credentials === undefined ? this.#view : restrictedView(this.#view, user);
+    const details: Record<string, unknown> = {};
+    const audit = (more: object): void => void Object.assign(details, more);
+    // The other parameters are omitted, because a search may contain the content of records.
+    const named = ['id', 'name', 'subject'].filter((name) => request.query.has(name));
+    const action = [method, path, ...named.map((name) => query.text(name))].join(' ');
+    try {
+      const result = await this.#clients.use(user.credentials, (access) =>
+        route.handle({ user, view, access, params, topic, query, signal, body, audit }),
+      );
+      user.audit(action, details);
+      return result instanceof RawResponse ? result.response : json(result);
+    } catch (error) {
+      const known = error instanceof KafkaError ? httpErrorOf(error) : error;
+      // After a timeout or an unexpected error, the change may have been made.
+      const isRejected = known instanceof HttpError && known.status < 500;
+      if (method !== 'GET' && !isRejected) user.audit(action, { ...details, isUncertain: true });
+      // The client has disconnected, so this response is never received.
+      if (signal.aborted) return { status: 499, body: '' };
+      throw known;
+    }
+  }
 }
 
-export function createConsole(view: BrokerView): Console {
-  const access = new ClusterAccess(view.runtime, view.bootstrapServers);
-  const browser = new RecordBrowser(view, access);
-  return {
-    routes: [
-      ...clusterRoutes(view, access),
-      ...recordRoutes(browser),
-      ...changeRoutes(view, access, browser),
-      ...pageRoutes({ isWritable: view.isWritable }),
-    ],
-    close: () => access.close(),
-  };
+function httpErrorOf(error: KafkaError): HttpError {
+  if (error instanceof AuthorizationError) return new HttpError(403, error.message);
+  if (!(error instanceof AuthenticationError)) return new HttpError(error.retriable ? 503 : 400, error.message);
+  return new HttpError(503, `a broker does not accept users of the console and may need an upgrade: ${error.message}`);
 }
 
-function clusterRoutes(view: BrokerView, access: ClusterAccess): Route[] {
-  const sizes = new LogSizes(view, access);
-  return [
-    read('overview', () => overviewOf(view)),
-    read('nodes', async (): Promise<Nodes> => {
-      const [disks, coordinators] = await Promise.all([sizes.disks(), view.coordinators()]);
-      return { disks, coordinators: coordinators.map(({ address, role }) => ({ address, role: role ?? null })) };
-    }),
-    read('broker-settings', ({ query }) =>
-      settingsOf(view, access.admin, { type: 'broker', name: query.needed('id') }),
-    ),
-    read('topics', async ({ query }) => {
-      return topicPage(view, query, query.flag('sizes') ? await sizes.byTopic() : undefined);
-    }),
-    read('topics/:topic', ({ topic, query }) => topicDetail(view, topic, query)),
-    read('topics/:topic/extents', ({ topic }) => sizes.partitionsOf(topic)),
-    read('topics/:topic/settings', ({ topic }) => {
-      return settingsOf(view, access.admin, { type: 'topic', name: topicNamed(view, topic).name });
-    }),
-    read('groups', ({ query }) => groupPage(view, access.admin, query)),
-    // The group id is a query parameter, because it can be any string, including `..`, which a path cannot contain.
-    read('group', ({ query }) => groupDetail(view, access.admin, query.needed('id'))),
-  ];
-}
-
-function recordRoutes(browser: RecordBrowser): Route[] {
-  return [
-    read('topics/:topic/records', (request) => browser.page(request)),
-    read('topics/:topic/tail', (request) => browser.tail(request)),
-    read('topics/:topic/record', (request) => browser.whole(request)),
-  ];
-}
-
-function changeRoutes(view: BrokerView, access: ClusterAccess, browser: RecordBrowser): Route[] {
-  const change = (path: string, handle: (request: HttpRequest, body: unknown) => Promise<unknown>): Route =>
-    api('POST', path, async (request) => {
-      if (!view.isWritable) {
-        throw new HttpError(403, 'this console is read-only; console.write.enable=true on the broker allows changes');
-      }
-      return handle(request, await request.json());
-    });
-  return [
-    change('topics', (_request, body) => createTopic(access.admin, body)),
-    change('topics/:topic/records', ({ params }, body) => {
-      return produce(access.producer, topicNamed(view, params.topic as string).name, body);
-    }),
-    change('topics/:topic/resend', ({ params, query, signal }) => {
-      return browser.resend({ topic: params.topic as string, query: new Query(query), signal });
-    }),
-    change('group-offsets', (_request, body) => resetOffsets(access.admin, body)),
-  ];
-}
-
-function read(path: string, handle: (request: ApiRequest) => unknown): Route {
-  return api('GET', path, ({ query, params, signal }) => {
-    return handle({ query: new Query(query), topic: params.topic ?? '', signal });
-  });
-}
-
-function api(method: Route['method'], path: string, handle: (request: HttpRequest) => unknown): Route {
-  return {
-    method,
-    path: `/console/api/${path}`,
-    isPrivate: true,
-    handle: async (request): Promise<HttpResponse> => {
-      try {
-        const headers = { 'content-type': 'application/json; charset=utf-8' };
-        return { headers, body: JSON.stringify(await handle(request)) };
-      } catch (error) {
-        // The client has disconnected, so this response is never received.
-        if (request.signal.aborted) return { status: 499, body: '' };
-        if (error instanceof KafkaError) throw new HttpError(error.retriable ? 503 : 400, error.message);
-        throw error;
-      }
-    },
-  };
+function json(value: unknown, headers: Readonly<Record<string, string>> = {}): HttpResponse {
+  const body = JSON.stringify(value ?? null);
+  return { headers: { 'content-type': 'application/json; charset=utf-8', ...headers }, body };
 }

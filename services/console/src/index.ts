@@ -1,2 +1,3 @@
 export * from './broker-view.ts';
-export { type Console, createConsole } from './console.ts';
+export { Console } from './console.ts';
+export * from './security/console-security.ts';

@@ -2,7 +2,7 @@
 import { Client } from '@naru/client';
 import { BatchBuilder } from '@naru/record';
 import { expect, test } from 'vitest';
-import { coordinated, openTransactions } from '../../../services/cli/src/transactions/hanging.ts';
+import { coordinated, openTransactions } from '../../../services/client/src/admin/hanging-transactions.ts';
 import { SimulatedCluster } from '../simulated-cluster.ts';
 
 const at = { topic: 'orders', partition: 0 };

@@ -1,7 +1,7 @@
 // Rows 43–45: orders of events that random faults almost never produce.
 import { errorCodes } from '@naru/kafka-protocol';
 import { expect, test } from 'vitest';
-import { coordinated, openTransactions } from '../../../services/cli/src/transactions/hanging.ts';
+import { coordinated, openTransactions } from '../../../services/client/src/admin/hanging-transactions.ts';
 import { firstBatch, states, TransactionStage, topic, transactionalId } from './transaction-stage.ts';
 
 test('a coordinator that has not heard of its successor cannot let a late batch in', async () => {

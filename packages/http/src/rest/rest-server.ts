@@ -7,7 +7,7 @@ import { formatAddress, type Timer, type Timers, type TlsSettings } from '@naru/
 import type { RenewableTls } from '@naru/runtime/certificates';
 import { allowPartialTrustChain, contextOptions } from '@naru/runtime/node';
 import { HttpError, RestError } from '../http-error.ts';
-import { boundAddress, close, limits, listen, readBody, readJson, send } from '../http-io.ts';
+import { boundAddress, close, limits, listen, peerOf, readBody, readJson, send } from '../http-io.ts';
 import { metricsRoute } from '../metrics-route.ts';
 import { isLoopback } from '../own-name.ts';
 import { type HttpResponse, type Method, type Route, RouteTable } from '../route-table.ts';
@@ -155,6 +155,7 @@ export class RestServer {
       params,
       query: new URLSearchParams(query),
       headers,
+      peer: peerOf(incoming),
       signal: gone.signal,
       json: () => readJson(incoming, values['rest.request.max.bytes']),
       bytes: () => readBody(incoming, values['rest.request.max.bytes']),

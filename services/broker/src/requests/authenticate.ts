@@ -36,7 +36,7 @@ export async function authenticate(
   return { ...failed('NONE', ''), token: step.token, authenticated, sessionLifetimeMs };
 }
 
-function failed(error: KafkaErrorName, errorMessage: string): broker.AuthenticateResponse {
+export function failed(error: KafkaErrorName, errorMessage: string): broker.AuthenticateResponse {
   return {
     errorCode: errorCodes[error],
     errorMessage,

@@ -33,15 +33,17 @@ export class BrokerGate {
   }
 
   /** Whether the client has authenticated as a broker. */
-  hasProof({ listener, principal }: Caller): boolean {
-    return this.#proving.has(listener) && this.#principals?.includes(principal) === true;
+  hasProof({ listener, principal, isDelegated }: Caller): boolean {
+    // A user may have the same name as the certificate of a broker.
+    return !isDelegated && this.#proving.has(listener) && this.#principals?.includes(principal) === true;
   }
 
   /**
    * The reason why the client may not act as the given broker, or as any broker if `brokerId` is omitted. Undefined if
    * the client is permitted.
    */
-  refusalOf({ listener, principal }: Caller, brokerId?: number): string | undefined {
+  refusalOf({ listener, principal, isDelegated }: Caller, brokerId?: number): string | undefined {
+    if (isDelegated) return `${principal} is a user of the console, not a broker`;
     if (this.#open.has(listener)) return undefined;
     if (this.#proving.has(listener) && this.#principals?.includes(principal, brokerId)) return undefined;
     const role = brokerId === undefined ? 'a broker' : `broker ${brokerId}`;

@@ -16,11 +16,14 @@ export interface Caller {
   readonly clientId?: string;
   /** The monotonic time at which the connection was accepted. */
   readonly connectedMs?: number;
+  /** Whether a broker has opened the connection on behalf of the principal. See `requests/delegation.ts`. */
+  readonly isDelegated?: boolean;
 }
 
 /** The client at the other end of a connection. Both protocols use it. */
 export class ClientSession implements Caller {
-  readonly host: string;
+  host: string;
+  isDelegated = false;
   readonly listener: string;
   readonly connectedMs: number;
   login: Authenticator | undefined;
@@ -37,6 +40,13 @@ export class ClientSession implements Caller {
 
   get principal(): Principal {
     return this.#principal;
+  }
+
+  /** Replaces the identity of a broker with that of a user, for the rest of the connection. */
+  delegate(principal: Principal, host: string): void {
+    this.#principal = principal;
+    this.host = host;
+    this.isDelegated = true;
   }
 
   /** Records the principal of a successful authentication. */

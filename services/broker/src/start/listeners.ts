@@ -6,6 +6,7 @@ import { ListenerSet } from '../listeners/listener-set.ts';
 import type { ListenerSecurity } from '../listeners/shared-listener.ts';
 import type { Endpoint } from '../metadata/endpoint.ts';
 import type { BrokerGate } from '../security/broker-gate.ts';
+import type { AuthenticationRules } from '../security/sasl/authenticator.ts';
 import { authenticationRules } from './authentication.ts';
 import type { BrokerContext } from './broker-context.ts';
 
@@ -15,6 +16,7 @@ export interface Ports {
   readonly addresses: ReadonlyMap<string, Address>;
   /** The advertised addresses. */
   readonly endpoints: readonly Endpoint[];
+  readonly logins: ReadonlyMap<string, AuthenticationRules>;
 }
 
 /** Binds the ports, because the registration needs them. Connections are only served once the broker has joined. */
@@ -32,7 +34,7 @@ export async function bindPorts(
   const listeners = new ListenerSet({ ...edges, limits, listeners: bound, interBroker, brokers, tls, logins });
   parts.started('listeners', () => listeners.close());
   const addresses = await listeners.listen();
-  return { listeners, addresses, endpoints: advertisedEndpoints(config, addresses, network) };
+  return { listeners, logins, addresses, endpoints: advertisedEndpoints(config, addresses, network) };
 }
 
 /** As in Kafka, port 0 is replaced by the bound port, and an empty host by the machine's host name. */

@@ -20,6 +20,7 @@ import { auditedCalls } from '../requests/audited-calls.ts';
 import { followerDenial } from '../requests/authorization/inter-broker-acl.ts';
 import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity.ts';
 import { clientCalls, type ServedRequests } from '../requests/client-calls.ts';
+import { withDelegation } from '../requests/delegation.ts';
 import { FetchHandler } from '../requests/fetch/fetch.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
@@ -37,6 +38,7 @@ import { aclsOf, authorizerOf } from './authorizer.ts';
 import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import type { Control } from './controller.ts';
+import { type Activity, activityTable } from './history.ts';
 import type { Replication } from './replication.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -50,6 +52,7 @@ export interface ServingParts {
   readonly producerIds: ProducerIds;
   readonly rpc: Rpc;
   readonly gate: BrokerGate;
+  readonly activity: Activity;
   readonly logThreshold: LogThreshold | undefined;
 }
 
@@ -181,7 +184,7 @@ function clientLimitsOf(
 
 function kafkaFront(
   { runtime, coordinatorRuntime, config, logger, audit }: BrokerContext,
-  { replication, cluster: { publisher }, rpc }: ServingParts,
+  { replication, cluster: { publisher, coordinators }, rpc }: ServingParts,
   served: ServedRequests,
   shared: SharedResources,
 ): KafkaListener {
@@ -194,7 +197,9 @@ function kafkaFront(
       leaders: replication.leaders,
       autoCreateTopics: config['auto.create.topics.enable'],
       coordinators: {
-        servers: config['coordinator.connect'],
+        get servers() {
+          return coordinators.addresses;
+        },
         status: (address) => coordinatorStatus(coordinatorRuntime, address, { timeoutMs: 1_000 }),
       },
       propagation: new MetadataPropagation({ ...self, rpc, publisher, timers, clock }),
@@ -215,7 +220,7 @@ function kafkaFront(
 
 function grpcHosts(
   { runtime, config, logger, requests }: BrokerContext,
-  { cluster, replication, control, transactions, rpc, gate }: ServingParts,
+  { cluster, replication, control, transactions, rpc, gate, activity }: ServingParts,
   served: ServedRequests,
   shared: SharedResources,
 ): (isForBrokers: boolean) => RpcHost {
@@ -233,11 +238,12 @@ function grpcHosts(
       return gate.refusalOf(client, replicaId) ?? followerDenial(authorizer, client);
     },
   });
-  const table = requestTable(served);
+  const table = requestTable({ ...served, calls: withDelegation(served.calls, gate, authorizer) });
   const fromBrokers = onlyFromBrokers(
     [
       ...controllerTable(control.controller, authorizer),
       ...peerTable(cluster.publisher, transactions.peer, authorizer),
+      ...activityTable(activity, authorizer),
     ],
     gate,
   );

@@ -1,10 +1,10 @@
 import type { Admin, TopicPartition, TransactionToAbort } from '@naru/client';
+import { coordinated, type OpenTransaction, openTransactions } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { withClient } from '../connection.ts';
 import { parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
 import { type Action, actionNames, actionOf, flags, required, type Values } from '../transactions/flags.ts';
-import { coordinated, type OpenTransaction, openTransactions } from '../transactions/hanging.ts';
 
 const minuteMs = 60_000;
 const epochMax = 32_767;

@@ -37,7 +37,7 @@ export interface BrokerSummary {
   readonly rack: string | null;
   readonly leads: number;
   readonly replicas: number;
-  /** Replicas that are not in sync. */
+  /** Replicas that are not in sync with their leader, without those that a reassignment is adding. */
   readonly behind: number;
 }
 

@@ -1,19 +1,31 @@
-import type { Admin, GroupDescription, GroupListing, GroupOffset, TopicPartition } from '@naru/client';
+import {
+  type Admin,
+  AuthorizationError,
+  type GroupDescription,
+  type GroupListing,
+  type GroupOffset,
+  type TopicPartition,
+} from '@naru/client';
 import { HttpError } from '@naru/http';
-import type { GroupDetail, GroupPage, GroupPosition, GroupSummary } from '../api-types.ts';
+import type { ApiRequest } from '../api-route.ts';
+import type { GroupDetail, GroupHistory, GroupPage, GroupPosition, GroupSummary } from '../api-types.ts';
 import type { BrokerView } from '../broker-view.ts';
-import type { Query } from '../query.ts';
+import { lagHistory, seriesOf, trendOf } from './history.ts';
+import { topicNamed } from './topics.ts';
 
 const groupsMax = 200;
 
 /** Returns one page of groups. With `lag`, it also fetches members and offsets, which takes longer. */
-export async function groupPage(view: BrokerView, admin: Admin, query: Query): Promise<GroupPage> {
+export async function groupPage(request: ApiRequest): Promise<GroupPage> {
+  const { query } = request;
   const search = query.text('search').trim().toLowerCase();
   const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
   const limit = query.count('limit', { default: 50, min: 1, max: groupsMax });
-  const found = (await admin.listGroups()).filter(({ groupId }) => groupId.toLowerCase().includes(search));
+  const found = (await listGroups(request)).filter(({ groupId }) => groupId.toLowerCase().includes(search));
   const listed = found.slice(from, from + limit);
-  const groups = query.flag('lag') ? await withLag(view, admin, listed) : listed.map((group) => summaryOf(group));
+  const groups = query.flag('lag')
+    ? await withLag(request, await describe(request, listed))
+    : listed.map((group) => summaryOf(group));
   return { total: found.length, groups };
 }
 
@@ -21,33 +33,76 @@ function summaryOf({ groupId, state, type }: GroupListing): GroupSummary {
   return { id: groupId, state, type, members: null, lag: null };
 }
 
-async function withLag(view: BrokerView, admin: Admin, listed: readonly GroupListing[]): Promise<GroupSummary[]> {
+/** Returns the groups that have offsets or assignments in a topic, with their lag in that topic. */
+export async function groupsOfTopic(request: ApiRequest): Promise<GroupPage> {
+  const { name } = topicNamed(request.view, request.topic);
+  const isOwn = ({ topic }: TopicPartition): boolean => topic === name;
+  const all = await listGroups(request);
+  const readers: DescribedGroup[] = [];
+  for (let from = 0; from < all.length; from += groupsMax) {
+    for (const group of await describe(request, all.slice(from, from + groupsMax))) {
+      const offsets = group.offsets.filter(isOwn);
+      const isAssigned = group.members.some(({ assignment }) => assignment.some(isOwn));
+      if (isAssigned || offsets.length > 0) readers.push({ ...group, offsets });
+    }
+  }
+  return { total: readers.length, groups: await withLag(request, readers.slice(0, groupsMax)) };
+}
+
+/** With Describe on the cluster, brokers also list the groups that the user may not describe. */
+async function listGroups({ user, access }: ApiRequest): Promise<GroupListing[]> {
+  return (await access.admin.listGroups()).filter(({ groupId }) => user.may('describe', 'group', groupId));
+}
+
+interface DescribedGroup extends GroupListing, Pick<GroupDescription, 'members'> {
+  readonly offsets: readonly GroupOffset[];
+}
+
+async function describe({ access: { admin } }: ApiRequest, listed: readonly GroupListing[]): Promise<DescribedGroup[]> {
   if (listed.length === 0) return [];
   const ids = listed.map(({ groupId }) => groupId);
   const [described, committed] = await Promise.all([
     admin.describeGroups(ids),
     Promise.all(ids.map((id) => admin.listGroupOffsets(id))),
   ]);
-  const ends = await endsOf(view, admin, committed.flat());
-  return listed.map((group, i) => ({
-    ...summaryOf(group),
-    members: described[i]?.members.length ?? null,
-    lag: (committed[i] ?? []).reduce((sum, offset) => sum + (lagOf(offset, ends) ?? 0), 0),
-  }));
+  return listed.map((group, i) => ({ ...group, members: described[i]?.members ?? [], offsets: committed[i] ?? [] }));
+}
+
+async function withLag({ view, access }: ApiRequest, groups: readonly DescribedGroup[]): Promise<GroupSummary[]> {
+  const ends = await endsOf(
+    view,
+    access.admin,
+    groups.flatMap(({ offsets }) => offsets),
+  );
+  return groups.map((group) => {
+    const lag = group.offsets.reduce((sum, offset) => sum + (lagOf(offset, ends) ?? 0), 0);
+    const trend = trendOf(lagHistory(view.history, group.groupId, group.offsets), view.history.intervalMs, lag);
+    return { ...summaryOf(group), members: group.members.length, lag, trend };
+  });
+}
+
+/** The broker returns only the offsets of topics that the user may describe, so the lag covers only those. */
+export async function groupHistory({ view: { history }, access, query }: ApiRequest): Promise<GroupHistory> {
+  const id = query.needed('id');
+  const offsets = await access.admin.listGroupOffsets(id);
+  return { timesMs: history.timesMs, series: { lag: seriesOf(lagHistory(history, id, offsets)) } };
 }
 
 export async function groupDetail(view: BrokerView, admin: Admin, id: string): Promise<GroupDetail> {
   const [[group], committed] = await Promise.all([admin.describeGroups([id]), admin.listGroupOffsets(id)]);
+  if (group?.error instanceof AuthorizationError) throw group.error;
   if (group === undefined || group.error !== undefined || (group.state === 'Dead' && committed.length === 0)) {
     throw new HttpError(404, `there is no group ${id}${group?.error === undefined ? '' : `: ${group.error.message}`}`);
   }
   const offsets = await positionsOf(view, admin, group, committed);
+  const lag = offsets.reduce((sum, position) => sum + (position.lag ?? 0), 0);
   return {
     id,
     state: group.state,
     assignor: group.protocol,
     coordinator: group.coordinator.id,
-    lag: offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0),
+    lag,
+    trend: trendOf(lagHistory(view.history, id, committed), view.history.intervalMs, lag),
     members: group.members.map((member) => ({
       id: member.memberId,
       instanceId: member.groupInstanceId ?? null,
@@ -69,7 +124,9 @@ async function positionsOf(
   const owners = new Map<string, string>();
   for (const { memberId, assignment } of group.members) for (const tp of assignment) owners.set(keyOf(tp), memberId);
   const known = new Set(committed.map(keyOf));
-  const unread = group.members.flatMap(({ assignment }) => assignment).filter((tp) => !known.has(keyOf(tp)));
+  const unread = group.members
+    .flatMap(({ assignment }) => assignment)
+    .filter((tp) => view.cluster.topics.has(tp.topic) && !known.has(keyOf(tp)));
   const all = [...committed, ...unread.map((tp) => ({ ...tp, offset: undefined }))];
   const ends = await endsOf(view, admin, all);
   return all

@@ -1,6 +1,6 @@
 import type { BrokerSummary, Health, Overview, PartitionCounts, Problem } from '../api-types.ts';
 import type { BrokerView, ClusterImage } from '../broker-view.ts';
-import { countHealth, worstOf } from './partition-health.ts';
+import { countHealth } from './partition-health.ts';
 
 /** Returns a summary of the cluster. */
 export function overviewOf(view: BrokerView): Overview {
@@ -10,22 +10,29 @@ export function overviewOf(view: BrokerView): Overview {
   for (const topic of cluster.topics.values()) {
     const own = countHealth(view, topic);
     for (const health of Object.keys(counts) as Health[]) counts[health] += own[health];
-    const worst = worstOf(own);
-    if (worst !== 'healthy') troubled[worst].push(topic.name);
+    const affected = affectedBy(own);
+    for (const health of Object.keys(counts) as Health[]) if (affected[health] > 0) troubled[health].push(topic.name);
   }
   return {
     clusterId: cluster.clusterId ?? '',
     servedBy: view.brokerId,
     isWritable: view.isWritable,
     controller: cluster.brokers.has(cluster.controllerId) ? cluster.controllerId : null,
-    problems: [...conditionsOf(view), ...clusterProblems(cluster), ...partitionProblems(counts, troubled)].sort(
-      (a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'),
-    ),
+    problems: [
+      ...conditionsOf(view),
+      ...clusterProblems(cluster),
+      ...partitionProblems(affectedBy(counts), troubled),
+    ].sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning')),
     brokers: brokersOf(cluster),
     topics: cluster.topics.size,
     internalTopics: [...cluster.topics.keys()].filter((name) => name.startsWith('__')).length,
     partitions: counts,
   };
+}
+
+/** As in the metrics, a partition that is below its minimum ISR is under-replicated as well. */
+function affectedBy(counts: PartitionCounts): PartitionCounts {
+  return { ...counts, 'under-replicated': counts['under-replicated'] + counts['under-min-isr'] };
 }
 
 /** These conditions cover some partitions. The overview derives the same problems for all partitions from metadata. */
@@ -59,7 +66,7 @@ function partitionProblems(counts: PartitionCounts, topics: Readonly<Record<Heal
     const names = topics[health];
     const some = names.length === 0 ? '' : ` (${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''})`;
     const number = counts[health] === 1 ? 'One partition' : `${counts[health].toLocaleString('en')} partitions`;
-    return [{ severity, text: `${number} ${what}${some}`, link: '/console/topics?sort=health' }];
+    return [{ severity, text: `${number} ${what}${some}`, link: '/console/topics?sort=health&internal=true' }];
   };
   const plural = (health: Health, one: string, many: string): string => (counts[health] === 1 ? one : many);
   return [
@@ -81,13 +88,14 @@ function brokersOf({ brokers, absences, topics }: ClusterImage): BrokerSummary[]
     return load;
   };
   for (const { partitions } of topics.values()) {
-    for (const { replicas, state } of partitions) {
+    for (const { replicas, adding, state } of partitions) {
+      const isLed = state !== undefined && state.leader >= 0;
       for (const id of replicas) {
         const load = loadOf(id);
         load.replicas++;
-        if (!state?.isr.some(({ brokerId }) => brokerId === id)) load.behind++;
+        if (isLed && !adding.includes(id) && !state.isr.some(({ brokerId }) => brokerId === id)) load.behind++;
       }
-      if (state !== undefined && state.leader >= 0) loadOf(state.leader).leads++;
+      if (isLed) loadOf(state.leader).leads++;
     }
   }
   const gone = [...absences].filter(([id, { unregistered }]) => !brokers.has(id) && !unregistered);

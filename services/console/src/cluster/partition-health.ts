@@ -4,10 +4,12 @@ import type { BrokerView, PartitionImage, TopicImage } from '../broker-view.ts';
 /** From the worst to the best. */
 const order: readonly Health[] = ['offline', 'under-min-isr', 'under-replicated', 'healthy'];
 
-export function healthOf({ replicas, state }: PartitionImage, minInsyncReplicas: number): Health {
+export function healthOf({ replicas, adding, state }: PartitionImage, minInsyncReplicas: number): Health {
   if (state === undefined || state.leader < 0) return 'offline';
-  if (state.isr.length < Math.min(minInsyncReplicas, replicas.length)) return 'under-min-isr';
-  return state.isr.length < replicas.length ? 'under-replicated' : 'healthy';
+  // As in the metrics, a replica that a reassignment is still adding is not missing.
+  const expected = replicas.length - adding.length;
+  if (state.isr.length < Math.min(minInsyncReplicas, expected)) return 'under-min-isr';
+  return state.isr.length < expected ? 'under-replicated' : 'healthy';
 }
 
 export function countHealth(view: BrokerView, topic: TopicImage): PartitionCounts {

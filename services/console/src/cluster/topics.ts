@@ -9,6 +9,7 @@ import {
 } from '../api-types.ts';
 import type { BrokerView, PartitionImage, TopicImage } from '../broker-view.ts';
 import type { Query } from '../query.ts';
+import { sparklineOf } from './history.ts';
 import { countHealth, healthOf, rankOf, worstOf } from './partition-health.ts';
 
 const topicsMax = 1_000;
@@ -27,7 +28,11 @@ export function topicPage(view: BrokerView, query: Query, sizes: ReadonlyMap<str
     if (topic.name.toLowerCase().includes(search)) found.push(summaryOf(view, topic, sizes));
   }
   found.sort(comparing(order, query.flag('descending')));
-  return { total: found.length, topics: found.slice(from, from + limit) };
+  const topics = found.slice(from, from + limit).map((topic) => {
+    const bytesIn = view.history.ofTopic(topic.name, 'bytesIn');
+    return bytesIn.some((rate) => rate > 0) ? { ...topic, bytesIn: sparklineOf(bytesIn) } : topic;
+  });
+  return { total: found.length, topics };
 }
 
 function summaryOf(view: BrokerView, topic: TopicImage, sizes: ReadonlyMap<string, number> | undefined): TopicSummary {
@@ -35,13 +40,17 @@ function summaryOf(view: BrokerView, topic: TopicImage, sizes: ReadonlyMap<strin
   return {
     name: topic.name,
     partitions: topic.partitions.length,
-    replicas: topic.partitions[0]?.replicas.length ?? 0,
+    replicas: replicationFactorOf(topic),
     health: worstOf(counts),
     unhealthy: topic.partitions.length - counts.healthy,
     cleanup: topic.config.get('cleanup.policy') ?? '',
     isBeingDeleted: topic.markedForDeletion,
     sizeBytes: sizes === undefined ? null : (sizes.get(topic.name) ?? 0),
   };
+}
+
+function replicationFactorOf({ partitions: [first] }: TopicImage): number {
+  return first === undefined ? 0 : first.replicas.length - first.adding.length;
 }
 
 type Comparison = (a: TopicSummary, b: TopicSummary) => number;
@@ -77,7 +86,7 @@ export function topicDetail(view: BrokerView, name: string, query: Query): Topic
     name,
     id: topic.id,
     isBeingDeleted: topic.markedForDeletion,
-    minInsyncReplicas,
+    minInsyncReplicas: Math.min(minInsyncReplicas, replicationFactorOf(topic)),
     brokers: [...ids].sort((a, b) => a - b).map((id) => ({ id, isRunning: view.cluster.brokers.has(id) })),
     counts: countHealth(view, topic),
     total: topic.partitions.length,
@@ -95,7 +104,8 @@ function partitionDetail(partition: PartitionImage, index: number, minInsyncRepl
     leader: state === undefined || state.leader < 0 ? null : state.leader,
     leaderEpoch: state?.leaderEpoch ?? -1,
     replicas,
-    isr: state?.isr.map(({ brokerId }) => brokerId) ?? [],
+    // Without a leader, the metadata keeps the last ISR, but no replica is in sync.
+    isr: state === undefined || state.leader < 0 ? [] : state.isr.map(({ brokerId }) => brokerId),
     adding,
     removing,
   };

@@ -1,4 +1,5 @@
 import type { Settings } from '@naru/config';
+import { consoleServiceSettings } from './console-service-settings.ts';
 
 /** The HTTP port for metrics, readiness and the console. */
 export const httpSettings = {
@@ -16,13 +17,34 @@ export const httpSettings = {
   },
   'console.enable': {
     type: 'boolean',
-    doc: 'Whether metrics.port serves the console, which shows the records of all topics without authentication. If unset, the console is served only if other machines cannot reach metrics.host and neither TLS, SASL nor authorization is enabled.',
+    doc: 'Whether metrics.port serves the console. If unset, it is served if users can sign in, or if other machines cannot reach metrics.host and neither TLS, SASL nor authorization is enabled.',
   },
   'console.write.enable': {
     type: 'boolean',
-    default: false,
-    doc: 'Whether the console on metrics.port may write records, create topics and reset the offsets of groups.',
+    doc: 'Whether the console may write records and change the cluster. If unset, it may do so only for users who have signed in.',
   },
+  'console.authentication.enable': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether users must sign in to the console of a broker that has a SASL listener. Without authentication, the console shows all records to every visitor.',
+  },
+  'console.listener.name': {
+    type: 'string',
+    doc: 'The SASL listener whose mechanisms and certificate the console uses. Defaults to the first that requires no client certificate, preferably with TLS.',
+  },
+  'console.session.timeout.ms': {
+    type: 'int',
+    default: 28_800_000,
+    min: 1_000,
+    doc: 'The time after which a user of the console must sign in again.',
+  },
+  'console.history.interval.ms': {
+    type: 'int',
+    default: 10_000,
+    min: 100,
+    doc: "The time between the samples of the console's charts, which show 360 samples. Use the same value on all brokers.",
+  },
+  ...consoleServiceSettings,
 } as const satisfies Settings;
 
 export const loggingSettings = {

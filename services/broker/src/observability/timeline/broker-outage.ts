@@ -1,4 +1,11 @@
-import { counted, durationText, type EntrySource, Tally, type TimelineEntry } from './timeline-entry.ts';
+import {
+  counted,
+  durationText,
+  type EntrySource,
+  type IsVisible,
+  Tally,
+  type TimelineEntry,
+} from './timeline-entry.ts';
 
 type StepKind =
   | 'stopping'
@@ -98,7 +105,7 @@ export class BrokerOutage implements EntrySource {
     this.#endIfOver(nowMs);
   }
 
-  entry(id: number, nowMs: number): TimelineEntry {
+  entry(id: number, nowMs: number, isVisible: IsVisible): TimelineEntry {
     return {
       id,
       startedMs: this.startedMs,
@@ -107,7 +114,7 @@ export class BrokerOutage implements EntrySource {
       title: this.#title(nowMs),
       steps: [...this.#steps].map(([kind, { timeMs, partitions, note }]) => ({
         timeMs,
-        text: note === '' ? this.#textOf(kind, partitions) : note,
+        text: note === '' ? this.#textOf(kind, partitions.count, partitions.partitions(isVisible)) : note,
       })),
     };
   }
@@ -128,8 +135,7 @@ export class BrokerOutage implements EntrySource {
     return this.isOpen ? `${name} has been out of sync for ${lasted}` : `${name} fell behind${often}, for ${lasted}`;
   }
 
-  #textOf(kind: StepKind, partitions: Tally): string {
-    const { count, partitions: what } = partitions;
+  #textOf(kind: StepKind, count: number, what: string): string {
     switch (kind) {
       case 'stopping':
         return 'it began to stop';

@@ -1,9 +1,15 @@
-import { type EntrySource, Tally, type TimelineEntry } from './timeline-entry.ts';
+import { type EntrySource, type IsVisible, Tally, type TimelineEntry } from './timeline-entry.ts';
 
 /** Events of one type that are at most this far apart form one entry. */
 const pauseMsMax = 10_000;
 
-export type EventKind = 'topics-created' | 'topics-deleted' | 'leaders-moved' | 'isr-grown';
+export type EventKind =
+  | 'topics-created'
+  | 'topics-deleted'
+  | 'topics-configured'
+  | 'partitions-added'
+  | 'leaders-moved'
+  | 'isr-grown';
 
 /** Events of one type that occurred close together, such as the topics that a script created. */
 export class GroupedEvents implements EntrySource {
@@ -27,18 +33,23 @@ export class GroupedEvents implements EntrySource {
     this.#lastMs = nowMs;
   }
 
-  entry(id: number): TimelineEntry {
+  entry(id: number, _nowMs: number, isVisible: IsVisible): TimelineEntry {
     const { startedMs } = this;
-    return { id, startedMs, endedMs: this.#lastMs, severity: 'info', title: this.#title(), steps: [] };
+    return { id, startedMs, endedMs: this.#lastMs, severity: 'info', title: this.#title(isVisible), steps: [] };
   }
 
-  #title(): string {
-    const { count, names, partitions } = this.#things;
+  #title(isVisible: IsVisible): string {
+    const { count } = this.#things;
+    const [names, partitions] = [this.#things.topics(isVisible), this.#things.partitions(isVisible)];
     switch (this.kind) {
       case 'topics-created':
         return count === 1 ? `Topic ${names} was created` : `${count} topics were created: ${names}`;
       case 'topics-deleted':
         return count === 1 ? `Topic ${names} was deleted` : `${count} topics were deleted: ${names}`;
+      case 'topics-configured':
+        return `The settings of ${names} were changed`;
+      case 'partitions-added':
+        return `Partitions were added to ${names}`;
       case 'leaders-moved':
         return `Another broker leads ${partitions}`;
       case 'isr-grown':

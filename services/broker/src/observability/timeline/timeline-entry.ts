@@ -9,10 +9,13 @@ export interface TimelineEntry {
   readonly steps: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
+/** Whether the reader may see the name of a topic. */
+export type IsVisible = (topic: string) => boolean;
+
 /** Accumulates events and renders its entry on demand. */
 export interface EntrySource {
   readonly startedMs: number;
-  entry(id: number, nowMs: number): TimelineEntry;
+  entry(id: number, nowMs: number, isVisible: IsVisible): TimelineEntry;
 }
 
 /** The maximum number of names in a text. The rest are only counted. */
@@ -33,15 +36,16 @@ export class Tally {
   }
 
   /** For example `2 partitions (a-0, b-0)`. The names are omitted if there are many. */
-  get partitions(): string {
-    const names = this.#count > namedMax ? '' : ` (${this.names})`;
-    return counted(this.#count, 'partition') + names;
+  partitions(isVisible: IsVisible): string {
+    const isNamed = this.#count <= namedMax && this.#names.every((name) => isVisible(name.replace(/-\d+$/, '')));
+    return counted(this.#count, 'partition') + (isNamed ? ` (${this.#names.join(', ')})` : '');
   }
 
   /** `a, b, c and 4 more` */
-  get names(): string {
+  topics(isVisible: IsVisible): string {
     const more = this.#count - this.#names.length;
-    return this.#names.join(', ') + (more > 0 ? ` and ${more} more` : '');
+    const names = this.#names.map((name) => (isVisible(name) ? name : '(hidden)'));
+    return names.join(', ') + (more > 0 ? ` and ${more} more` : '');
   }
 }
 

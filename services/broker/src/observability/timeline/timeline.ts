@@ -2,7 +2,7 @@ import type { MetadataDelta, PartitionChange } from '../../metadata/metadata-del
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { BrokerOutage } from './broker-outage.ts';
 import { type EventKind, GroupedEvents, SingleEvent } from './grouped-events.ts';
-import type { EntrySource, TimelineEntry } from './timeline-entry.ts';
+import type { EntrySource, IsVisible, TimelineEntry } from './timeline-entry.ts';
 
 const entriesMax = 200;
 
@@ -32,8 +32,8 @@ export class Timeline {
   }
 
   /** The newest first. */
-  entries(nowMs: number): TimelineEntry[] {
-    return this.#sources.map(({ id, source }) => source.entry(id, nowMs)).reverse();
+  entries(nowMs: number, isVisible: IsVisible = () => true): TimelineEntry[] {
+    return this.#sources.map(({ id, source }) => source.entry(id, nowMs, isVisible)).reverse();
   }
 
   readonly observe = (image: MetadataImage, delta: MetadataDelta): void => {
@@ -41,6 +41,8 @@ export class Timeline {
     this.#observeBrokers(image, delta, nowMs);
     for (const { name } of delta.topicsCreated) this.#gather('topics-created', name, nowMs);
     for (const { name } of delta.topicsDeleted) this.#gather('topics-deleted', name, nowMs);
+    for (const { name } of delta.topicConfigsChanged) this.#gather('topics-configured', name, nowMs);
+    for (const name of grownTopics(delta)) this.#gather('partitions-added', name, nowMs);
     for (const change of delta.partitionsChanged) this.#observePartition(change, nowMs);
     if (delta.topicsDeleted.length > 0) this.#forgetDeleted(delta, nowMs);
     if (delta.controllerChanged) this.#observeController(image, nowMs);
@@ -123,6 +125,12 @@ export class Timeline {
     this.#sources.push({ id: this.#nextId++, source });
     if (this.#sources.length > entriesMax) this.#sources.shift();
   }
+}
+
+function grownTopics({ partitionsChanged, topicsCreated }: MetadataDelta): ReadonlySet<string> {
+  const names = new Set(partitionsChanged.filter(({ before }) => before === undefined).map(({ topic }) => topic.name));
+  for (const { name } of topicsCreated) names.delete(name);
+  return names;
 }
 
 function partitionsBehind(brokerId: number, { topics }: MetadataImage): string[] {

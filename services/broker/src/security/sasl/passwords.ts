@@ -24,13 +24,13 @@ export function checkListedPasswords(passwords: ReadonlyMap<string, string>): Pa
  * Checks passwords against the users' SCRAM credentials. Passwords are hashed one at a time, because hashing takes
  * milliseconds on a thread that disk I/O also needs.
  */
-export function checkScramPasswords(users: ScramUsers): PasswordCheck {
+export function checkScramPasswords(users: ScramUsers, mechanism?: ScramMechanism): PasswordCheck {
   let last: Promise<unknown> = Promise.resolve();
   let waitingCount = 0;
   return async (user, password) => {
     if (waitingCount >= waitingMax) return false;
     waitingCount++;
-    const result = last.then(() => isScramPassword(users, user, password));
+    const result = last.then(() => isScramPassword(users, user, password, mechanism));
     last = result.catch(() => {});
     return result.finally(() => {
       waitingCount--;
@@ -38,8 +38,12 @@ export function checkScramPasswords(users: ScramUsers): PasswordCheck {
   };
 }
 
-async function isScramPassword(users: ScramUsers, user: string, password: string): Promise<boolean> {
-  const mechanism = mechanismOf(users, user);
+async function isScramPassword(
+  users: ScramUsers,
+  user: string,
+  password: string,
+  mechanism: ScramMechanism = mechanismOf(users, user),
+): Promise<boolean> {
   const { credential, isUser } = users.find(mechanism, user);
   const { keyBytes, digest } = scramMechanisms[mechanism];
   const salted = await hashPassword(password, credential.salt, credential.iterations, keyBytes, digest);

@@ -1,13 +1,16 @@
-import type { ActiveProducer, Admin, PartitionProducers, TopicPartition, TransactionDescription } from '@naru/client';
-import { partitionName } from '../partitions.ts';
+import type { TopicPartition } from '../topic-partition.ts';
+import type { Admin } from './admin.ts';
+import type { ActiveProducer, PartitionProducers, TransactionDescription } from './transaction-results.ts';
 
-/** An open transaction, which blocks the `read_committed` consumers of a partition. */
+const partitionName = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
+
+/** An open transaction, which blocks the `read_committed` consumers of a partition. @internal */
 export interface OpenTransaction extends TopicPartition {
   readonly producer: ActiveProducer;
   readonly start: bigint;
 }
 
-/** Throws the error of the first partition that could not be described. */
+/** Throws the error of the first partition that could not be described. @internal */
 export function openTransactions(described: readonly PartitionProducers[]): readonly OpenTransaction[] {
   return described.flatMap(({ topic, partition, error, producers }) => {
     if (error !== undefined) throw error;
@@ -20,7 +23,7 @@ export function openTransactions(described: readonly PartitionProducers[]): read
 
 /**
  * Returns the coordinators' descriptions of these transactions, by partition and producer ID. A transaction that is
- * missing from the result is hanging: no coordinator will ever complete it.
+ * missing from the result is hanging: no coordinator will ever complete it. @internal
  */
 export async function coordinated(
   admin: Admin,

@@ -1,0 +1,47 @@
+import { ConfigError } from '@naru/config';
+import { isLoopback } from '@naru/http';
+import { isSecured } from '../config/authorization-config.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+
+export type ConsoleMode =
+  | { readonly kind: 'disabled'; readonly reason: string }
+  /** Every visitor has the permissions of the broker. */
+  | { readonly kind: 'open' }
+  /** Visitors sign in with credentials that the listener accepts. */
+  | { readonly kind: 'authenticated'; readonly listener: string };
+
+/**
+ * Without authentication, the console must be enabled explicitly if it would expose records to other machines or bypass
+ * the security of the listeners. Throws `ConfigError`.
+ */
+export function consoleModeOf(config: BrokerConfig): ConsoleMode {
+  const isEnabled = config['console.enable'];
+  if (isEnabled === false) return { kind: 'disabled', reason: 'console.enable is false' };
+  const listener = config['console.authentication.enable'] ? listenerOf(config) : undefined;
+  if (listener !== undefined) return { kind: 'authenticated', listener };
+  if (isEnabled || (isLoopback(config['metrics.host']) && !isSecured(config))) return { kind: 'open' };
+  const risk = isSecured(config) ? 'this broker is secured' : 'other machines can reach this port';
+  const fix =
+    'Name a SASL listener in console.listener.name, or set console.enable=true to let everyone read all records';
+  return { kind: 'disabled', reason: `${risk}, and users cannot sign in. ${fix}` };
+}
+
+function listenerOf({
+  'console.listener.name': given,
+  'console.enable': isEnabled,
+  logins,
+  listenerTls,
+}: BrokerConfig): string | undefined {
+  const names = [...logins.keys()];
+  if (given) {
+    if (logins.has(given.toUpperCase())) return given.toUpperCase();
+    const fix = names.length === 0 ? 'this broker has none' : `use ${names.join(' or ')}`;
+    throw new ConfigError(
+      'console.listener.name',
+      `'console.listener.name' is '${given}', not a SASL listener: ${fix}`,
+    );
+  }
+  // By default, a password alone must not grant the access for which a listener also requires a certificate.
+  const usable = names.filter((name) => listenerTls.get(name)?.['ssl.client.auth'] !== 'required');
+  return usable.find((name) => listenerTls.has(name)) ?? usable[0] ?? (isEnabled ? names[0] : undefined);
+}

@@ -1,0 +1,62 @@
+import type { BrokerView } from '@naru/console';
+import { coordinatorStatus } from '@naru/coordinator-client';
+import { formatAddress } from '@naru/runtime';
+import type { Broker } from '../broker.ts';
+import { type BrokerConfig, brokerConfigDefinition } from '../config/broker-config.ts';
+import { logConfigDefinition } from '../log/log-config.ts';
+import { addressOf, type Endpoint } from '../metadata/endpoint.ts';
+import { defaultBrokerConfig } from '../metadata/metadata-image.ts';
+import { decodeInternalRecord } from '../observability/internal-records.ts';
+import type { Timeline } from '../observability/timeline/timeline.ts';
+import { consoleModeOf } from './console-mode.ts';
+
+const coordinatorTimeoutMs = 1_000;
+
+/** No setting name has different meanings for brokers and topics, so one map holds both. */
+const defaults: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ...brokerConfigDefinition.settings, ...logConfigDefinition.settings }).flatMap(([name, setting]) => {
+    return 'default' in setting ? [[name, String(setting.default)]] : [];
+  }),
+);
+
+/** The state of the broker that its console shows. */
+export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline): BrokerView {
+  const id = String(broker.id);
+  // Brokers can always reach this listener, whereas a client listener may be advertised to another network.
+  const address = addressOf(broker, config.listening.interBroker) ?? (broker.endpoints[0] as Endpoint).address;
+  return {
+    brokerId: broker.id,
+    runtime: broker.internalRuntime,
+    get cluster() {
+      return broker.publisher.image;
+    },
+    get conditions() {
+      return broker.conditions;
+    },
+    bootstrapServers: formatAddress(address),
+    isWritable: config['console.write.enable'] ?? consoleModeOf(config).kind === 'authenticated',
+    hasAuthorizer: config.access !== undefined,
+    settings: Object.fromEntries(Object.entries(config).filter(([name]) => name.startsWith('console.'))),
+    history: broker.consoleParts.history,
+    timeline: (isVisible) => {
+      const nowMs = broker.internalRuntime.clock.wallMs();
+      return { sinceMs: timeline.sinceMs, nowMs, stories: timeline.entries(nowMs, isVisible) };
+    },
+    minInsyncReplicas: (topic) => {
+      const name = 'min.insync.replicas';
+      const { brokerConfigs } = broker.publisher.image;
+      const dynamic = brokerConfigs.get(id)?.get(name) ?? brokerConfigs.get(defaultBrokerConfig)?.get(name);
+      return Number(topic.config.get(name) ?? dynamic ?? config[name]);
+    },
+    decodeInternalRecord,
+    defaultOf: (name) => defaults.get(name),
+    coordinators: () => {
+      return Promise.all(
+        broker.consoleParts.cluster.coordinators.addresses.map(async (server) => {
+          const status = coordinatorStatus(broker.coordinatorRuntime, server, { timeoutMs: coordinatorTimeoutMs });
+          return { address: server, role: (await status.catch(() => undefined))?.role };
+        }),
+      );
+    },
+  };
+}

@@ -1,0 +1,92 @@
+import type { activity } from '@naru/rpc';
+import type { Clock } from '@naru/runtime';
+import type { GroupCoordinator } from '../../groups/coordinator/group-coordinator.ts';
+import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { RequestMetrics } from '../traffic/request-metrics.ts';
+import type { TopicTraffic } from '../traffic/topic-traffic.ts';
+
+export interface ActivitySources {
+  readonly clock: Clock;
+  readonly intervalMs: number;
+  readonly publisher: MetadataPublisher;
+  readonly replicas: ReplicaManager;
+  readonly groups: GroupCoordinator;
+  readonly requests: RequestMetrics;
+}
+
+/** Derives rates from this broker's counters on request. All requests in one interval share one sample. */
+export class ActivitySampler {
+  readonly #sources: ActivitySources;
+  /** The values of the counters in the previous sample, by their owner. */
+  readonly #counted = new WeakMap<object, readonly number[]>();
+  #sampledMs: number;
+  #last: { readonly interval: number; readonly sample: activity.SampleActivityResponse } | undefined;
+
+  constructor(sources: ActivitySources) {
+    this.#sources = sources;
+    this.#sampledMs = sources.clock.monotonicMs();
+  }
+
+  sample({ positionsVersion }: activity.SampleActivityRequest): activity.SampleActivityResponse {
+    const interval = Math.round(this.#sources.clock.wallMs() / this.#sources.intervalMs);
+    if (this.#last?.interval !== interval) this.#last = { interval, sample: this.#measure() };
+    const { sample } = this.#last;
+    return sample.positions?.version === positionsVersion ? { ...sample, positions: undefined } : sample;
+  }
+
+  #measure(): activity.SampleActivityResponse {
+    const { clock, publisher, replicas, groups, requests } = this.#sources;
+    const seconds = Math.max(1, clock.monotonicMs() - this.#sampledMs) / 1_000;
+    this.#sampledMs = clock.monotonicMs();
+    const ratesOf = (owner: object, counts: readonly number[]): number[] => {
+      const before = this.#counted.get(owner);
+      this.#counted.set(owner, counts);
+      return counts.map((count, i) => (count - (before?.[i] ?? 0)) / seconds);
+    };
+    const trafficOf = (of: TopicTraffic): number[] =>
+      ratesOf(of, [of.bytesIn.value, of.bytesOut.value, of.messagesIn.value, of.messagesOut.value]);
+    const produce = [...requests.all].find(({ request }) => request === 'Produce')?.total;
+    const [count = 0, durationMs = 0] = produce === undefined ? [] : ratesOf(produce, [produce.count, produce.sum]);
+    const p99Ms = count === 0 ? 0 : (produce?.quantiles([0.99])[0] ?? 0);
+    let [diskBytes, leaders, endSum] = [0, 0, 0];
+    for (const { partition } of replicas.hosted) {
+      diskBytes += partition?.log.sizeBytes ?? 0;
+      if (!partition?.isLeader) continue;
+      leaders++;
+      endSum += partition.highWatermark;
+    }
+    // A commit advances a partition of the offsets topic, so the sum covers the offsets of groups as well.
+    const version = [publisher.image.zxid, groups.shards.length, leaders, endSum].join();
+    const known = this.#last?.sample.positions;
+    const topics = Array.from(replicas.traffic.topics, (of) => ({ topic: of.topic, rates: trafficOf(of) }));
+    return {
+      totals: [...trafficOf(replicas.traffic.all), count, durationMs, p99Ms, diskBytes],
+      topics: topics.filter(({ rates }) => rates.some((rate) => rate > 0)),
+      positions: known?.version === version ? known : { version, ends: this.#ends(), committed: this.#committed() },
+    };
+  }
+
+  #ends(): activity.TopicPositions[] {
+    const ends = new Map<string, { group: string; topic: string; partitions: number[]; offsets: number[] }>();
+    for (const { identity, partition } of this.#sources.replicas.hosted) {
+      if (!partition?.isLeader) continue;
+      const found = ends.get(identity.topic) ?? { group: '', topic: identity.topic, partitions: [], offsets: [] };
+      ends.set(identity.topic, found);
+      found.partitions.push(identity.partition);
+      found.offsets.push(partition.highWatermark);
+    }
+    return [...ends.values()];
+  }
+
+  #committed(): activity.TopicPositions[] {
+    return this.#sources.groups.shards.flatMap(({ committed }) =>
+      [...committed.groupsWithOffsets].flatMap((group) =>
+        Array.from(committed.offsetsOf(group), ([topic, values]) => {
+          const offsets = Array.from(values.values(), ({ offset }) => offset);
+          return { group, topic, partitions: [...values.keys()], offsets };
+        }),
+      ),
+    );
+  }
+}

@@ -1,0 +1,111 @@
+import type { activity } from '@naru/rpc';
+import { SeriesTable, samplesMax } from './series-table.ts';
+
+/** The order of the values in a sample. A topic has the first four. */
+const columns = [
+  'bytesIn',
+  'bytesOut',
+  'recordsIn',
+  'recordsOut',
+  'produceRequests',
+  'produceMs',
+  'produceP99Ms',
+  'diskBytes',
+] as const;
+type Column = (typeof columns)[number];
+
+/** The lag of each group in each topic, by `lagKey`. */
+export type Lags = ReadonlyMap<string, readonly [number]>;
+
+/** The recent activity of the whole cluster. Its values occupy at most 10 MB. NaN stands for an unknown value. */
+export class ClusterHistory {
+  readonly intervalMs: number;
+  readonly #brokers = new SeriesTable(columns.length, 100);
+  readonly #topics = new SeriesTable(4, 1_000);
+  readonly #lags = new SeriesTable(1, 2_000);
+  #lastMs = 0;
+  #samples = 0;
+
+  constructor(intervalMs: number) {
+    this.intervalMs = intervalMs;
+  }
+
+  get timesMs(): number[] {
+    return Array.from({ length: this.#samples }, (_, i) => this.#lastMs - (this.#samples - 1 - i) * this.intervalMs);
+  }
+
+  /** The brokers that have had any activity. */
+  get brokerIds(): number[] {
+    return Array.from(this.#brokers.names, Number);
+  }
+
+  ofBroker(id: number, column: Column): number[] {
+    return this.#brokers.read(String(id), columns.indexOf(column), this.#samples);
+  }
+
+  ofTopic(topic: string, column: Column): number[] {
+    return this.#topics.read(topic, columns.indexOf(column), this.#samples);
+  }
+
+  lagOf(group: string, topic: string): number[] {
+    return this.#lags.read(lagKey(group, topic), 0, this.#samples);
+  }
+
+  /** Adds the samples of the brokers that responded. If the clock was set back, the earlier samples move with it. */
+  record(timeMs: number, samples: ReadonlyMap<number, activity.SampleActivityResponse>, lags: Lags): void {
+    const missed = this.#samples === 0 ? 0 : Math.max(0, Math.round((timeMs - this.#lastMs) / this.intervalMs) - 1);
+    if (missed > 0) for (const table of [this.#brokers, this.#topics, this.#lags]) table.skip(missed);
+    const topics = new Map<string, readonly number[]>();
+    for (const { topic, rates } of [...samples.values()].flatMap((sample) => sample.topics)) {
+      topics.set(topic, topics.get(topic)?.map((rate, i) => rate + (rates[i] ?? 0)) ?? rates);
+    }
+    this.#brokers.append(new Map(Array.from(samples, ([id, { totals }]) => [String(id), totals])), Number.NaN);
+    this.#topics.append(topics, 0);
+    this.#lags.append(lags, Number.NaN);
+    this.#lastMs = timeMs;
+    this.#samples = Math.min(samplesMax, this.#samples + missed + 1);
+  }
+
+  /** A new topic with the same name must not inherit the history. */
+  forgetTopic(topic: string): void {
+    this.#topics.delete(topic);
+    for (const name of this.#lags.names) if (name.startsWith(lagKey('', topic))) this.#lags.delete(name);
+  }
+
+  export(): activity.ReadHistoryResponse {
+    const tables = { brokers: this.#brokers.export(), topics: this.#topics.export(), lags: this.#lags.export() };
+    return { intervalMs: this.intervalMs, lastMs: this.#lastMs, samples: this.#samples, ...tables };
+  }
+
+  /** Continues the history of another broker. Returns false if that history is empty or has another interval. */
+  import({ intervalMs, lastMs, samples, brokers, topics, lags }: activity.ReadHistoryResponse): boolean {
+    if (intervalMs !== this.intervalMs || samples <= 0 || samples > samplesMax) return false;
+    this.#brokers.import(brokers);
+    this.#topics.import(topics);
+    this.#lags.import(lags);
+    this.#lastMs = lastMs;
+    this.#samples = samples;
+    return true;
+  }
+}
+
+/** The lag in a topic is unknown if the leader of one of its partitions has not reported. */
+export function lagsOf(positions: readonly activity.ActivityPositions[]): Lags {
+  const ends = new Map<string, number[]>();
+  for (const { topic, partitions, offsets } of positions.flatMap((each) => each.ends)) {
+    const known = ends.get(topic) ?? [];
+    ends.set(topic, known);
+    for (const [i, partition] of partitions.entries()) known[partition] = offsets[i] as number;
+  }
+  const lags = new Map<string, [number]>();
+  for (const { group, topic, partitions, offsets } of positions.flatMap((each) => each.committed)) {
+    const known = ends.get(topic) ?? [];
+    const lag = partitions.reduce((sum, at, i) => sum + Math.max(0, (known[at] ?? Number.NaN) - (offsets[i] ?? 0)), 0);
+    lags.set(lagKey(group, topic), [lag]);
+  }
+  return lags;
+}
+
+function lagKey(group: string, topic: string): string {
+  return `${topic}/${group}`;
+}

@@ -1,0 +1,42 @@
+import { type activity, activityMethods } from '@naru/rpc';
+import type { GroupCoordinator } from '../groups/coordinator/group-coordinator.ts';
+import { ActivitySampler } from '../observability/history/activity-sampler.ts';
+import { ClusterHistory } from '../observability/history/cluster-history.ts';
+import { checkWith } from '../requests/authorization/authorized-call.ts';
+import { fromBroker } from '../requests/authorization/inter-broker-acl.ts';
+import { entry, type UnaryEntry } from '../requests/unary-entry.ts';
+import type { Authorizer } from '../security/authorizer.ts';
+import type { BrokerContext } from './broker-context.ts';
+import type { Cluster } from './cluster.ts';
+import type { Replication } from './replication.ts';
+
+const requestCost = 65_536;
+
+export interface Activity {
+  readonly sampler: ActivitySampler;
+  /** Empty unless this broker serves the console. */
+  readonly history: ClusterHistory;
+}
+
+/** Every broker provides samples, because the console of another broker may need them. */
+export function prepareActivity(
+  { runtime: { clock }, config, requests }: BrokerContext,
+  { publisher }: Cluster,
+  { replicas }: Replication,
+  groups: GroupCoordinator,
+): Activity {
+  const intervalMs = config['console.history.interval.ms'];
+  const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests });
+  return { sampler, history: new ClusterHistory(intervalMs) };
+}
+
+export function activityTable({ sampler, history }: Activity, authorizer: Authorizer): readonly UnaryEntry[] {
+  const interBroker = <Request, Response>(handler: (request: Request) => Response) =>
+    checkWith(authorizer)(fromBroker<Request, Response>(), handler);
+  const sample = interBroker((request: activity.SampleActivityRequest) => sampler.sample(request));
+  const read = interBroker((_request: activity.ReadHistoryRequest) => history.export());
+  return [
+    entry(activityMethods.sampleActivity, sample, requestCost),
+    entry(activityMethods.readHistory, read, requestCost),
+  ];
+}

@@ -1,0 +1,68 @@
+import type { GroupOffset } from '@naru/client';
+import { HttpError } from '@naru/http';
+import type { ApiRequest } from '../api-route.ts';
+import { counted, type Planner } from './plan.ts';
+import { resolvePositions } from './positions.ts';
+import { topicIn } from './topic-changes.ts';
+
+export const resetOffsets: Planner = async (input, request) => {
+  const group = input.only('group', 'topic', 'partition', 'to').text('group');
+  request.user.require('read', 'group', group);
+  const image = topicIn(input, 'read', request);
+  const { offsets } = await stoppedGroup(group, request);
+  const before = new Map(
+    offsets.filter(({ topic }) => topic === image.name).map((one) => [one.partition, Number(one.offset)]),
+  );
+  const positions = await resolvePositions(input, 'to', image, request);
+  const moves = positions.map(({ partition, offset }) => offset - (before.get(partition) ?? offset));
+  const distance = (sign: number): number => moves.reduce((sum, move) => sum + Math.max(0, sign * move), 0);
+  return {
+    summary: `Reset the offsets of ${group} in ${counted(positions.length, 'partition')} of ${image.name}.`,
+    columns: ['Partition', 'Before', 'After', 'New lag'],
+    rows: positions.map(({ partition, offset, end }) => [
+      partition,
+      before.get(partition) ?? 'none',
+      offset,
+      end - offset,
+    ]),
+    warnings: [
+      ...(distance(1) > 0 ? [`The group will skip ${counted(distance(1), 'record')}.`] : []),
+      ...(distance(-1) > 0 ? [`The group will read ${counted(distance(-1), 'record')} again.`] : []),
+    ],
+    confirmation: group,
+    basis: [image.id, positions.map(({ partition }) => before.get(partition))],
+    apply: async (admin) => {
+      const targets = positions.map(({ topic, partition, offset }) => ({ topic, partition, offset: BigInt(offset) }));
+      await admin.alterGroupOffsets(group, targets).orThrow();
+      return `The offsets of ${group} were reset.`;
+    },
+  };
+};
+
+export const deleteGroup: Planner = async (input, request) => {
+  const group = input.only('group').text('group');
+  request.user.require('delete', 'group', group);
+  const { exists, offsets } = await stoppedGroup(group, request);
+  if (!exists) throw new HttpError(404, `there is no group ${group}`);
+  const rows = offsets.map(({ topic, partition, offset }) => [topic, partition, Number(offset)]);
+  return {
+    summary: `Delete the group ${group} with all its offsets.`,
+    columns: ['Topic', 'Partition', 'Offset'],
+    rows: rows.length === 0 ? [['none', '', '']] : rows,
+    warnings: ['Consumers that use this group id again will start at the position of their auto.offset.reset.'],
+    confirmation: group,
+    apply: async (admin) => {
+      await admin.deleteGroups([group]).orThrow();
+      return `The group ${group} was deleted.`;
+    },
+  };
+};
+
+async function stoppedGroup(id: string, { access }: ApiRequest): Promise<{ exists: boolean; offsets: GroupOffset[] }> {
+  const [[group], all] = await Promise.all([access.admin.describeGroups([id]), access.admin.listGroupOffsets(id)]);
+  const members = group?.members.length ?? 0;
+  if (members > 0)
+    throw new HttpError(409, `the group ${id} has ${counted(members, 'member')}: stop its consumers first`);
+  const offsets = all.filter(({ offset }) => offset !== undefined);
+  return { exists: offsets.length > 0 || (group?.error === undefined && group?.state !== 'Dead'), offsets };
+}

@@ -1,0 +1,75 @@
+import type { TopicPartition } from '@naru/client';
+import { coordinated, type OpenTransaction, openTransactions } from '@naru/client';
+import { HttpError } from '@naru/http';
+import type { ApiRequest } from '../api-route.ts';
+import type { HangingTransaction, TransactionPage } from '../api-types.ts';
+import type { BrokerView } from '../broker-view.ts';
+import type { ClientPool } from '../client-pool.ts';
+import { countHealth } from './partition-health.ts';
+
+const isOpen = ({ state }: { readonly state: string }): boolean => state === 'Ongoing' || state.startsWith('Prepare');
+
+export async function transactionPage({ view, access, query }: ApiRequest): Promise<TransactionPage> {
+  const search = query.text('search').trim().toLowerCase();
+  const from = query.count('from', { default: 0, max: Number.MAX_SAFE_INTEGER });
+  const limit = query.count('limit', { default: 50, min: 1, max: 200 });
+  const found = (await access.admin.listTransactions())
+    .filter(({ transactionalId }) => transactionalId.toLowerCase().includes(search))
+    .sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)) || (a.transactionalId < b.transactionalId ? -1 : 1));
+  const ids = found.slice(from, from + limit).map(({ transactionalId }) => transactionalId);
+  // An id with an error has expired since it was listed.
+  const described = (await access.admin.describeTransactions(ids)).filter(({ error }) => error === undefined);
+  const transactions = described.map((one) => ({
+    id: one.transactionalId,
+    state: one.state,
+    coordinator: one.coordinator,
+    producerId: one.producerId,
+    producerEpoch: one.producerEpoch,
+    timeoutMs: one.timeoutMs,
+    startedMs: isOpen(one) ? (one.startedAt?.getTime() ?? null) : null,
+    partitions: one.partitions.filter(({ topic }) => view.cluster.topics.has(topic)),
+  }));
+  return { total: found.length, transactions };
+}
+
+/** Finds the open transactions that no coordinator will end. */
+export class HangingTransactions {
+  readonly #broker: BrokerView;
+  readonly #clients: ClientPool;
+
+  constructor(broker: BrokerView, clients: ClientPool) {
+    this.#broker = broker;
+    this.#clients = clients;
+  }
+
+  async list(request: ApiRequest): Promise<HangingTransaction[]> {
+    const readable = [...request.view.cluster.topics.values()].filter(({ name }) =>
+      request.user.may('read', 'topic', name),
+    );
+    const led = readable.flatMap(({ name: topic, partitions }) =>
+      partitions.flatMap(({ state }, partition) => ((state?.leader ?? -1) < 0 ? [] : [{ topic, partition }])),
+    );
+    return (await this.find(request, led)).map(
+      ({ topic, partition, start, producer: { producerId, lastActiveAt } }) => {
+        return { topic, partition, producerId, startOffset: Number(start), lastActiveMs: lastActiveAt.getTime() };
+      },
+    );
+  }
+
+  async find({ access }: ApiRequest, partitions: readonly TopicPartition[]): Promise<readonly OpenTransaction[]> {
+    const describe = async () => openTransactions(await access.admin.describeProducers(partitions));
+    const open = partitions.length === 0 ? [] : await describe();
+    if (open.length === 0) return [];
+    const states = this.#broker.cluster.topics.get('__transaction_state');
+    if (states !== undefined && countHealth(this.#broker, states).offline > 0) {
+      throw new HttpError(503, 'a transaction coordinator is offline, so hanging transactions cannot be identified');
+    }
+    // With the user's permissions, a transaction whose id the user may not describe would appear to hang, and aborting
+    // it in one partition would break its atomicity. The broker's permissions only remove entries from the result.
+    const ownerOf = await this.#clients.use(undefined, ({ admin }) => coordinated(admin, open));
+    const keyOf = ({ topic, partition, start }: OpenTransaction): string => `${topic}/${partition}/${start}`;
+    const unknown = new Set(open.filter((one) => ownerOf(one) === undefined).map(keyOf));
+    // A transaction that ended between the two requests is unknown to its coordinator as well.
+    return unknown.size === 0 ? [] : (await describe()).filter((one) => unknown.has(keyOf(one)));
+  }
+}
