@@ -15,6 +15,7 @@ import {
   parseConsumerConfig,
   parseProducerConfig,
 } from './config.ts';
+import { BatchFetcher } from './consumer/batch-fetcher.ts';
 import { Consumer } from './consumer/consumer.ts';
 import { deadLetterWriter } from './consumer/dead-letter.ts';
 import {
@@ -175,6 +176,12 @@ export class Client {
     this.#review.log('admin', settings, this.#settings);
     const cluster = new Cluster(this.#runtime, config, this.#logger, this.#protocols);
     return this.#opened(new Admin(cluster), cluster);
+  }
+
+  /** Creates a reader of undecoded batches. @internal */
+  batchFetcher(): BatchFetcher {
+    const cluster = new Cluster(this.#runtime, parseAdminConfig(this.#settings, {}), this.#logger, this.#protocols);
+    return this.#opened(new BatchFetcher(cluster), cluster);
   }
 
   /** Creates a member of a group that does not consume. It has the group settings of a consumer. @internal */

@@ -52,7 +52,16 @@ export class BrokerCalls {
     options: CallOptions<Response>,
   ): Promise<Response> {
     const name = method.path.slice(method.path.lastIndexOf('/') + 1);
-    const send = (channel: RpcChannel, limits: CallLimits): Promise<Response> => channel.call(method, request, limits);
+    return this.exchange(name, target, (channel, limits) => channel.call(method, request, limits), options);
+  }
+
+  /** Same as `send`, for a function that uses the channel itself. It must observe the limits. */
+  exchange<Response>(
+    name: string,
+    target: Target,
+    send: (channel: RpcChannel, limits: CallLimits) => Promise<Response>,
+    options: CallOptions<Response>,
+  ): Promise<Response> {
     return this.#retry(name, target, options, (info, signal) =>
       this.#attempt(this.#connections.linkTo(info), send, options.deadlineMs, signal),
     );

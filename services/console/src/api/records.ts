@@ -6,6 +6,40 @@ export interface Content {
   /** UTF-8, or else hexadecimal digits. */
   readonly kind: 'text' | 'binary';
   readonly text: string;
+  /** The meaning of the bytes, if they are more than plain text. */
+  readonly decoded?: DecodedContent;
+  /** Why the bytes could not be decoded. */
+  readonly problem?: string;
+}
+
+export interface DecodedContent {
+  /** For example `Long` or `Avro, schema 7`. */
+  readonly format: string;
+  /** The value as JSON, with all digits of its numbers. Absent if `Content.text` is that JSON. */
+  readonly json?: string;
+  readonly isCut: boolean;
+}
+
+/** The formats in which a message can be written. `schema` is the latest schema of the topic in the registry. */
+export const writtenFormats = ['text', 'json', 'binary', 'int', 'long', 'float', 'double', 'uuid', 'schema'] as const;
+export type WrittenFormat = (typeof writtenFormats)[number];
+
+/** The values of the parameter `valueFormat`. `protobuf` needs no schema. */
+export const valueFormats = ['auto', ...writtenFormats, 'protobuf'] as const;
+/** The values of the parameter `keyFormat`. */
+export const keyFormats = [...valueFormats, 'time-window', 'session-window', 'window-store'] as const;
+export type Format = (typeof keyFormats)[number];
+
+/** `pending` means that the transaction has ended, but that an earlier open transaction conceals its outcome. */
+export type TransactionOutcome = 'committed' | 'aborted' | 'open' | 'pending';
+
+/** Consumers with `read_committed` cannot read the partition beyond `firstOffset`. */
+export interface BlockingTransaction {
+  readonly partition: number;
+  readonly firstOffset: number;
+  readonly producerId: number;
+  /** Null if the user may not describe it, or if no coordinator knows the transaction. */
+  readonly transactionalId: string | null;
 }
 
 export interface RecordView {
@@ -17,6 +51,9 @@ export interface RecordView {
   /** Null for a tombstone. */
   readonly value: Content | null;
   readonly headers: readonly (readonly [name: string, value: Content | null])[];
+  /** True if `headers` omits headers or parts of their names. */
+  readonly areHeadersCut?: boolean;
+  readonly transaction?: { readonly outcome: TransactionOutcome; readonly producerId: number };
   /** Set if the record cannot be decoded. */
   readonly error?: string;
 }
@@ -33,6 +70,12 @@ export interface RecordPage {
   readonly isPartial: boolean;
   /** Partitions that cannot be read, because they have no leader. */
   readonly offline: readonly number[];
+  readonly scannedBytes: number;
+  /** The number of offsets after `next`. */
+  readonly remaining: number;
+  /** The number of records that the filter excluded without being able to decode them, and the first reason. */
+  readonly undecoded: { readonly count: number; readonly reason: string } | null;
+  readonly openTransactions: readonly BlockingTransaction[];
 }
 
 export interface NewRecord {
@@ -49,6 +92,6 @@ export interface WrittenRecord {
 }
 
 export interface NewContent {
-  readonly kind: Content['kind'];
+  readonly kind: WrittenFormat;
   readonly text: string;
 }

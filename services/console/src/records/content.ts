@@ -1,68 +1,52 @@
-import type { ConsumerRecord } from '@naru/client';
-import type { Content, NewContent, RecordView } from '../api-types.ts';
+import type { Content, Format, RecordView } from '../api/records.ts';
+import { type Decoded, decode, looksLikeJson, problemOfText } from '../formats/decode.ts';
+import { printJson } from '../formats/json.ts';
+import { textOf, withoutPartOfCharacter } from '../formats/text.ts';
+import type { Message, PartFormats } from './message.ts';
 
 /** The maximum number of bytes of a key or value in a list of records. */
-const shownBytes = 2_048;
-/** The maximum number of headers shown for one record, and of bytes for each header. */
-const headersMax = 50;
-const headerBytes = 512;
+export const listedBytes = 2_048;
 
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-/** Control characters that are rare in text. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them.
-const controls = /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/g;
-/**
- * The maximum share of control characters in text. Short binary values are often valid UTF-8, but have more of them.
- */
-const controlShareMax = 0.1;
-
-/** Detects whether bytes are text, and truncates them to `bytesMax`. */
-export function contentOf(bytes: Uint8Array | null, bytesMax: number = shownBytes): Content | null {
-  if (bytes === null) return null;
-  const isCut = bytes.length > bytesMax;
-  const shown = isCut ? bytes.subarray(0, bytesMax) : bytes;
-  const text = textOf(isCut ? withoutPartOfCharacter(shown) : shown);
-  if (text !== undefined) return { bytes: bytes.length, isCut, kind: 'text', text };
-  return { bytes: bytes.length, isCut, kind: 'binary', text: Buffer.from(shown).toString('hex') };
-}
-
-function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    const text = utf8.decode(bytes);
-    const isBinary = text.includes('\0') || (text.match(controls)?.length ?? 0) > text.length * controlShareMax;
-    return isBinary ? undefined : text;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Truncation may split a character of up to four bytes. */
-function withoutPartOfCharacter(bytes: Uint8Array): Uint8Array {
-  for (let length = 1; length <= Math.min(4, bytes.length); length++) {
-    const byte = bytes[bytes.length - length] as number;
-    if (byte < 0x80) return bytes;
-    if (byte < 0xc0) continue;
-    const needed = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : 2;
-    return needed > length ? bytes.subarray(0, bytes.length - length) : bytes;
-  }
-  return bytes;
-}
-
-export function bytesOf(content: NewContent | null): Uint8Array | null {
-  return content === null ? null : Buffer.from(content.text, content.kind === 'text' ? 'utf8' : 'hex');
-}
-
-/** `bytesMax` limits the key, the value and each header. The default keeps a list of records small. */
-export function recordView(record: ConsumerRecord, bytesMax?: number): RecordView {
-  const { partition, offset, timestamp, key, value, headers } = record;
+/** Copies a message. `bytesMax` limits the key and the value, and the limits of the headers are proportional to it. */
+export function recordView({ record, key, value }: Message, formats: PartFormats, bytesMax: number): RecordView {
+  const { partition, offset, timestampMs, transaction, error } = record;
+  const headerBytes = Math.ceil(bytesMax / 4);
+  const headers = record.headers.slice(0, Math.min(10_000, Math.ceil(bytesMax / 41)));
+  const areHeadersCut = headers.length < record.headers.length || headers.some(([name]) => name.length > headerBytes);
   return {
     partition,
-    offset: Number(offset),
-    timestampMs: timestamp,
-    key: contentOf(key, bytesMax),
-    value: contentOf(value, bytesMax),
-    headers: headers
-      .slice(0, bytesMax === undefined ? headersMax : undefined)
-      .map(([name, bytes]) => [name, contentOf(bytes, bytesMax ?? headerBytes)]),
+    offset,
+    timestampMs,
+    key: key && contentOf(record.key!, key, formats.key, bytesMax),
+    value: value && contentOf(record.value!, value, formats.value, bytesMax),
+    headers: headers.map(([name, bytes]) => [
+      Buffer.from(name.slice(0, headerBytes)).toString(),
+      bytes && contentOf(bytes, decode(bytes, 'auto', false), 'auto', headerBytes),
+    ]),
+    ...(areHeadersCut && { areHeadersCut }),
+    ...(transaction && { transaction }),
+    ...(error && { error }),
   };
+}
+
+export function contentOf(bytes: Buffer, decoded: Decoded, format: Format, bytesMax: number): Content {
+  const isCut = bytes.length > bytesMax;
+  const shown = bytes.subarray(0, bytesMax);
+  const characters = isCut ? withoutPartOfCharacter(shown) : shown;
+  const text = decoded.kind === 'text' ? characters.toString() : format === 'binary' ? undefined : textOf(characters);
+  const kind = text === undefined ? 'binary' : 'text';
+  const raw: Content = { bytes: bytes.length, isCut, kind, text: text ?? shown.toString('hex') };
+  if (decoded.kind === 'value') {
+    return { ...raw, decoded: { format: decoded.format, ...printJson(decoded.value, bytesMax) } };
+  }
+  const isJson = decoded.kind === 'text' && (format === 'json' || (format === 'auto' && looksLikeJson(decoded.text)));
+  const problem = decoded.kind === 'text' ? problemOfText(bytes, decoded.text, isJson) : decoded.problem;
+  if (problem !== undefined) return { ...raw, problem: problem.slice(0, 500) };
+  return isJson ? { ...raw, decoded: { format: 'JSON', isCut } } : raw;
+}
+
+/** The approximate size of a view in memory. */
+export function sizeOf({ key, value, headers }: RecordView): number {
+  const of = (content: Content | null): number => 100 + (content?.text.length ?? 0) + (content?.decoded?.json?.length ?? 0);
+  return headers.reduce((sum, [name, content]) => sum + name.length + of(content), of(key) + of(value));
 }

@@ -1,184 +1,198 @@
-import { type Admin, type ConsumerRecord, type OffsetSpec, RecordDeserializationError } from '@naru/client';
+import type { Client } from '@naru/client';
 import { HttpError } from '@naru/http';
-import type { RecordPage, RecordView, WrittenRecord } from '../api-types.ts';
-import type { BrokerView } from '../broker-view.ts';
+import { sleep } from '@naru/runtime';
+import type { RecordPage, RecordView, WrittenRecord } from '../api/records.ts';
+import type { ApiRequest } from '../api-route.ts';
 import { topicNamed } from '../cluster/topics.ts';
-import type { ClusterAccess } from '../cluster-access.ts';
-import type { Query } from '../query.ts';
-import { recordView } from './content.ts';
+import type { Registry } from '../formats/registry.ts';
+import { Budget } from './budget.ts';
+import { listedBytes } from './content.ts';
 import { type Cursor, type Direction, formatCursor, parseCursor } from './cursor.ts';
-import { type ScanStart, scan } from './merged-scan.ts';
-import { Budget, pollReadable, readRanges } from './range-reader.ts';
-import { filterOf } from './record-filter.ts';
+import { type Extent, extentsOf, lookUp } from './extents.ts';
+import { type ScanResult, type ScanStart, scan } from './merged-scan.ts';
+import type { LogRecord } from './message.ts';
+import { Selection, wholeBytesMax } from './selection.ts';
 
-/** The limits of one request. A longer search continues in the next request. */
-const limits = { timeMs: 3_000, bytes: 64 * 1_048_576 };
+/** The time limits of one request. A search continues in the next request, which lets the page show its progress. */
+const limitMs = { page: 3_000, progress: 500, tail: 10_000 };
+const tailPollMs = 250;
 const recordsMax = 500;
 /** The maximum number of partitions that are read together. */
 const partitionsMax = 500;
-/** How long a live view waits for a record before it sends a new request. */
-const tailMs = 10_000;
-/** The maximum size of a record that is sent in full. */
-const wholeBytesMax = 32 * 1_048_576;
+/** Further scans wait, so that the memory of all users' scans is bounded. */
+const scansMax = 3;
 
-interface Request {
-  readonly topic: string;
-  readonly query: Query;
-  readonly signal: AbortSignal;
+interface Plan<Match> {
+  readonly direction: Direction;
+  readonly limit: number;
+  readonly timeMs: number;
+  select(record: LogRecord, budget: Budget): Match | undefined | Promise<Match | undefined>;
 }
+
+type Scanned<Match> = ScanResult<Match> & Pick<Budget, 'scanned' | 'scannedBytes'>;
 
 /** Reads records for the message browser. */
 export class RecordBrowser {
-  readonly #view: BrokerView;
-  readonly #access: ClusterAccess;
+  readonly #registry: Registry;
+  readonly #fetchers = new WeakMap<Client, ReturnType<Client['batchFetcher']>>();
+  readonly #waiting: (() => void)[] = [];
+  #scans = 0;
 
-  constructor(view: BrokerView, access: ClusterAccess) {
-    this.#view = view;
-    this.#access = access;
+  constructor(registry: Registry) {
+    this.#registry = registry;
   }
 
   /**
    * Returns records from the requested partitions in timestamp order. `from` is newest, oldest, offset or time, and
    * `after` continues from an earlier response.
    */
-  async page(request: Request): Promise<RecordPage> {
-    const { topic, query, signal } = request;
-    const { readable, offline } = this.#partitionsOf(request);
+  async page(request: ApiRequest): Promise<RecordPage> {
+    const { query } = request;
+    const selection = new Selection(request, this.#registry, listedBytes);
     const limit = query.count('limit', { default: 50, min: 1, max: recordsMax });
-    const extents = await extentsOf(this.#access.admin, topic, readable);
-    const { direction, offsets } = await this.#startOf(request, extents);
+    const timeMs = query.flag('progress') && selection.filter ? limitMs.progress : limitMs.page;
+    const { readable, offline } = byLeader(request, partitionsOf(request));
+    const extents = await visibleExtents(request, readable, selection);
+    const { direction, offsets } = await startOf(request, extents);
     const starts = extents.flatMap((extent) => {
       const offset = offsets.get(extent.partition);
       return offset === undefined ? [] : [{ ...extent, offset }];
     });
-    const budget = new Budget(this.#view.runtime.clock, limits);
-    const unreadable: RecordView[] = [];
-    const result = await this.#access.withConsumer((consumer) =>
-      scan(starts, {
-        direction,
-        limit,
-        budget,
-        matches: filterOf(query),
-        read: (ranges, onRecord) => {
-          const onUnreadable = (error: RecordDeserializationError): void => void unreadable.push(unreadableView(error));
-          return readRanges(consumer, ranges, {
-            topic,
-            budget,
-            timers: this.#view.runtime.timers,
-            signal,
-            onRecord,
-            onUnreadable,
-          });
-        },
-      }),
-    );
+    const select = selection.select.bind(selection);
+    const { offsets: reached, ...result } = await this.#scan(request, starts, { direction, limit, timeMs, select });
     return {
-      records: [...unreadable, ...result.records.map((record) => recordView(record))],
-      next: result.isAtEnd ? null : formatCursor({ direction, offsets: result.offsets }),
-      tail: formatCursor({ direction: 'newer', offsets: new Map(extents.map((e) => [e.partition, e.endOffset])) }),
-      scanned: result.scanned,
-      isPartial: !result.isAtEnd && result.records.length < limit,
+      ...result,
+      // A partition that has lost its leader keeps its place in the cursor.
+      next: result.remaining === 0 ? null : formatCursor({ direction, offsets: new Map([...offsets, ...reached]) }),
+      tail: tailOf(new Map(), extents),
+      isPartial: result.remaining > 0 && result.records.length < limit,
       offline,
+      undecoded: selection.undecoded,
+      openTransactions: extents.flatMap(({ open }) => open),
     };
   }
 
-  /** Waits for records after the cursor. */
-  async tail({ topic, query, signal }: Request): Promise<RecordPage> {
-    const cursor = parseCursor(query.needed('after'), topicNamed(this.#view, topic).partitions.length);
-    const matches = filterOf(query);
-    const budget = new Budget(this.#view.runtime.clock, { ...limits, timeMs: tailMs });
-    const offsets = new Map(cursor.offsets);
-    const found: ConsumerRecord[] = [];
-    let scanned = 0;
-    const unreadable: RecordView[] = [];
-    const onUnreadable = (error: RecordDeserializationError): void => {
-      offsets.set(error.partition as number, Number(error.offset) + 1);
-      unreadable.push(unreadableView(error));
-    };
-    const options = { budget, timers: this.#view.runtime.timers, signal, onUnreadable };
-    await this.#access.withConsumer(async (consumer) => {
-      const partitions = [...offsets.keys()].map((partition) => ({ topic, partition }));
-      consumer.assign(partitions);
-      consumer.resume();
-      for (const partition of partitions) consumer.seek(partition, offsets.get(partition.partition) as number);
-      while (found.length + unreadable.length === 0 && !budget.isSpent) {
-        const records = await pollReadable(consumer, budget.remainingMs, options);
-        scanned += records.length;
-        for (const record of records) {
-          budget.take(record);
-          offsets.set(record.partition, Number(record.offset) + 1);
-          if (matches === undefined || matches(record)) found.push(record);
-        }
-      }
+  /** Waits for records after the cursor. If there are too many, it returns the newest ones and sets `isPartial`. */
+  async tail(request: ApiRequest): Promise<RecordPage> {
+    const { view, access, topic, query, signal } = request;
+    const selection = new Selection(request, this.#registry, listedBytes);
+    const { offsets } = parseCursor(query.needed('after'), topicNamed(view, topic).partitions.length);
+    const limit = query.count('limit', { default: recordsMax, min: 1, max: recordsMax });
+    const { readable, offline } = byLeader(request, [...offsets.keys()]);
+    const isolation = selection.includesUncommitted ? 'read_uncommitted' : 'read_committed';
+    const { clock, timers } = view.runtime;
+    for (const endMs = clock.monotonicMs() + limitMs.tail; clock.monotonicMs() < endMs; ) {
+      const ends = await lookUp(access.admin, topic, readable, 'latest', isolation);
+      if (readable.some((partition) => ends.get(partition) !== offsets.get(partition))) break;
+      await sleep(timers, tailPollMs, signal);
+    }
+    const extents = await visibleExtents(request, readable, selection);
+    const starts = extents.map((extent) => {
+      const firstOffset = Math.max(extent.firstOffset, offsets.get(extent.partition) ?? 0);
+      return { ...extent, firstOffset, offset: extent.endOffset };
     });
-    const next = formatCursor({ direction: 'newer', offsets });
-    // Show only the newest records, because a user cannot read more. The others remain in the topic.
-    const shown = [...unreadable, ...found.slice(-recordsMax).map((record) => recordView(record))];
-    return { records: shown, next, tail: next, scanned, isPartial: found.length > recordsMax, offline: [] };
+    const plan = { direction: 'older', limit, timeMs: limitMs.page, select: selection.select.bind(selection) } as const;
+    const { records, scanned, scannedBytes, remaining } = await this.#scan(request, starts, plan);
+    const tail = tailOf(offsets, extents);
+    return {
+      ...{ records: records.toReversed(), scanned, scannedBytes, remaining: 0, next: tail, tail },
+      isPartial: remaining > 0,
+      offline,
+      undecoded: selection.undecoded,
+      openTransactions: extents.flatMap(({ open }) => open),
+    };
   }
 
-  /** Returns one record in full. */
-  async whole(request: Request): Promise<RecordView> {
-    const found = await this.#find(request);
-    return found instanceof RecordDeserializationError ? unreadableView(found) : recordView(found, wholeBytesMax);
+  /** Returns one record, by default in full. */
+  whole(request: ApiRequest): Promise<RecordView> {
+    const selection = new Selection(request, this.#registry, wholeBytesMax);
+    return this.#find(request, selection.select.bind(selection));
   }
 
   /** Writes a copy of a record to the end of its partition, byte for byte. */
-  async resend(request: Request): Promise<WrittenRecord> {
-    const found = await this.#find(request);
-    if (found instanceof RecordDeserializationError) throw found;
-    const { topic, partition, key, value, headers } = found;
-    const sent = await this.#access.producer.send({ topic, partition, key, value, headers });
-    return { partition: sent.partition, offset: Number(sent.offset) };
+  async resend(request: ApiRequest): Promise<WrittenRecord> {
+    const { user, access, topic } = request;
+    user.require('read', 'topic', topic);
+    const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes);
+    const { partition, offset, key, value, headers, error } = await this.#find(request, (record) => ({
+      ...record,
+      key: copy(record.key),
+      value: copy(record.value),
+      headers: record.headers.map(([name, bytes]) => [name, copy(bytes)] as const),
+    }));
+    if (error !== undefined) throw new HttpError(422, error);
+    const sent = await access.producer.send({ topic, partition, key, value, headers });
+    request.audit({ partition, offset: Number(sent.offset), copyOf: offset });
+    return { partition, offset: Number(sent.offset) };
   }
 
-  async #find({ topic, query, signal }: Request): Promise<ConsumerRecord | RecordDeserializationError> {
-    const { length } = topicNamed(this.#view, topic).partitions;
+  async #find<Match extends RecordView | LogRecord>(request: ApiRequest, select: Plan<Match>['select']): Promise<Match> {
+    const { view, access, topic, query } = request;
+    const { length } = topicNamed(view, topic).partitions;
     const partition = query.count('partition', { default: 0, max: Math.max(0, length - 1) });
     const offset = query.count('offset', { default: 0, max: Number.MAX_SAFE_INTEGER - 1 });
-    const budget = new Budget(this.#view.runtime.clock, limits);
-    const gone = new HttpError(
-      404,
-      `${topic}-${partition} has no record at offset ${offset}: it may have been deleted`,
-    );
-    const [extent] = await extentsOf(this.#access.admin, topic, [partition]);
-    if (extent === undefined || offset < extent.firstOffset || offset >= extent.endOffset) throw gone;
-    const found: (ConsumerRecord | RecordDeserializationError)[] = [];
-    const keep = (record: ConsumerRecord | RecordDeserializationError): void => void found.push(record);
-    await this.#access.withConsumer((consumer) =>
-      readRanges(consumer, [{ partition, from: offset, to: offset + 1 }], {
-        topic,
+    const starts = (await extentsOf(access.admin, topic, [partition])).map((extent) => {
+      return { ...extent, offset, endOffset: Math.min(extent.endOffset, offset + 1) };
+    });
+    const { records } = await this.#scan(request, starts, { direction: 'newer', limit: 1, timeMs: limitMs.page, select });
+    if (records[0] !== undefined) return records[0];
+    throw new HttpError(404, `${topic}-${partition} has no record at offset ${offset}: it may have been deleted`);
+  }
+
+  async #scan<Match extends RecordView | LogRecord>(
+    { view, access, topic, signal }: ApiRequest,
+    starts: readonly ScanStart[],
+    plan: Plan<Match>,
+  ): Promise<Scanned<Match>> {
+    try {
+      if (++this.#scans > scansMax) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      signal.throwIfAborted();
+      const { client } = access;
+      const fetcher = this.#fetchers.get(client) ?? client.batchFetcher();
+      this.#fetchers.set(client, fetcher);
+      const budget = new Budget(view.runtime, plan.timeMs, signal);
+      const result = await scan<Match>(starts, {
+        ...plan,
         budget,
-        timers: this.#view.runtime.timers,
-        signal,
-        onRecord: keep,
-        onUnreadable: keep,
-      }),
-    );
-    const [record] = found;
-    if (record !== undefined && Number(record.offset) === offset) return record;
-    throw gone;
-  }
-
-  #partitionsOf({ topic, query }: Request): {
-    readonly readable: readonly number[];
-    readonly offline: readonly number[];
-  } {
-    const { partitions } = topicNamed(this.#view, topic);
-    const one = query.text('partition');
-    const last = partitions.length - 1;
-    const asked =
-      one === '' ? [...partitions.keys()] : [query.count('partition', { default: 0, max: Math.max(0, last) })];
-    if (asked.length > partitionsMax) {
-      throw new HttpError(400, `${topic} has ${asked.length} partitions: choose one of them to see its records`);
+        fetch: (place, use) => fetcher.read({ ...place, topic }, use),
+        select: (record) => plan.select(record, budget),
+      });
+      return { ...result, scanned: budget.scanned, scannedBytes: budget.scannedBytes };
+    } finally {
+      this.#scans--;
+      this.#waiting.shift()?.();
     }
-    const isReadable = (partition: number): boolean => (partitions[partition]?.state?.leader ?? -1) >= 0;
-    return { readable: asked.filter(isReadable), offline: asked.filter((partition) => !isReadable(partition)) };
   }
+}
 
-  async #startOf({ topic, query }: Request, extents: readonly Extent[]): Promise<Cursor> {
+async function visibleExtents({ access, topic }: ApiRequest, partitions: number[], selection: Selection): Promise<Extent[]> {
+  const extents = await extentsOf(access.admin, topic, partitions);
+  return selection.includesUncommitted ? extents : extents.map((one) => ({ ...one, endOffset: one.stableOffset }));
+}
+
+function tailOf(earlier: Cursor['offsets'], extents: readonly Extent[]): string {
+  const ends = extents.map(({ partition, endOffset }) => [partition, endOffset] as const);
+  return formatCursor({ direction: 'newer', offsets: new Map([...earlier, ...ends]) });
+}
+
+function partitionsOf({ view, topic, query }: ApiRequest): number[] {
+  const { partitions } = topicNamed(view, topic);
+  if (query.text('partition') === '') return [...partitions.keys()];
+  return [query.count('partition', { default: 0, max: Math.max(0, partitions.length - 1) })];
+}
+
+function byLeader({ view, topic }: ApiRequest, asked: readonly number[]): Record<'readable' | 'offline', number[]> {
+  if (asked.length > partitionsMax) {
+    throw new HttpError(400, `${topic} has ${asked.length} partitions: choose one of them to see its records`);
+  }
+  const { partitions } = topicNamed(view, topic);
+  const isReadable = (partition: number): boolean => (partitions[partition]?.state?.leader ?? -1) >= 0;
+  return { readable: asked.filter(isReadable), offline: asked.filter((partition) => !isReadable(partition)) };
+}
+
+  async function startOf({ view, access, topic, query }: ApiRequest, extents: readonly Extent[]): Promise<Cursor> {
     const after = query.text('after');
-    if (after !== '') return parseCursor(after, topicNamed(this.#view, topic).partitions.length);
+    if (after !== '') return parseCursor(after, topicNamed(view, topic).partitions.length);
     const at = (direction: Direction, offsetOf: (extent: Extent) => number): Cursor => {
       return { direction, offsets: new Map(extents.map((extent) => [extent.partition, offsetOf(extent)])) };
     };
@@ -194,36 +208,8 @@ export class RecordBrowser {
       case 'time': {
         const timestamp = query.count('time', { default: 0, max: Number.MAX_SAFE_INTEGER });
         const partitions = extents.map(({ partition }) => partition);
-        const found = await lookUp(this.#access.admin, topic, partitions, { timestamp });
+        const found = await lookUp(access.admin, topic, partitions, { timestamp });
         return at('newer', ({ partition, endOffset }) => found.get(partition) ?? endOffset);
       }
     }
   }
-}
-
-type Extent = Omit<ScanStart, 'offset'>;
-
-async function extentsOf(admin: Admin, topic: string, partitions: readonly number[]): Promise<Extent[]> {
-  const [first, end] = await Promise.all([
-    lookUp(admin, topic, partitions, 'earliest'),
-    lookUp(admin, topic, partitions, 'latest'),
-  ]);
-  return partitions.map((partition) => {
-    return { partition, firstOffset: first.get(partition) ?? 0, endOffset: end.get(partition) ?? 0 };
-  });
-}
-
-async function lookUp(
-  admin: Admin,
-  topic: string,
-  partitions: readonly number[],
-  spec: OffsetSpec,
-): Promise<ReadonlyMap<number, number | undefined>> {
-  if (partitions.length === 0) return new Map();
-  const found = await admin.listOffsets(partitions.map((partition) => ({ topic, partition, spec })));
-  return new Map(found.map(({ partition, offset }) => [partition, offset === undefined ? undefined : Number(offset)]));
-}
-
-function unreadableView({ partition, offset, message }: RecordDeserializationError): RecordView {
-  return { partition, offset: Number(offset), timestampMs: 0, key: null, value: null, headers: [], error: message };
-}

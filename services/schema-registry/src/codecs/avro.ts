@@ -29,6 +29,7 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
   dependencies.forEach(typeOf);
   const type = typeOf(json);
   Object.values<avsc.Type>(shared.registry).forEach(makeValuesPlain);
+  if (options.valuesMax !== undefined) Object.values<avsc.Type>(shared.registry).forEach(countFields);
   return {
     type,
     json,
@@ -38,7 +39,7 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
       if (!type.isValid(value, strict)) type.isValid(value, { ...strict, errorHook: reject });
       return type.toBuffer(value);
     },
-    decode: (payload) => decode(type, payload),
+    decode: (payload) => decode(type, payload, options.valuesMax),
     toJson: (value) => jsonOf(type, value),
     resolve(writer) {
       const resolver = type.createResolver(writer.type);
@@ -195,18 +196,39 @@ class ExactMap extends (avsc.types.MapType as unknown as MapClass) {
  */
 class BoundedTap extends (utils.Tap as new (bytes: Buffer) => Tap) {
   #budget = 65_536 + 256 * this.buf.length;
+  valuesLeft = Number.POSITIVE_INFINITY;
+
+  take(values: number): void {
+    this.valuesLeft -= values;
+    if (this.valuesLeft < 0) throw new Error('it has too many fields and items');
+  }
 
   override readLong(): number {
     const count = super.readLong();
     const size = Math.abs(count);
     this.#budget -= size;
-    if (this.#budget >= 0 && size <= 65_536 + this.buf.length && this.pos <= this.buf.length) return count;
-    throw new Error('it is truncated, or a length in it is invalid');
+    const isValid = this.#budget >= 0 && size <= 65_536 + this.buf.length && this.pos <= this.buf.length;
+    if (!isValid) throw new Error('it is truncated, or a length in it is invalid');
+    this.take(size);
+    return count;
   }
 }
 
-function decode(type: avsc.Type, payload: Buffer): unknown {
+/** A record occupies no bytes of its own, so the counts in a payload do not limit nested records. */
+function countFields(type: avsc.Type): void {
+  if (!(type instanceof avsc.types.RecordType)) return;
+  const reading = type as unknown as Reading;
+  const read = reading._read;
+  reading._read = (tap) => {
+    if (tap instanceof BoundedTap) tap.take(type.fields.length);
+    return read.call(type, tap);
+  };
+}
+
+function decode(type: avsc.Type, payload: Buffer, valuesMax = Number.POSITIVE_INFINITY): unknown {
   const tap = new BoundedTap(payload);
+  // The lengths of strings are counted too.
+  tap.valuesLeft = valuesMax + payload.length;
   const value = (type as unknown as Reading)._read(tap);
   if (tap.pos > payload.length) throw new Error('it is truncated');
   if (tap.pos < payload.length) throw new Error(`${payload.length - tap.pos} bytes follow the value`);

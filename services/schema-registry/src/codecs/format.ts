@@ -30,6 +30,11 @@ export interface FormatOptions {
   readonly wrapUnions?: boolean | undefined;
   /** JSON Schema: whether values are validated. Default: true. */
   readonly validate?: boolean | undefined;
+  /**
+   * Avro and Protobuf: the approximate number of fields and items to which a payload may decode. With an untrusted
+   * schema, a few bytes can describe billions of them. By default, there is no limit.
+   */
+  readonly valuesMax?: number | undefined;
 }
 
 /** Returns a 64-bit integer in the representation that the option `longs` selects. */

@@ -4,6 +4,7 @@ export { registryClientSettings } from '../client/settings.ts';
 export type { AvroFormat } from './avro.ts';
 export * from './codecs.ts';
 export type { Format, FormatOptions } from './format.ts';
+export { readFrame } from './framing.ts';
 export type { JsonFormat } from './json-schema.ts';
 export type { ProtobufFormat } from './protobuf.ts';
 export { serializerSettings } from './settings.ts';

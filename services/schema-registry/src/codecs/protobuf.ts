@@ -28,9 +28,31 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
     indexes: indexesOf(file, type),
     depth: depthOf(file.declared),
     encode: (value) => type.encode(messageOf(value)).finish(),
-    decode: (payload) => plainMessage(type, type.decode(payload), options),
+    decode(payload) {
+      if (options.valuesMax !== undefined) countFields(type, protobuf.Reader.create(payload), options.valuesMax);
+      return plainMessage(type, type.decode(payload), options);
+    },
     toJson: (value) => protojson.toJsonString(type, messageOf(value)),
   };
+}
+
+/** An empty message has two bytes, but decodes to all fields of its type. Returns the remainder of `valuesLeft`. */
+function countFields(type: protobuf.Type, reader: protobuf.Reader, valuesLeft: number, mapValue?: protobuf.Type): number {
+  const [delimited, groupStart, groupEnd] = [2, 3, 4];
+  let left = valuesLeft - (mapValue ?? type).fieldsArray.length - 1;
+  if (left < 0) throw new Error('it has too many fields and items');
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    const [id, wireType] = [tag >>> 3, tag & 7];
+    if (wireType === groupEnd) break;
+    const field = mapValue ? undefined : type.fieldsById[id];
+    const inner = mapValue && id === 2 ? mapValue : field?.resolvedType;
+    if (inner instanceof protobuf.Type && (wireType === delimited || wireType === groupStart)) {
+      const content = wireType === delimited ? protobuf.Reader.create(reader.bytes()) : reader;
+      left = countFields(inner, content, left, field?.map ? inner : undefined);
+    } else reader.skipType(wireType);
+  }
+  return left;
 }
 
 function messageNamed(file: ProtobufFile, name: string): protobuf.Type {
