@@ -1,19 +1,44 @@
-import { type ApiRequest, type ApiRoute, get, post } from './api-route.ts';
+import { randomBytes } from 'node:crypto';
+import { type ApiRoute, get, post } from './api-route.ts';
+import { ConnectClient } from './applications/connect-client.ts';
+import { Connectors } from './applications/connectors.ts';
+import { describeFlow } from './applications/flow.ts';
+import { describeApplication, listApplications } from './applications/streams.ts';
+import { describeSubject, listSubjects } from './applications/subjects.ts';
 import type { BrokerView } from './broker-view.ts';
-import { produce } from './changes.ts';
-import { topicNamed } from './cluster/topics.ts';
+import { Registry } from './formats/registry.ts';
+import { produce } from './records/produce.ts';
 import { RecordBrowser } from './records/record-browser.ts';
+import { serviceSettings } from './service-settings.ts';
+
+/**
+ * Connect has no ACLs, and a connector runs with the permissions of its worker. A change therefore needs Alter on the
+ * cluster, with which users can already grant themselves every permission.
+ */
+const toChangeConnectors = ['alter', 'cluster'] as const;
+const toSeeConnectors = ['describe-configs', 'cluster'] as const;
 
 /** The routes for messages and for the applications that process them. */
-export function dataRoutes(_broker: BrokerView): ApiRoute[] {
-  const browser = ({ view, access }: ApiRequest): RecordBrowser => new RecordBrowser(view, access);
+export function dataRoutes(broker: BrokerView): ApiRoute[] {
+  const registry = new Registry(serviceSettings(broker, 'schema.registry'));
+  const browser = new RecordBrowser(registry);
+  const connectors = new Connectors(new ConnectClient(serviceSettings(broker, 'connect')), randomBytes(32));
   return [
-    get('topics/:topic/records', ['read', 'topic'], (request) => browser(request).page(request)),
-    get('topics/:topic/tail', ['read', 'topic'], (request) => browser(request).tail(request)),
-    get('topics/:topic/record', ['read', 'topic'], (request) => browser(request).whole(request)),
-    post('topics/:topic/resend', ['write', 'topic'], (request) => browser(request).resend(request)),
-    post('topics/:topic/records', ['write', 'topic'], ({ view, access, topic, body }) => {
-      return produce(access.producer, topicNamed(view, topic).name, body);
-    }),
+    get('topics/:topic/records', ['read', 'topic'], (request) => browser.page(request)),
+    get('topics/:topic/tail', ['read', 'topic'], (request) => browser.tail(request)),
+    get('topics/:topic/record', ['read', 'topic'], (request) => browser.whole(request)),
+    post('topics/:topic/resend', ['write', 'topic'], (request) => browser.resend(request)),
+    post('topics/:topic/records', ['write', 'topic'], (request) => produce(request, registry)),
+    get('connectors', toSeeConnectors, () => connectors.list()),
+    get('connector', toSeeConnectors, (request) => connectors.detail(request)),
+    get('connector-plugins', toSeeConnectors, () => connectors.plugins()),
+    post('connector-form', toChangeConnectors, (request) => connectors.form(request)),
+    post('connector', toChangeConnectors, (request) => connectors.save(request)),
+    post('connector-action', toChangeConnectors, (request) => connectors.act(request)),
+    get('subjects', 'per-item', (request) => listSubjects(request, registry)),
+    get('subject', 'per-item', (request) => describeSubject(request, registry)),
+    get('streams', 'per-item', listApplications),
+    get('streams-application', ['describe', 'group'], describeApplication),
+    get('flow', 'per-item', (request) => describeFlow(request, connectors)),
   ];
 }

@@ -63,6 +63,7 @@ function toMember(member: groups.DescribedMember, isConsumer: boolean): GroupMem
     assignment: isConsumer ? partitionsOf(member.assignment) : [],
     memberMetadata: member.metadata,
     memberAssignment: member.assignment,
+    ...(member.report && { report: member.report }),
   };
 }
 

@@ -58,6 +58,8 @@ export interface GroupMemberDescription {
   readonly memberMetadata: Uint8Array;
   /** The assignment, in the format of the member's protocol. */
   readonly memberAssignment: Uint8Array;
+  /** The description of itself that a thread of `naru/streams` sends with its heartbeats. @internal */
+  readonly report?: string | undefined;
 }
 
 /** A group's committed offset of a partition. */
@@ -138,6 +140,8 @@ export interface StreamsMemberDescription {
   readonly assignment: StreamsGroupTasks;
   /** The assignment that the member is moving to. */
   readonly targetAssignment: StreamsGroupTasks;
+  /** The description of itself that a thread of `naru/streams` sends with its heartbeats. @internal */
+  readonly report?: string | undefined;
 }
 
 /** The tasks of a member by their role. */

@@ -40,6 +40,7 @@ export function describedStreamsGroup(
       userEndpoint: member.userEndpoint,
       assignment: tasksOf(member.assignment),
       targetAssignment: tasksOf(member.targetAssignment),
+      ...(member.report && { report: member.report }),
     })),
   };
 }

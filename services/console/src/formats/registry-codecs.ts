@@ -16,12 +16,15 @@ const writeMs = 500;
 /** Reads and writes data with the schemas of a registry. This module and its libraries are loaded on demand. */
 export class RegistryCodecs {
   readonly client: SchemaRegistryClient;
+  /** Returns a client with an empty cache. A subject that is deleted and created again reuses its versions. */
+  readonly uncached: () => SchemaRegistryClient;
   readonly #codecs = new Map<SchemaType, Codecs<SchemaType>>();
   readonly #byId: BoundedMap<number | string, SchemaType>;
   readonly #readers = new WeakMap<object, SchemaReader>();
 
   constructor(config: Readonly<Record<string, unknown>>) {
-    this.client = new SchemaRegistryClient(config);
+    this.uncached = () => new SchemaRegistryClient(config);
+    this.client = this.uncached();
     this.#byId = new BoundedMap(this.client.cacheCapacity);
   }
 

@@ -29,7 +29,6 @@ export function compile({ text, dependencies: texts }: Source, options: FormatOp
   dependencies.forEach(typeOf);
   const type = typeOf(json);
   Object.values<avsc.Type>(shared.registry).forEach(makeValuesPlain);
-  if (options.valuesMax !== undefined) Object.values<avsc.Type>(shared.registry).forEach(countFields);
   return {
     type,
     json,
@@ -110,7 +109,10 @@ function typeHook(options: FormatOptions): NonNullable<avsc.ForSchemaOptions['ty
     if (!isObject(schema) || !Array.isArray(schema.fields)) return undefined;
     if (schema.fields.some((field) => field?.name === '__proto__'))
       throw new Error('the name __proto__ is not supported');
-    if (!schema.fields.some(hasStrayNull)) return undefined;
+    if (!schema.fields.some(hasStrayNull)) {
+      const isCounted = options.valuesMax !== undefined && (schema.type === 'record' || schema.type === 'error');
+      return isCounted ? (new CountedRecord(schema, context) as unknown as avsc.Type) : undefined;
+    }
     const fields = schema.fields.map((field) => (hasStrayNull(field) ? { ...field, default: undefined } : field));
     return avsc.Type.forSchema({ ...schema, fields } as avsc.Schema, context);
   };
@@ -214,15 +216,17 @@ class BoundedTap extends (utils.Tap as new (bytes: Buffer) => Tap) {
   }
 }
 
+type RecordClass = new (schema: unknown, options: unknown) => { fields: unknown[]; _createReader(): Reading['_read'] };
+
 /** A record occupies no bytes of its own, so the counts in a payload do not limit nested records. */
-function countFields(type: avsc.Type): void {
-  if (!(type instanceof avsc.types.RecordType)) return;
-  const reading = type as unknown as Reading;
-  const read = reading._read;
-  reading._read = (tap) => {
-    if (tap instanceof BoundedTap) tap.take(type.fields.length);
-    return read.call(type, tap);
-  };
+class CountedRecord extends (avsc.types.RecordType as unknown as RecordClass) {
+  override _createReader(): Reading['_read'] {
+    const read = super._createReader();
+    return (tap) => {
+      if (tap instanceof BoundedTap) tap.take(this.fields.length);
+      return read(tap);
+    };
+  }
 }
 
 function decode(type: avsc.Type, payload: Buffer, valuesMax = Number.POSITIVE_INFINITY): unknown {

@@ -54,6 +54,7 @@ export class ClassicGroup implements GroupProtocol {
     };
     this.joining = {
       kind: 'classic',
+      report: options.report,
       assignors: [
         {
           name: assignorName,

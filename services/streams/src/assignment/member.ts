@@ -69,6 +69,8 @@ export interface MembershipOptions {
    * `runningOffsetSum` for an active task that is fully restored.
    */
   readonly offsetSums: () => ReadonlyMap<string, number>;
+  /** Describes the thread for the console. */
+  readonly report?: () => string;
   readonly listener: MembershipListener;
 }
 

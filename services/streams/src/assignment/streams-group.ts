@@ -30,6 +30,7 @@ export class StreamsGroup implements GroupProtocol {
     this.#handover = handover;
     this.joining = {
       kind: 'streams',
+      report: options.report,
       subtopologies: taskGroups(options.topology, options.applicationId).map((group) =>
         subtopologyOf(group, Math.max(0, options.replicationFactor ?? 0)),
       ),

@@ -27,14 +27,14 @@ export class TaskManager {
   standby: ReadonlySet<string> = new Set();
   running: readonly ActiveTask[] = [];
   readonly #context: ThreadContext;
-  readonly #groups: readonly TaskGroup[];
+  readonly groups: readonly TaskGroup[];
   readonly #reader: ChangelogReader;
   readonly #consumer: Consumer;
   readonly #host: ActiveTaskParts['host'];
 
   constructor(context: ThreadContext, reader: ChangelogReader, consumer: Consumer, host: ActiveTaskParts['host']) {
     this.#context = context;
-    this.#groups = taskGroups(context.topology, context.settings.applicationId);
+    this.groups = taskGroups(context.topology, context.settings.applicationId);
     this.#reader = reader;
     this.#consumer = consumer;
     this.#host = host;
@@ -114,7 +114,7 @@ export class TaskManager {
   /** Returns undefined while another thread still has the task open. */
   #open(id: string): OpenTask | undefined {
     const [groupId, partition = 0] = id.split('_').map(Number);
-    const group = this.#groups.find((one) => one.id === groupId) as TaskGroup;
+    const group = this.groups.find((one) => one.id === groupId) as TaskGroup;
     try {
       const state = openState(this.#context, id, group.nodes, this.#context.settings.cacheMaxBytes > 0);
       this.open.set(id, { id, group, partition, state, restoration: undefined, active: undefined });

@@ -309,7 +309,9 @@ export class ClassicGroup {
     const isJoining = this.#rebalance.isReserving && this.#members.find(claim.memberId)?.joinToken !== undefined;
     const known = isJoining ? this.#members.identityError(claim.memberId, claim.instanceId) : this.#claimError(claim);
     if (known !== undefined) return known;
-    this.#deadline.extendSession(this.#members.get(claim.memberId), nowMs);
+    const member = this.#members.get(claim.memberId);
+    member.report = claim.report;
+    this.#deadline.extendSession(member, nowMs);
     return isJoining || this.#rebalance.state === 'PreparingRebalance' ? 'REBALANCE_IN_PROGRESS' : undefined;
   }
 

@@ -63,6 +63,8 @@ export interface Claim {
   readonly memberId: string;
   readonly instanceId: string;
   readonly generation: number;
+  /** Only in a heartbeat: the member's description of itself. */
+  readonly report?: string | undefined;
 }
 
 export interface SyncRequest extends Claim {

@@ -30,6 +30,8 @@ export interface Member {
    * The member has never received a generation, so its client does not know its member id and cannot leave the group.
    */
   isNew: boolean;
+  /** From the latest heartbeat. It is not stored in the log. */
+  report?: string | undefined;
 }
 
 export const noBytes = new Uint8Array(0);

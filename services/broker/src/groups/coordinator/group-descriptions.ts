@@ -30,6 +30,7 @@ export interface MemberDescription {
   /** Both empty unless the group is stable. */
   readonly metadata: Uint8Array;
   readonly assignment: Uint8Array;
+  readonly report?: string | undefined;
 }
 
 /** The groups that this broker coordinates, including those that have only offsets. */
@@ -72,6 +73,7 @@ export function describeGroup(
 function describeMember(member: Readonly<Member>, protocol: string): MemberDescription {
   return {
     memberId: member.id,
+    report: member.report,
     instanceId: member.instanceId,
     clientId: member.clientId,
     clientHost: member.clientHost,

@@ -49,6 +49,7 @@ export interface StreamsHeartbeat {
   readonly processId?: string | undefined;
   readonly userEndpoint?: Endpoint | undefined;
   readonly clientTags?: MemberMetadata['clientTags'] | undefined;
+  readonly report?: string | undefined;
   readonly taskOffsets?: readonly TaskOffset[] | undefined;
 }
 

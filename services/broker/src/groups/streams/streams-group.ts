@@ -29,6 +29,7 @@ import type { Topology } from './topology.ts';
 /** A member's state that is not stored in the log. The next coordinator does not need it. */
 interface Session {
   sequence: number;
+  report?: string | undefined;
   taskOffsets: readonly TaskOffset[];
   /** The status in the last response. */
   status: readonly Status[];
@@ -119,6 +120,10 @@ export class StreamsGroup {
     return this.#sessions.get(memberId)?.taskOffsets ?? [];
   }
 
+  reportOf(memberId: string): string | undefined {
+    return this.#sessions.get(memberId)?.report;
+  }
+
   /**
    * Called with records that were appended to the log or read from it. Members that were read from the log start a new
    * session.
@@ -159,6 +164,7 @@ export class StreamsGroup {
     const session = this.#sessions.get(memberId) ?? { sequence: 0, taskOffsets: [], status: [] };
     this.#sessions.set(memberId, session);
     session.sequence = request.sequence;
+    session.report = request.report;
     session.taskOffsets = request.taskOffsets ?? session.taskOffsets;
     // A later member has the same tasks, and may have corrected the settings of a topic that could not be created.
     const isOther = request.topology !== undefined && !isDeepStrictEqual(request.topology, this.state.topology);

@@ -5,6 +5,12 @@ import { type GroupDependencies, wireError } from './group-dependencies.ts';
 import { mayBeReplaced } from './replaced-coordinator.ts';
 
 export const heartbeatWaitMsMax = 60_000;
+const reportLengthMax = 65_536;
+
+/** A report serves only monitoring, so one that is too long must not end the membership. */
+export function reportIn({ report }: { readonly report?: string | undefined }): string | undefined {
+  return report !== undefined && report.length <= reportLengthMax ? report : undefined;
+}
 
 export const heartbeatRule: Rule<groups.HeartbeatRequest, groups.HeartbeatResponse> = wholeRequest(
   [need('read', 'group')],
@@ -21,7 +27,7 @@ export async function heartbeat(
   request: groups.HeartbeatRequest,
 ): Promise<groups.HeartbeatResponse> {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation, maxWaitMs } = request;
-  const claim = { memberId, instanceId, generation };
+  const claim = { memberId, instanceId, generation, report: reportIn(request) };
   const error = await deps.coordinator.heartbeat(groupId, claim, Math.min(maxWaitMs, heartbeatWaitMsMax));
   const keepsMembership = error === undefined || error === 'REBALANCE_IN_PROGRESS';
   return wireError(keepsMembership && (await mayBeReplaced(deps, groupId)) ? 'NOT_COORDINATOR' : error);

@@ -70,6 +70,7 @@ function describe({ coordinator, brokerId }: GroupDependencies, groupId: string)
       userEndpoint: metadata.userEndpoint ?? undefined,
       clientTags: [...metadata.clientTags],
       taskOffsets: [...group.taskOffsetsOf(id)],
+      report: group.reportOf(id),
       assignment: taskLists(current.assigned),
       targetAssignment: taskLists(target),
     })),

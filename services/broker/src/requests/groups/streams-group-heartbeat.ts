@@ -13,7 +13,7 @@ import { errorFields, type Rule } from '../authorization/acl-rule.ts';
 import type { ClientCall } from '../authorization/authorized-call.ts';
 import { type Need, need } from '../authorization/required-acls.ts';
 import { type GroupDependencies, noError, type WireError, wireError } from './group-dependencies.ts';
-import { heartbeatWaitMsMax } from './heartbeat.ts';
+import { heartbeatWaitMsMax, reportIn } from './heartbeat.ts';
 import { mayBeReplaced, notCoordinator } from './replaced-coordinator.ts';
 import { invalidHeartbeat } from './streams-heartbeat-checks.ts';
 
@@ -65,6 +65,7 @@ export async function streamsGroupHeartbeat(
   const { groupId, memberId, owned } = request;
   const heartbeat = {
     ...request,
+    report: reportIn(request),
     owned: owned === undefined ? noTasks : taskSet(owned),
     clientHost: `/${caller.host}`,
   };

@@ -12,6 +12,8 @@ export interface TopicFilter {
 /** @internal The assignors of a member of a classic group. */
 export interface ClassicProtocol {
   readonly kind: 'classic';
+  /** Returns the member's description of itself, which is sent with each heartbeat. */
+  readonly report?: (() => string) | undefined;
   readonly assignors: readonly GroupAssignor[];
   /**
    * The eager assignor of older members. It is offered only while this member owns no partitions, so the group uses it
@@ -63,6 +65,8 @@ export interface StreamsAssignment {
 /** @internal A member of a streams group (KIP-1071). */
 export interface StreamsProtocol {
   readonly kind: 'streams';
+  /** Returns the member's description of itself, which is sent with each heartbeat. */
+  readonly report?: (() => string) | undefined;
   readonly subtopologies: readonly StreamsSubtopology[];
   readonly processId: string;
   readonly endpoint: { readonly host: string; readonly port: number } | undefined;

@@ -57,6 +57,8 @@ export interface ClassicMembershipParts {
   readonly onLost?: () => void;
   /** The default is that of consumers. */
   readonly protocolType?: string;
+  /** Returns the member's description of itself, which is sent with each heartbeat. */
+  readonly report?: (() => string) | undefined;
 }
 
 /**
@@ -76,6 +78,7 @@ export class ClassicMembership implements GroupMembership {
   readonly #link: CoordinatorLink;
   readonly #onRejoin: (reason: string) => void;
   readonly #onLost: (() => void) | undefined;
+  readonly #report: (() => string) | undefined;
   readonly #protocolType: string;
   readonly #sincePollMs: () => number;
   readonly #closing = new AbortController();
@@ -101,6 +104,7 @@ export class ClassicMembership implements GroupMembership {
     this.#config = config;
     this.#link = parts.link;
     this.#onRejoin = parts.onRejoin;
+    this.#report = parts.report;
     this.#onLost = parts.onLost;
     this.#protocolType = parts.protocolType ?? consumerProtocolType;
     this.#sincePollMs = parts.sincePollMs;
@@ -453,7 +457,8 @@ export class ClassicMembership implements GroupMembership {
       // Only the response to a heartbeat proves that the coordinator received it. A check of the coordinator during the
       // wait does not extend the session.
       const { signal } = this.#callOptions(timeoutMs);
-      const response = await this.#link.call(groupMethods.heartbeat, { ...claim, maxWaitMs }, { timeoutMs, signal });
+      const request = { ...claim, maxWaitMs, report: this.#report?.() };
+      const response = await this.#link.call(groupMethods.heartbeat, request, { timeoutMs, signal });
       if (epoch !== this.#epoch) return;
       this.#failedHeartbeats = 0;
       this.#cluster.problems.clear('heartbeat');

@@ -39,7 +39,7 @@ export class ClassicRebalancer implements Rebalancer {
   constructor(
     cluster: Cluster,
     config: ConsumerConfig,
-    { assignors, predecessor }: ClassicProtocol,
+    { assignors, predecessor, report }: ClassicProtocol,
     parts: RebalancerParts,
   ) {
     this.#cluster = cluster;
@@ -50,6 +50,7 @@ export class ClassicRebalancer implements Rebalancer {
     this.#protocol = protocolOf(assignors);
     this.membership = new ClassicMembership(cluster, config, {
       ...parts,
+      report,
       onRejoin: (reason) => this.subscriptionChanged(reason),
     });
   }

@@ -48,6 +48,7 @@ export class StreamsHeartbeats implements Heartbeats<Response> {
       userEndpoint: member.endpoint,
       clientTags: [],
       taskOffsets: sums.map(([id, offset]) => ({ ...splitTaskId(id), offset })),
+      report: member.report?.(),
       shutdownApplication: member.isStopping(),
     };
     return this.#link.call(groupMethods.streamsGroupHeartbeat, request, options);

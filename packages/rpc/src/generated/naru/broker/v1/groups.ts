@@ -156,6 +156,11 @@ export interface HeartbeatRequest {
    * does not wait. At most 60 s.
    */
   maxWaitMs: number;
+  /**
+   * Describes the member for monitoring. The coordinator keeps the latest report in memory, unless it has more than
+   * 65,536 characters. Streams sends its tasks and topics as JSON.
+   */
+  report?: string | undefined;
 }
 
 export interface HeartbeatResponse {
@@ -334,6 +339,8 @@ export interface DescribedMember {
   /** Both empty unless the group is Stable. */
   metadata: Uint8Array;
   assignment: Uint8Array;
+  /** From the member's latest heartbeat. */
+  report?: string | undefined;
 }
 
 export interface DeleteGroupsRequest {
@@ -504,6 +511,8 @@ export interface StreamsGroupHeartbeatRequest {
   maxWaitMs: number;
   /** Increases with every heartbeat of a member, so that a delayed heartbeat does not revoke tasks; 0 if unknown. */
   sequence: number;
+  /** See HeartbeatRequest. */
+  report?: string | undefined;
 }
 
 export interface StreamsTopology {
@@ -655,7 +664,11 @@ export interface DescribedStreamsMember {
   clientTags: StreamsKeyValue[];
   taskOffsets: StreamsTaskOffset[];
   assignment: StreamsTasks | undefined;
-  targetAssignment: StreamsTasks | undefined;
+  targetAssignment:
+    | StreamsTasks
+    | undefined;
+  /** From the member's latest heartbeat. */
+  report?: string | undefined;
 }
 
 function createBaseFindCoordinatorRequest(): FindCoordinatorRequest {
@@ -1555,7 +1568,7 @@ export const SyncGroupResponse: MessageFns<SyncGroupResponse> = {
 };
 
 function createBaseHeartbeatRequest(): HeartbeatRequest {
-  return { groupId: "", generationId: 0, memberId: "", groupInstanceId: "", maxWaitMs: 0 };
+  return { groupId: "", generationId: 0, memberId: "", groupInstanceId: "", maxWaitMs: 0, report: undefined };
 }
 
 export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
@@ -1574,6 +1587,9 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
     }
     if (message.maxWaitMs !== 0) {
       writer.uint32(40).int32(message.maxWaitMs);
+    }
+    if (message.report !== undefined) {
+      writer.uint32(50).string(message.report);
     }
     return writer;
   },
@@ -1629,6 +1645,14 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
             }
 
             message.maxWaitMs = reader.int32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.report = reader.string();
             continue;
           }
         }
@@ -3064,6 +3088,7 @@ function createBaseDescribedMember(): DescribedMember {
     clientHost: "",
     metadata: new Uint8Array(0),
     assignment: new Uint8Array(0),
+    report: undefined,
   };
 }
 
@@ -3086,6 +3111,9 @@ export const DescribedMember: MessageFns<DescribedMember> = {
     }
     if (message.assignment.length !== 0) {
       writer.uint32(50).bytes(message.assignment);
+    }
+    if (message.report !== undefined) {
+      writer.uint32(58).string(message.report);
     }
     return writer;
   },
@@ -3149,6 +3177,14 @@ export const DescribedMember: MessageFns<DescribedMember> = {
             }
 
             message.assignment = reader.bytes();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.report = reader.string();
             continue;
           }
         }
@@ -4345,6 +4381,7 @@ function createBaseStreamsGroupHeartbeatRequest(): StreamsGroupHeartbeatRequest 
     clientId: "",
     maxWaitMs: 0,
     sequence: 0,
+    report: undefined,
   };
 }
 
@@ -4397,6 +4434,9 @@ export const StreamsGroupHeartbeatRequest: MessageFns<StreamsGroupHeartbeatReque
     }
     if (message.sequence !== 0) {
       writer.uint32(128).int64(message.sequence);
+    }
+    if (message.report !== undefined) {
+      writer.uint32(138).string(message.report);
     }
     return writer;
   },
@@ -4540,6 +4580,14 @@ export const StreamsGroupHeartbeatRequest: MessageFns<StreamsGroupHeartbeatReque
             }
 
             message.sequence = longToNumber(reader.int64());
+            continue;
+          }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.report = reader.string();
             continue;
           }
         }
@@ -5856,6 +5904,7 @@ function createBaseDescribedStreamsMember(): DescribedStreamsMember {
     taskOffsets: [],
     assignment: undefined,
     targetAssignment: undefined,
+    report: undefined,
   };
 }
 
@@ -5896,6 +5945,9 @@ export const DescribedStreamsMember: MessageFns<DescribedStreamsMember> = {
     }
     if (message.targetAssignment !== undefined) {
       StreamsTasks.encode(message.targetAssignment, writer.uint32(98).fork()).join();
+    }
+    if (message.report !== undefined) {
+      writer.uint32(106).string(message.report);
     }
     return writer;
   },
@@ -6007,6 +6059,14 @@ export const DescribedStreamsMember: MessageFns<DescribedStreamsMember> = {
             }
 
             message.targetAssignment = StreamsTasks.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.report = reader.string();
             continue;
           }
         }
