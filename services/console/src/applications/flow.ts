@@ -2,6 +2,8 @@ import type { GroupDescription } from '@naru/client';
 import type { Flow, FlowNode } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
 import type { BrokerView } from '../broker-view.ts';
+import type { Health } from '../api-types.ts';
+import { countHealth, worstOf } from '../cluster/partition-health.ts';
 import type { Connectors } from './connectors.ts';
 import { describeReaders, topicsReadBy } from './streams.ts';
 
@@ -48,10 +50,17 @@ function groupNode({ groupId: name, state, members }: GroupDescription): FlowNod
   return { kind: 'group', name, summary: counted(members.length, 'member'), condition: 'good' };
 }
 
+const byHealth: Readonly<Record<Health, { summary?: string; condition: FlowNode['condition'] }>> = {
+  healthy: { condition: 'good' },
+  'under-replicated': { summary: 'Under-replicated', condition: 'warning' },
+  'under-min-isr': { summary: 'Too few in sync', condition: 'error' },
+  offline: { summary: 'No leader', condition: 'error' },
+};
+
 function topicNode(view: BrokerView, name: string): FlowNode {
   const topic = view.cluster.topics.get(name);
   if (topic === undefined) return { kind: 'topic', name, summary: 'Deleted', condition: 'idle' };
-  const { summary = counted(topic.partitions.length, 'partition'), condition } = byHealth[HEALTH];
+  const { summary = counted(topic.partitions.length, 'partition'), condition } = byHealth[worstOf(countHealth(view, topic))];
   return { kind: 'topic', name, summary, condition };
 }
 

@@ -1,85 +1,84 @@
-import type { ConsumerRecord } from '@naru/client';
+import { encodeBatch, setBaseOffset } from '@naru/record';
+import type { Runtime } from '@naru/runtime';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type ScanResult, type ScanStart, scan } from './merged-scan.ts';
-import { Budget, type OffsetRange } from './range-reader.ts';
+import { Budget } from './budget.ts';
+import type { Direction } from './cursor.ts';
+import { scan } from './merged-scan.ts';
+import type { LogRecord } from './message.ts';
+import type { Fetch } from './partition-reader.ts';
 
-/** Offsets with their timestamps; compaction has removed the others. */
-type Log = ReadonlyMap<number, number>;
+/** A batch, after a gap that compaction has left. A response ends at the end of a segment. */
+const batches = fc.record({
+  gap: fc.constantFrom(0, 0, 1, 5_000),
+  count: fc.integer({ min: 1, max: 6 }),
+  valueBytes: fc.constantFrom(1, 1, 20_000),
+  endsSegment: fc.boolean(),
+});
+type Shape = typeof batches extends fc.Arbitrary<infer Value> ? Value : never;
+type Log = readonly { offsets: number[]; bytes: Uint8Array; endsSegment: boolean }[];
 
-const logs = fc.array(
-  fc.array(fc.option(fc.nat(1_000), { nil: undefined }), { maxLength: 60 }).map((times): Log => {
-    const sorted = times.filter((time) => time !== undefined).sort((a, b) => a - b);
-    const offsets = times.flatMap((time, offset) => (time === undefined ? [] : [offset]));
-    return new Map(offsets.map((offset, i) => [offset, sorted[i] as number]));
-  }),
-  { minLength: 1, maxLength: 4 },
-);
+function logOf(shapes: readonly Shape[]): Log {
+  let next = 0;
+  return shapes.map(({ gap, count, valueBytes, endsSegment }) => {
+    next += gap;
+    const offsets = Array.from({ length: count }, () => next++);
+    const bytes = encodeBatch({ records: offsets.map((timestampMs) => ({ key: null, value: Buffer.alloc(valueBytes), timestampMs })) });
+    setBaseOffset(bytes, 0, offsets[0]!);
+    return { offsets, bytes, endsSegment };
+  });
+}
 
-const endOffset = 60;
-
-/** Reads in portions limited by the budget, as consecutive requests do. */
-async function pages(all: readonly Log[], direction: 'newer' | 'older', recordsPerRead: number): Promise<ScanResult[]> {
-  const results: ScanResult[] = [];
-  let offsets = new Map(all.map((_, partition) => [partition, direction === 'newer' ? 0 : endOffset]));
-  for (;;) {
-    const starts: ScanStart[] = [...offsets].map(([partition, offset]) => ({
-      partition,
-      offset,
-      firstOffset: 0,
-      endOffset,
-    }));
-    const budget = new Budget({ monotonicMs: () => 0, wallMs: () => 0 }, { timeMs: 1, bytes: 64 * recordsPerRead });
-    const read = async (
-      ranges: readonly OffsetRange[],
-      onRecord: (record: ConsumerRecord) => void,
-    ): Promise<ReadonlyMap<number, number>> => {
-      const reached = new Map(ranges.map(({ partition, from }) => [partition, from]));
-      for (const { partition, from, to } of ranges) {
-        for (let offset = from; offset < to; offset++) {
-          if (budget.isSpent) break;
-          const timestamp = all[partition]?.get(offset);
-          const record = { partition, offset: BigInt(offset), timestamp, key: null, value: null };
-          if (timestamp !== undefined) {
-            budget.take(record as unknown as ConsumerRecord);
-            onRecord(record as unknown as ConsumerRecord);
-          }
-          reached.set(partition, offset + 1);
-        }
-      }
-      return reached;
-    };
-    const result = await scan(starts, { direction, limit: 7, budget, matches: undefined, read });
-    results.push(result);
-    if (result.isAtEnd) return results;
-    expect(result.offsets).not.toEqual(offsets);
-    offsets = new Map(result.offsets);
+/** Reads page by page. Each reading of the clock takes a millisecond. */
+async function readAll(logs: readonly Log[], direction: Direction, timeMs: number, every = 1): Promise<LogRecord[]> {
+  const fetch: Fetch = ({ partition, offset, maxBytes }, use) => {
+    const records: Uint8Array[] = [];
+    let size = 0;
+    for (const { bytes, endsSegment } of logs[partition]!.filter(({ offsets }) => offsets.at(-1)! >= offset)) {
+      size += bytes.length;
+      if (size <= maxBytes || records.length === 0) records.push(bytes);
+      if (endsSegment) break;
+    }
+    return use({ records, abortedTransactions: [] });
+  };
+  let nowMs = 0;
+  const runtime = { clock: { monotonicMs: () => nowMs++ }, timers: { nextTurn: queueMicrotask } } as unknown as Runtime;
+  const found: LogRecord[] = [];
+  for (let offsets: ReadonlyMap<number, number> = new Map(); ; ) {
+    const starts = logs.map((log, partition) => {
+      const endOffset = (log.at(-1)?.offsets.at(-1) ?? -1) + 1;
+      const offset = offsets.get(partition) ?? (direction === 'newer' ? 0 : endOffset);
+      return { partition, offset, firstOffset: 0, stableOffset: endOffset, endOffset, open: [] };
+    });
+    const budget = new Budget(runtime, timeMs, new AbortController().signal);
+    const select = (record: LogRecord): LogRecord | undefined => (record.offset % every === 0 ? record : undefined);
+    const page = await scan(starts, { direction, limit: 7, budget, fetch, select });
+    found.push(...page.records);
+    if (page.remaining === 0) return direction === 'newer' ? found : found.reverse();
+    expect(page.offsets).not.toEqual(offsets);
+    offsets = page.offsets;
   }
 }
 
-test.each(['newer', 'older'] as const)(
-  '%s: every record is returned once, each partition in order',
-  async (direction) => {
-    await fc.assert(
-      // At least the first window of every partition fits into the budget.
-      fc.asyncProperty(logs, fc.integer({ min: 33, max: 200 }), async (all, recordsPerRead) => {
-        const records = (await pages(all, direction, recordsPerRead)).flatMap((page) => page.records);
-        for (const [partition, log] of all.entries()) {
-          const found = records.filter((record) => record.partition === partition).map(({ offset }) => Number(offset));
-          expect(direction === 'newer' ? found : found.reverse()).toEqual([...log.keys()]);
-        }
-      }),
-    );
-  },
-);
+const topics = fc.array(fc.array(batches, { maxLength: 8 }).map(logOf), { minLength: 1, maxLength: 4 });
 
-test('records of several partitions are in the order of their times', async () => {
-  const all = [new Map([[0, 10], [1, 40]]), new Map([[0, 20], [1, 30]])]; // biome-ignore format: one partition each
-  const timesOf = async (direction: 'newer' | 'older'): Promise<number[]> => {
-    return (await pages(all, direction, 1_000)).flatMap(({ records }) => records.map(({ timestamp }) => timestamp));
-  };
-  expect([await timesOf('newer'), await timesOf('older')]).toEqual([
-    [10, 20, 30, 40],
-    [40, 30, 20, 10],
-  ]);
+test.each(['newer', 'older'] as const)('%s: each match is returned once, whatever the budget', async (direction) => {
+  const property = fc.asyncProperty(topics, fc.constantFrom(0, 20, Infinity), fc.constantFrom(1, 5), async (logs, timeMs, every) => {
+    const records = await readAll(logs, direction, timeMs, every);
+    for (const [partition, log] of logs.entries()) {
+      const found = records.filter((record) => record.partition === partition).map(({ offset }) => offset);
+      expect(found).toEqual(log.flatMap(({ offsets }) => offsets).filter((offset) => offset % every === 0));
+    }
+    const times = records.map(({ timestampMs }) => timestampMs);
+    if (timeMs === Infinity) expect(times).toEqual(times.toSorted((a, b) => a - b));
+  });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
+});
+
+test.each(['newer', 'older'] as const)('%s: a damaged batch is reported once and hides nothing else', async (direction) => {
+  const log = logOf(Array(3).fill({ gap: 0, count: 2, valueBytes: 9, endsSegment: false }));
+  log[1]!.bytes.fill(1, -4);
+  const records = await readAll([log], direction, 0);
+  const error = 'the batch with the offsets 2 to 3 cannot be decoded: the checksum is wrong';
+  expect(records.map((record) => record.error ?? record.offset)).toEqual([0, 1, error, 4, 5]);
 });
