@@ -62,11 +62,16 @@ export interface ConnectorField {
 /** `POST connector-action?name=NAME&action=ACTION`. `restart` accepts `task`, and `delete` needs `confirmation=NAME`. */
 export const connectorActions = ['restart', 'pause', 'resume', 'delete'] as const;
 
-/** `GET subjects` lists the names, or returns null without a registry. `GET subject?name=NAME&version=N` returns this. */
-export interface SubjectDetail {
+/** `GET subjects` lists the subjects, or returns null if no registry is configured. */
+export interface SubjectSummary {
+  readonly name: string;
+  readonly topic: string | null;
+}
+
+/** `GET subject?name=NAME&version=N`. The default is the latest version. */
+export interface SubjectDetail extends SubjectSummary {
   readonly versions: readonly number[];
   readonly compatibility: string;
-  readonly topic: string | null;
   readonly version: number;
   readonly id: number;
   readonly type: 'AVRO' | 'PROTOBUF' | 'JSON';

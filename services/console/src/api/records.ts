@@ -12,6 +12,9 @@ export interface Content {
   readonly problem?: string;
 }
 
+/** The maximum size of a key or value that is sent in full. */
+export const wholeBytesMax = 32 * 1_048_576;
+
 export interface DecodedContent {
   /** For example `Long` or `Avro, schema 7`. */
   readonly format: string;

@@ -1,4 +1,4 @@
-import type { SubjectDetail } from '../api/applications.ts';
+import type { SubjectDetail, SubjectSummary } from '../api/applications.ts';
 import type { ApiRequest, User } from '../api-route.ts';
 import type { Registry } from '../formats/registry.ts';
 
@@ -13,11 +13,16 @@ function maySee(user: User, subject: string): boolean {
   return user.may('describe-configs', 'cluster') || (topic !== undefined && user.may('read', 'topic', topic));
 }
 
-export async function listSubjects({ user, view }: ApiRequest, registry: Registry): Promise<string[] | null> {
+export async function listSubjects({ user, view }: ApiRequest, registry: Registry): Promise<SubjectSummary[] | null> {
   // An error would reveal the registry's address.
   if (view.cluster.topics.size === 0 && !user.may('describe-configs', 'cluster')) return [];
   if (!registry.isConfigured) return null;
-  return (await registry.use(({ client }) => client.subjects())).filter((subject) => maySee(user, subject));
+  const names = await registry.use(({ client }) => client.subjects());
+  return names.filter((name) => maySee(user, name)).map((name) => summaryOf(view, name));
+}
+
+function summaryOf({ cluster }: ApiRequest['view'], name: string): SubjectSummary {
+  return { name, topic: cluster.topics.get(topicOf(name) ?? '')?.name ?? null };
 }
 
 export function describeSubject({ user, view, query }: ApiRequest, registry: Registry): Promise<SubjectDetail> {
@@ -32,7 +37,6 @@ export function describeSubject({ user, view, query }: ApiRequest, registry: Reg
     const client = uncached();
     const [{ version, id, schemaType: type = 'AVRO', schema, references = [] }, versions, compatibility] =
       await Promise.all([client.version(name, wanted), client.versions(name), client.compatibility(name)]);
-    const visibleTopic = topic !== undefined && view.cluster.topics.has(topic) ? topic : null;
-    return { versions, compatibility, topic: visibleTopic, version, id, type, schema, references };
+    return { ...summaryOf(view, name), versions, compatibility, version, id, type, schema, references };
   });
 }

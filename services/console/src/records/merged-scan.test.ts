@@ -77,7 +77,7 @@ test.each(['newer', 'older'] as const)('%s: each match is returned once, whateve
 
 test.each(['newer', 'older'] as const)('%s: a damaged batch is reported once and hides nothing else', async (direction) => {
   const log = logOf(Array(3).fill({ gap: 0, count: 2, valueBytes: 9, endsSegment: false }));
-  log[1]!.bytes.fill(1, -4);
+  log[1]!.bytes.fill(1, 70);
   const records = await readAll([log], direction, 0);
   const error = 'the batch with the offsets 2 to 3 cannot be decoded: the checksum is wrong';
   expect(records.map((record) => record.error ?? record.offset)).toEqual([0, 1, error, 4, 5]);

@@ -1,7 +1,7 @@
 import type { Client } from '@naru/client';
 import { HttpError } from '@naru/http';
 import { sleep } from '@naru/runtime';
-import type { RecordPage, RecordView, WrittenRecord } from '../api/records.ts';
+import { type RecordPage, type RecordView, type WrittenRecord, wholeBytesMax } from '../api/records.ts';
 import type { ApiRequest } from '../api-route.ts';
 import { topicNamed } from '../cluster/topics.ts';
 import type { Registry } from '../formats/registry.ts';
@@ -11,7 +11,7 @@ import { type Cursor, type Direction, formatCursor, parseCursor } from './cursor
 import { type Extent, extentsOf, lookUp } from './extents.ts';
 import { type ScanResult, type ScanStart, scan } from './merged-scan.ts';
 import type { LogRecord } from './message.ts';
-import { Selection, wholeBytesMax } from './selection.ts';
+import { Selection } from './selection.ts';
 
 /** The time limits of one request. A search continues in the next request, which lets the page show its progress. */
 const limitMs = { page: 3_000, progress: 500, tail: 10_000 };

@@ -1,13 +1,10 @@
-import { keyFormats, type RecordPage, type RecordView, valueFormats } from '../api/records.ts';
+import { keyFormats, type RecordPage, type RecordView, valueFormats, wholeBytesMax } from '../api/records.ts';
 import type { ApiRequest } from '../api-route.ts';
 import type { Registry } from '../formats/registry.ts';
 import type { Budget } from './budget.ts';
 import { recordView, sizeOf } from './content.ts';
 import { type LogRecord, type Message, MessageDecoder } from './message.ts';
 import { filterOf, type RecordFilter, whyUndecoded } from './record-filter.ts';
-
-/** The maximum size of a key or value that is sent in full. */
-export const wholeBytesMax = 32 * 1_048_576;
 
 /** Which records a request wants, and in which form. The constructor fails with status 400 for invalid parameters. */
 export class Selection {
