@@ -8,7 +8,6 @@ const usersMax = 32;
 /** Keeps one set of clients for each user and address, and limits their number. */
 export class ClientPool {
   readonly #view: BrokerView;
-  readonly #consumers = { count: 0 };
   /** The least recently used first. */
   readonly #entries = new Map<string, { readonly access: ClusterAccess; requests: number }>();
 
@@ -45,6 +44,6 @@ export class ClientPool {
       this.#entries.delete(idle[0]);
       idle[1].access.close().catch(() => {});
     }
-    return new ClusterAccess(this.#view.runtime, this.#view.bootstrapServers, credentials, this.#consumers);
+    return new ClusterAccess(this.#view.runtime, this.#view.bootstrapServers, credentials);
   }
 }

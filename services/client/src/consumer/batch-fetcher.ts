@@ -37,7 +37,7 @@ export class BatchFetcher {
     const fetched = await calls.exchange(
       'Fetch',
       (image) => image.brokers.get(metadata.partition(topic, partition)?.leaderId ?? -1),
-      (channel, { timeoutMs }) => this.#fetch(channel, request, timeoutMs),
+      (channel, { timeoutMs = config['request.timeout.ms'] }) => this.#fetch(channel, request, timeoutMs),
       {
         deadlineMs,
         check: ({ errorCode, errorMessage }) =>
@@ -57,7 +57,7 @@ export class BatchFetcher {
 
   #fetch(channel: RpcChannel, request: BatchRequest, timeoutMs: number): Promise<broker.PartitionFetched> {
     const { topic, partition, offset: fetchOffset, maxBytes } = request;
-    const topicId = this.#cluster.metadata.image.topics.get(topic)?.id ?? '';
+    const topicId = this.#cluster.metadata.image.topics.get(topic)?.topicId ?? '';
     return new Promise((resolve, reject) => {
       const stream = channel.open(brokerMethods.fetch);
       const timer = this.#cluster.runtime.timers.after(timeoutMs, () => {
@@ -83,7 +83,9 @@ export class BatchFetcher {
         maxBytes,
         isolationLevel: request.isReadCommitted ? 1 : 0,
         forgotten: [],
-        partitions: [{ topic, topicId, partition, fetchOffset, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes }],
+        partitions: [
+          { topic, topicId, partition, fetchOffset, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes },
+        ],
       });
     });
   }

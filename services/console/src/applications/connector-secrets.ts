@@ -29,7 +29,10 @@ export class ConnectorSecrets {
     };
     const entries = Object.entries(settings).map(([name, given]) => {
       const value = String(given ?? '');
-      const rest = value.replace(embedded, (_, ...part) => (part[0] ?? part[2] ?? part[4]) + hide(part[1] ?? part[3] ?? part[5]));
+      const rest = value.replace(
+        embedded,
+        (_, ...part) => (part[0] ?? part[2] ?? part[4]) + hide(part[1] ?? part[3] ?? part[5]),
+      );
       return [name, isDeclared(name) || looksSecret(name) ? hide(value) : rest];
     });
     this.#settings = settings;
@@ -39,7 +42,10 @@ export class ConnectorSecrets {
 
   /** Removes the secrets from an error. A very short one would occur in most texts. */
   redact(text: string): string {
-    return this.#secrets.reduce((rest, secret) => (secret.length < 4 ? rest : rest.replaceAll(secret, hiddenSecret)), text);
+    return this.#secrets.reduce(
+      (rest, secret) => (secret.length < 4 ? rest : rest.replaceAll(secret, hiddenSecret)),
+      text,
+    );
   }
 
   /** Puts the secrets back into the values that the user has not changed. */

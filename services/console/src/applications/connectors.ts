@@ -117,7 +117,9 @@ export class Connectors {
     const path = `/connectors/${segment(name)}/config`;
     const config = await this.#complete(draft);
     try {
-      await (isNew ? this.#connect.call('POST', '/connectors', { name, config }) : this.#connect.call('PUT', path, config));
+      await (isNew
+        ? this.#connect.call('POST', '/connectors', { name, config })
+        : this.#connect.call('PUT', path, config));
       return { name };
     } catch (error) {
       const { status, message } = error as HttpError;
@@ -134,10 +136,14 @@ export class Connectors {
     audit({ connector: name, action, ...(task >= 0 && { task }) });
     if (task >= 0 && action !== 'restart') throw new HttpError(400, 'a single task can only be restarted');
     if (action === 'delete') {
-      if (query.text('confirmation') !== name) throw new HttpError(400, 'the confirmation must be the name of the connector');
+      if (query.text('confirmation') !== name)
+        throw new HttpError(400, 'the confirmation must be the name of the connector');
       await this.#connect.call('DELETE', path);
     } else if (action === 'restart') {
-      await this.#connect.call('POST', task < 0 ? `${path}/restart?includeTasks=true` : `${path}/tasks/${task}/restart`);
+      await this.#connect.call(
+        'POST',
+        task < 0 ? `${path}/restart?includeTasks=true` : `${path}/tasks/${task}/restart`,
+      );
     } else await this.#connect.call('PUT', `${path}/${action}`);
     return { name };
   }
@@ -181,13 +187,19 @@ export class Connectors {
   /** Connect tracks a topic only after its first record, and tracking can be disabled. */
   async #topicsOf({ view }: ApiRequest, name: string, settings: ConnectorSettings): Promise<string[]> {
     type Tracked = Record<string, { topics: string[] }>;
-    const tracked = await this.#connect.call<Tracked>('GET', `/connectors/${segment(name)}/topics`).catch(() => undefined);
+    const tracked = await this.#connect
+      .call<Tracked>('GET', `/connectors/${segment(name)}/topics`)
+      .catch(() => undefined);
     const named = (settings.topics ?? settings.topic ?? '').split(',').map((topic) => topic.trim());
-    return [...new Set([...named, ...(tracked?.[name]?.topics ?? [])])].filter((topic) => view.cluster.topics.has(topic));
+    return [...new Set([...named, ...(tracked?.[name]?.topics ?? [])])].filter((topic) =>
+      view.cluster.topics.has(topic),
+    );
   }
 
   #revisionOf(settings: ConnectorSettings): string {
-    return createHmac('sha256', this.#revisionKey).update(JSON.stringify(Object.entries(settings).sort())).digest('hex');
+    return createHmac('sha256', this.#revisionKey)
+      .update(JSON.stringify(Object.entries(settings).sort()))
+      .digest('hex');
   }
 }
 

@@ -1,8 +1,8 @@
 import type { GroupDescription } from '@naru/client';
 import type { Flow, FlowNode } from '../api/applications.ts';
 import type { ApiRequest } from '../api-route.ts';
-import type { BrokerView } from '../broker-view.ts';
 import type { Health } from '../api-types.ts';
+import type { BrokerView } from '../broker-view.ts';
 import { countHealth, worstOf } from '../cluster/partition-health.ts';
 import type { Connectors } from './connectors.ts';
 import { describeReaders, topicsReadBy } from './streams.ts';
@@ -60,7 +60,8 @@ const byHealth: Readonly<Record<Health, { summary?: string; condition: FlowNode[
 function topicNode(view: BrokerView, name: string): FlowNode {
   const topic = view.cluster.topics.get(name);
   if (topic === undefined) return { kind: 'topic', name, summary: 'Deleted', condition: 'idle' };
-  const { summary = counted(topic.partitions.length, 'partition'), condition } = byHealth[worstOf(countHealth(view, topic))];
+  const { summary = counted(topic.partitions.length, 'partition'), condition } =
+    byHealth[worstOf(countHealth(view, topic))];
   return { kind: 'topic', name, summary, condition };
 }
 

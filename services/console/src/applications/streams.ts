@@ -56,7 +56,10 @@ export async function describeReaders(request: ApiRequest, onlyId?: string): Pro
 }
 
 /** The topics of a group's assignment, or of its offsets while it has no assignment. */
-export async function topicsReadBy({ access, view }: ApiRequest, { groupId, members }: GroupDescription): Promise<string[]> {
+export async function topicsReadBy(
+  { access, view }: ApiRequest,
+  { groupId, members }: GroupDescription,
+): Promise<string[]> {
   const assigned = members.flatMap(({ assignment }) => assignment);
   const read = assigned.length > 0 ? assigned : await access.admin.listGroupOffsets(groupId);
   return [...new Set(read.map(({ topic }) => topic))].filter((topic) => view.cluster.topics.has(topic));
@@ -65,7 +68,9 @@ export async function topicsReadBy({ access, view }: ApiRequest, { groupId, memb
 /** An internal topic belongs to the group whose id is its longest prefix. */
 function ownersOfInternalTopics(topics: Iterable<string>, groups: ReadonlySet<string>): Set<string | undefined> {
   const ownerOf = (topic: string): string | undefined =>
-    Array.from(topic.replace(internalSuffix, '').matchAll(/-/g), ({ index }) => topic.slice(0, index)).findLast((id) => groups.has(id));
+    Array.from(topic.replace(internalSuffix, '').matchAll(/-/g), ({ index }) => topic.slice(0, index)).findLast((id) =>
+      groups.has(id),
+    );
   return new Set([...topics].filter((topic) => internalSuffix.test(topic)).map(ownerOf));
 }
 
@@ -76,12 +81,15 @@ async function applicationOf(
 ): Promise<StreamsApplication> {
   const { groupId: id } = group;
   const threads = streams ? threadsOfStreamsGroup(streams) : threadsOfClassicGroup(group);
-  const visible = (topics: readonly string[]): string[] => [...new Set(topics)].filter((topic) => request.view.cluster.topics.has(topic));
+  const visible = (topics: readonly string[]): string[] =>
+    [...new Set(topics)].filter((topic) => request.view.cluster.topics.has(topic));
   const external = (topics: readonly string[]): string[] =>
     visible(topics).filter((topic) => !(topic.startsWith(`${id}-`) && internalSuffix.test(topic)));
   const parts = threads.find(({ subtopologies }) => subtopologies.length > 0)?.subtopologies ?? [];
   const tasks = threads
-    .flatMap(({ tasks, clientId, clientHost }) => tasks.map((task) => ({ ...task, thread: clientId, host: clientHost.slice(1) })))
+    .flatMap(({ tasks, clientId, clientHost }) =>
+      tasks.map((task) => ({ ...task, thread: clientId, host: clientHost.slice(1) })),
+    )
     .sort((a, b) => byNumber.compare(a.id, b.id));
   return {
     id,

@@ -46,7 +46,14 @@ test.each([
 
 test('every format shows any bytes within the limit', () => {
   const inputs = fc.uint8Array({ maxLength: 400, size: 'max' });
-  fc.assert(fc.property(inputs, fc.constantFrom(...keyFormats), (bytes, format) => shown(Buffer.from(bytes), format).length <= 400), { seed: 1 });
+  fc.assert(
+    fc.property(
+      inputs,
+      fc.constantFrom(...keyFormats),
+      (bytes, format) => shown(Buffer.from(bytes), format).length <= 400,
+    ),
+    { seed: 1 },
+  );
 });
 
 const options = { wrapUnions: true, valuesMax: 1_000 };
@@ -56,7 +63,10 @@ const record = (name: string, fields: object): object => {
 };
 
 test('Avro has plain unions and decimals', async () => {
-  const schema = record('shop.Item', { price: { type: 'bytes', logicalType: 'decimal', scale: 2 }, next: ['null', 'Item'] });
+  const schema = record('shop.Item', {
+    price: { type: 'bytes', logicalType: 'decimal', scale: 2 },
+    next: ['null', 'Item'],
+  });
   const { encode, decode } = await compileFormat('AVRO', sourceOf(JSON.stringify(schema)), options);
   const payload = encode({ price: Buffer.of(4, 0xe2), next: { 'shop.Item': { price: Buffer.of(0xff), next: null } } });
   const { json } = printJson(readableAvro([schema])(decode(payload as Buffer)), 100);

@@ -31,7 +31,8 @@ export function printJson(root: unknown, lengthMax: number): { readonly json: st
     if (value instanceof Uint8Array) return write(`{"base64":"${Buffer.from(value).toString('base64')}"}`);
     if (typeof value === 'bigint') return write(String(value));
     if (typeof value === 'number' && !Number.isFinite(value)) return write(`"${value}"`);
-    if (typeof value !== 'object' || value === null || value instanceof Date) return write(JSON.stringify(value ?? null));
+    if (typeof value !== 'object' || value === null || value instanceof Date)
+      return write(JSON.stringify(value ?? null));
     if (depth === depthMax) return false;
     if (Array.isArray(value) || value instanceof Set) {
       return write('[') && [...value].every((item, i) => write(i ? ',' : '') && print(item, depth + 1)) && write(']');

@@ -45,7 +45,8 @@ export function readableAvro(schemas: readonly unknown[]): (value: unknown) => u
     const convertFields = (value: unknown): unknown => convertMembers(value, (field) => types.get(field));
     const conversion = { name: fullName, convert: fields ? convertFields : convert };
     named.set(fullName, conversion);
-    for (const field of fields ?? []) types.set(field.name, compile(field.type, fullName.split('.').slice(0, -1).join('.')));
+    for (const field of fields ?? [])
+      types.set(field.name, compile(field.type, fullName.split('.').slice(0, -1).join('.')));
     return conversion;
   };
   return schemas.map((schema) => compile(schema, '')).at(-1)!.convert;
@@ -73,5 +74,7 @@ function decimalOf(bytes: unknown, scale: number): unknown {
   if (!Buffer.isBuffer(bytes) || bytes.length > 64 || !hasScale) return bytes;
   const unscaled = BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString('hex')}`));
   const digits = String(unscaled < 0 ? -unscaled : unscaled).padStart(scale + 1, '0');
-  return new Decimal((unscaled < 0 ? '-' : '') + (scale ? `${digits.slice(0, -scale)}.${digits.slice(-scale)}` : digits));
+  return new Decimal(
+    (unscaled < 0 ? '-' : '') + (scale ? `${digits.slice(0, -scale)}.${digits.slice(-scale)}` : digits),
+  );
 }

@@ -73,7 +73,9 @@ export class SchemaLookup {
     if (header === undefined && id <= 0) return undefined;
     const { codecs, isConfigured } = this.#registry;
     if (!isConfigured) {
-      return failing(`the data appears to use ${header ? 'a schema' : `schema ${id}`}: set console.schema.registry.url`);
+      return failing(
+        `the data appears to use ${header ? 'a schema' : `schema ${id}`}: set console.schema.registry.url`,
+      );
     }
     // The bytes after a known id may select a Protobuf message, which can fail independently of the others.
     const key = (): string => header?.toString('hex', 0, 32) ?? bytes.toString('hex', 0, codecs?.knows(id) ? 7 : 5);

@@ -59,12 +59,15 @@ function finite(value: number): number {
 
 /** Returns the shortest number that has this value as a float: 0.1 rather than 0.10000000149011612. */
 export function shortFloat(value: number): number {
-  return [6, 7, 8].map((digits) => Number(value.toPrecision(digits))).find((one) => Math.fround(one) === value) ?? value;
+  return (
+    [6, 7, 8].map((digits) => Number(value.toPrecision(digits))).find((one) => Math.fround(one) === value) ?? value
+  );
 }
 
 /** The bits of a common floating-point number are those of an uncommonly large integer. */
 export function guessScalar(bytes: Buffer): ScalarFormat | undefined {
-  const isWithin = (value: number, min: number, max: number): boolean => Math.abs(value) >= min && Math.abs(value) <= max;
+  const isWithin = (value: number, min: number, max: number): boolean =>
+    Math.abs(value) >= min && Math.abs(value) <= max;
   if (bytes.length === 4) return isWithin(bytes.readFloatBE(), 1e-3, 1e7) ? 'float' : 'int';
   if (bytes.length === 8) return isWithin(bytes.readDoubleBE(), 1e-12, 1e18) ? 'double' : 'long';
   // RFC 9562 defines the versions 1 to 8 and the variant 0b10.

@@ -24,8 +24,14 @@ export interface Batch extends BatchView {
 }
 
 /** Splits a fetch response into batches, and determines the outcomes of their transactions. */
-export function batchesIn({ records, abortedTransactions }: Fetched, isReadCommitted: boolean, { open }: Extent): Batch[] {
-  const batches: Batch[] = records.flatMap((bytes) => [...batchesOf(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))]);
+export function batchesIn(
+  { records, abortedTransactions }: Fetched,
+  isReadCommitted: boolean,
+  { open }: Extent,
+): Batch[] {
+  const batches: Batch[] = records.flatMap((bytes) => [
+    ...batchesOf(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)),
+  ]);
   const transactional = batches.filter(({ header }) => header.isTransactional);
   if (isReadCommitted) {
     const committed = new CommittedBatches(abortedTransactions);
@@ -50,7 +56,8 @@ export function recordsIn({ header, bytes, outcome }: Batch, partition: number):
   const transaction = outcome && { outcome, producerId: header.producerId };
   const records: LogRecord[] = [];
   try {
-    if (computeBatchCrc(bytes, 0, bytes.length) !== header.crc) throw new RecordError('corrupt', 'the checksum is wrong');
+    if (computeBatchCrc(bytes, 0, bytes.length) !== header.crc)
+      throw new RecordError('corrupt', 'the checksum is wrong');
     const reader = new RecordReader(bytes, new DecodeBudget(Number.POSITIVE_INFINITY));
     while (reader.next()) {
       const { offset, timestampMs, key, value, headers } = reader;

@@ -47,6 +47,7 @@ export function contentOf(bytes: Buffer, decoded: Decoded, format: Format, bytes
 
 /** The approximate size of a view in memory. */
 export function sizeOf({ key, value, headers }: RecordView): number {
-  const of = (content: Content | null): number => 100 + (content?.text.length ?? 0) + (content?.decoded?.json?.length ?? 0);
+  const of = (content: Content | null): number =>
+    100 + (content?.text.length ?? 0) + (content?.decoded?.json?.length ?? 0);
   return headers.reduce((sum, [name, content]) => sum + name.length + of(content), of(key) + of(value));
 }

@@ -2,9 +2,17 @@ import { expect, test } from 'vitest';
 import { Decimal, parseJson } from '../formats/json.ts';
 import { parseFieldFilter } from './field-filter.ts';
 
-const json = '{"id":9007199254740993,"status":"Paid","note":null,"a.b":true,"이름":"나루","items":[{"n":2},{"n":10}],"to":{}}';
+const json =
+  '{"id":9007199254740993,"status":"Paid","note":null,"a.b":true,"이름":"나루","items":[{"n":2},{"n":10}],"to":{}}';
 const value = { ...Object(parseJson(json)), price: new Decimal('12.50') };
-const parts = { value, key: 184n, headers: [{ 'trace-id': 'x' }], partition: 1, offset: 7, timestamp: Date.UTC(2026, 0, 2) };
+const parts = {
+  value,
+  key: 184n,
+  headers: [{ 'trace-id': 'x' }],
+  partition: 1,
+  offset: 7,
+  timestamp: Date.UTC(2026, 0, 2),
+};
 
 test.each([
   ['status = Paid', 'status = paid'],

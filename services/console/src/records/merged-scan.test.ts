@@ -23,7 +23,9 @@ function logOf(shapes: readonly Shape[]): Log {
   return shapes.map(({ gap, count, valueBytes, endsSegment }) => {
     next += gap;
     const offsets = Array.from({ length: count }, () => next++);
-    const bytes = encodeBatch({ records: offsets.map((timestampMs) => ({ key: null, value: Buffer.alloc(valueBytes), timestampMs })) });
+    const bytes = encodeBatch({
+      records: offsets.map((timestampMs) => ({ key: null, value: Buffer.alloc(valueBytes), timestampMs })),
+    });
     setBaseOffset(bytes, 0, offsets[0]!);
     return { offsets, bytes, endsSegment };
   });
@@ -63,22 +65,30 @@ async function readAll(logs: readonly Log[], direction: Direction, timeMs: numbe
 const topics = fc.array(fc.array(batches, { maxLength: 8 }).map(logOf), { minLength: 1, maxLength: 4 });
 
 test.each(['newer', 'older'] as const)('%s: each match is returned once, whatever the budget', async (direction) => {
-  const property = fc.asyncProperty(topics, fc.constantFrom(0, 20, Infinity), fc.constantFrom(1, 5), async (logs, timeMs, every) => {
-    const records = await readAll(logs, direction, timeMs, every);
-    for (const [partition, log] of logs.entries()) {
-      const found = records.filter((record) => record.partition === partition).map(({ offset }) => offset);
-      expect(found).toEqual(log.flatMap(({ offsets }) => offsets).filter((offset) => offset % every === 0));
-    }
-    const times = records.map(({ timestampMs }) => timestampMs);
-    if (timeMs === Infinity) expect(times).toEqual(times.toSorted((a, b) => a - b));
-  });
+  const property = fc.asyncProperty(
+    topics,
+    fc.constantFrom(0, 20, Infinity),
+    fc.constantFrom(1, 5),
+    async (logs, timeMs, every) => {
+      const records = await readAll(logs, direction, timeMs, every);
+      for (const [partition, log] of logs.entries()) {
+        const found = records.filter((record) => record.partition === partition).map(({ offset }) => offset);
+        expect(found).toEqual(log.flatMap(({ offsets }) => offsets).filter((offset) => offset % every === 0));
+      }
+      const times = records.map(({ timestampMs }) => timestampMs);
+      if (timeMs === Infinity) expect(times).toEqual(times.toSorted((a, b) => a - b));
+    },
+  );
   await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
-test.each(['newer', 'older'] as const)('%s: a damaged batch is reported once and hides nothing else', async (direction) => {
-  const log = logOf(Array(3).fill({ gap: 0, count: 2, valueBytes: 9, endsSegment: false }));
-  log[1]!.bytes.fill(1, 70);
-  const records = await readAll([log], direction, 0);
-  const error = 'the batch with the offsets 2 to 3 cannot be decoded: the checksum is wrong';
-  expect(records.map((record) => record.error ?? record.offset)).toEqual([0, 1, error, 4, 5]);
-});
+test.each(['newer', 'older'] as const)(
+  '%s: a damaged batch is reported once and hides nothing else',
+  async (direction) => {
+    const log = logOf(Array(3).fill({ gap: 0, count: 2, valueBytes: 9, endsSegment: false }));
+    log[1]!.bytes.fill(1, 70);
+    const records = await readAll([log], direction, 0);
+    const error = 'the batch with the offsets 2 to 3 cannot be decoded: the checksum is wrong';
+    expect(records.map((record) => record.error ?? record.offset)).toEqual([0, 1, error, 4, 5]);
+  },
+);

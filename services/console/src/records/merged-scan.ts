@@ -67,7 +67,8 @@ export async function scan<Match extends Placed>(
 
 async function fill<Match>(lane: Lane<Match>, missing: number, { select }: ScanOptions<Match>): Promise<void> {
   const { reader, found } = lane;
-  const keep = (match: Match | undefined): boolean => match === undefined || found.push(match) < Math.min(lane.wanted, missing);
+  const keep = (match: Match | undefined): boolean =>
+    match === undefined || found.push(match) < Math.min(lane.wanted, missing);
   const hasAdvanced = await reader.read((record) => {
     const match = select(record);
     return match instanceof Promise ? match.then(keep) : keep(match);

@@ -70,7 +70,8 @@ export class MessageDecoder {
     };
     try {
       const isTooLarge = (record.value?.length ?? 0) > decodedBytesMax;
-      const found = record.key && this.#view.decodeInternalRecord(this.#topic, record.key, isTooLarge ? null : record.value);
+      const found =
+        record.key && this.#view.decodeInternalRecord(this.#topic, record.key, isTooLarge ? null : record.value);
       if (!found) return undefined;
       const { value, ...key } = found;
       const of = (part: unknown): Decoded => ({ kind: 'value', format: 'Internal', value: part });

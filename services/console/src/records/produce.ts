@@ -61,12 +61,14 @@ export function bytesOf(content: NewContent | null, what: string): Buffer | null
 }
 
 function newRecordIn(body: unknown, partitions: number): NewRecord {
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) throw new HttpError(400, 'the body must be an object');
+  if (typeof body !== 'object' || body === null || Array.isArray(body))
+    throw new HttpError(400, 'the body must be an object');
   const { partition, key, value, headers } = Object(body);
   if (partition != null && !(Number.isInteger(partition) && partition >= 0 && partition < partitions)) {
     throw new HttpError(400, `partition must be a whole number from 0 to ${partitions - 1}`);
   }
-  const isHeader = (one: unknown): boolean => Array.isArray(one) && typeof one[0] === 'string' && one[1]?.kind !== 'schema';
+  const isHeader = (one: unknown): boolean =>
+    Array.isArray(one) && typeof one[0] === 'string' && one[1]?.kind !== 'schema';
   if (headers != null && !(Array.isArray(headers) && headers.every(isHeader))) {
     throw new HttpError(400, 'each header must be a name and a value without a schema');
   }
@@ -82,5 +84,8 @@ function contentIn(value: unknown, what: string): NewContent | null {
   if (value === undefined || value === null) return null;
   const { kind, text } = Object(value);
   if (typeof text === 'string' && writtenFormats.includes(kind)) return { kind, text };
-  throw new HttpError(400, `${what} must be null or {"kind": …, "text": …}, with the kind ${writtenFormats.join(', ')}`);
+  throw new HttpError(
+    400,
+    `${what} must be null or {"kind": …, "text": …}, with the kind ${writtenFormats.join(', ')}`,
+  );
 }

@@ -126,7 +126,10 @@ export class RecordBrowser {
     return { partition, offset: Number(sent.offset) };
   }
 
-  async #find<Match extends RecordView | LogRecord>(request: ApiRequest, select: Plan<Match>['select']): Promise<Match> {
+  async #find<Match extends RecordView | LogRecord>(
+    request: ApiRequest,
+    select: Plan<Match>['select'],
+  ): Promise<Match> {
     const { view, access, topic, query } = request;
     const { length } = topicNamed(view, topic).partitions;
     const partition = query.count('partition', { default: 0, max: Math.max(0, length - 1) });
@@ -134,7 +137,12 @@ export class RecordBrowser {
     const starts = (await extentsOf(access.admin, topic, [partition])).map((extent) => {
       return { ...extent, offset, endOffset: Math.min(extent.endOffset, offset + 1) };
     });
-    const { records } = await this.#scan(request, starts, { direction: 'newer', limit: 1, timeMs: limitMs.page, select });
+    const { records } = await this.#scan(request, starts, {
+      direction: 'newer',
+      limit: 1,
+      timeMs: limitMs.page,
+      select,
+    });
     if (records[0] !== undefined) return records[0];
     throw new HttpError(404, `${topic}-${partition} has no record at offset ${offset}: it may have been deleted`);
   }
@@ -165,7 +173,11 @@ export class RecordBrowser {
   }
 }
 
-async function visibleExtents({ access, topic }: ApiRequest, partitions: number[], selection: Selection): Promise<Extent[]> {
+async function visibleExtents(
+  { access, topic }: ApiRequest,
+  partitions: number[],
+  selection: Selection,
+): Promise<Extent[]> {
   const extents = await extentsOf(access.admin, topic, partitions);
   return selection.includesUncommitted ? extents : extents.map((one) => ({ ...one, endOffset: one.stableOffset }));
 }
@@ -190,26 +202,26 @@ function byLeader({ view, topic }: ApiRequest, asked: readonly number[]): Record
   return { readable: asked.filter(isReadable), offline: asked.filter((partition) => !isReadable(partition)) };
 }
 
-  async function startOf({ view, access, topic, query }: ApiRequest, extents: readonly Extent[]): Promise<Cursor> {
-    const after = query.text('after');
-    if (after !== '') return parseCursor(after, topicNamed(view, topic).partitions.length);
-    const at = (direction: Direction, offsetOf: (extent: Extent) => number): Cursor => {
-      return { direction, offsets: new Map(extents.map((extent) => [extent.partition, offsetOf(extent)])) };
-    };
-    switch (query.oneOf('from', ['newest', 'oldest', 'offset', 'time'])) {
-      case 'newest':
-        return at('older', ({ endOffset }) => endOffset);
-      case 'oldest':
-        return at('newer', ({ firstOffset }) => firstOffset);
-      case 'offset': {
-        const offset = query.count('offset', { default: 0, max: Number.MAX_SAFE_INTEGER });
-        return at('newer', () => offset);
-      }
-      case 'time': {
-        const timestamp = query.count('time', { default: 0, max: Number.MAX_SAFE_INTEGER });
-        const partitions = extents.map(({ partition }) => partition);
-        const found = await lookUp(access.admin, topic, partitions, { timestamp });
-        return at('newer', ({ partition, endOffset }) => found.get(partition) ?? endOffset);
-      }
+async function startOf({ view, access, topic, query }: ApiRequest, extents: readonly Extent[]): Promise<Cursor> {
+  const after = query.text('after');
+  if (after !== '') return parseCursor(after, topicNamed(view, topic).partitions.length);
+  const at = (direction: Direction, offsetOf: (extent: Extent) => number): Cursor => {
+    return { direction, offsets: new Map(extents.map((extent) => [extent.partition, offsetOf(extent)])) };
+  };
+  switch (query.oneOf('from', ['newest', 'oldest', 'offset', 'time'])) {
+    case 'newest':
+      return at('older', ({ endOffset }) => endOffset);
+    case 'oldest':
+      return at('newer', ({ firstOffset }) => firstOffset);
+    case 'offset': {
+      const offset = query.count('offset', { default: 0, max: Number.MAX_SAFE_INTEGER });
+      return at('newer', () => offset);
+    }
+    case 'time': {
+      const timestamp = query.count('time', { default: 0, max: Number.MAX_SAFE_INTEGER });
+      const partitions = extents.map(({ partition }) => partition);
+      const found = await lookUp(access.admin, topic, partitions, { timestamp });
+      return at('newer', ({ partition, endOffset }) => found.get(partition) ?? endOffset);
     }
   }
+}

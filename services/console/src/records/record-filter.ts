@@ -29,7 +29,8 @@ function shownText(value: unknown): string {
 function byKey(prefix: string): RecordFilter {
   const start = Buffer.from(prefix);
   return ({ record, key }) =>
-    record.key?.subarray(0, start.length).equals(start) || (key?.kind === 'value' && shownText(key.value).startsWith(prefix));
+    record.key?.subarray(0, start.length).equals(start) ||
+    (key?.kind === 'value' && shownText(key.value).startsWith(prefix));
 }
 
 function byText(text: string): RecordFilter {
@@ -58,5 +59,7 @@ function partOf(message: Message, root: Root): unknown {
   if (root === 'key' || root === 'value') return message[root] && (structureOf(message[root]) ?? {});
   if (root !== 'headers') return record[root === 'timestamp' ? 'timestampMs' : root];
   // Names may repeat, and an array matches if one of its items does.
-  return record.headers.map(([name, bytes]) => ({ [name]: bytes && (structureOf(decode(bytes, 'auto', false)) ?? {}) }));
+  return record.headers.map(([name, bytes]) => ({
+    [name]: bytes && (structureOf(decode(bytes, 'auto', false)) ?? {}),
+  }));
 }

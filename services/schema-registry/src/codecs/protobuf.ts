@@ -37,7 +37,12 @@ export function compile({ text, dependencies, message = [0] }: Source, options: 
 }
 
 /** An empty message has two bytes, but decodes to all fields of its type. Returns the remainder of `valuesLeft`. */
-function countFields(type: protobuf.Type, reader: protobuf.Reader, valuesLeft: number, mapValue?: protobuf.Type): number {
+function countFields(
+  type: protobuf.Type,
+  reader: protobuf.Reader,
+  valuesLeft: number,
+  mapValue?: protobuf.Type,
+): number {
   const [delimited, groupStart, groupEnd] = [2, 3, 4];
   let left = valuesLeft - (mapValue ?? type).fieldsArray.length - 1;
   if (left < 0) throw new Error('it has too many fields and items');

@@ -9,8 +9,8 @@ import { ChangelogReader } from './changelog-reader.ts';
 import { watchClock } from './clock-watch.ts';
 import { Commits } from './commits.ts';
 import { GlobalStores } from './global-stores.ts';
-import { memberReport } from './member-report.ts';
 import { join } from './join-group.ts';
+import { memberReport } from './member-report.ts';
 import { isGroupError, isRecoverable } from './recoverable-errors.ts';
 import { TaskManager } from './task-manager.ts';
 import { activeTaskMetrics, restorationMetrics } from './task-metrics.ts';
@@ -63,7 +63,11 @@ export class Worker implements MembershipListener {
     };
     this.#context = context;
     this.#client = new Client({ ...settings.client, logger });
-    this.#membership = join(context, this.#client, { offsetSums: () => this.#tasks.offsetSums(), report: () => memberReport(context, this.#tasks), listener: this });
+    this.#membership = join(context, this.#client, {
+      offsetSums: () => this.#tasks.offsetSums(),
+      report: () => memberReport(context, this.#tasks),
+      listener: this,
+    });
     const reader = new ChangelogReader(context, this.#client, { wake, onError: (error) => this.onError(error) });
     this.#globals = new GlobalStores(context, reader, host);
     this.#tasks = new TaskManager(context, reader, this.#membership.consumer, host);

@@ -1,9 +1,27 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { ConnectorDetail, ConnectorDraft, ConnectorField, ConnectorPlugin, ConnectorSettings } from '../../api/applications.ts';
+import type {
+  ConnectorDetail,
+  ConnectorDraft,
+  ConnectorField,
+  ConnectorPlugin,
+  ConnectorSettings,
+} from '../../api/applications.ts';
 import { post, queryOf } from '../api.ts';
 import { navigate, useQuery } from '../router.ts';
-import { ActionForm, Card, Dialog, dialog, Loaded, Loading, Name, Notice, Page, Table, useSubmit } from '../ui/index.ts';
+import {
+  ActionForm,
+  Card,
+  Dialog,
+  dialog,
+  Loaded,
+  Loading,
+  Name,
+  Notice,
+  Page,
+  Table,
+  useSubmit,
+} from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
 import { AddSetting, SettingGroups } from './connector-fields.tsx';
 import { connectorHref } from './parts.tsx';
@@ -17,14 +35,27 @@ export function NewConnector(): VNode {
   const choices = (title: string, all: readonly ConnectorPlugin[], type: string): VNode => (
     <Card title={title}>
       <div class="plugins">
-        {all.filter((one) => one.type === type).map((one) => <a key={one.class} href={queryOf({ edit: true, plugin: one.class })}><Name value={pluginTitle(one.class)} /></a>)}
+        {all
+          .filter((one) => one.type === type)
+          .map((one) => (
+            <a key={one.class} href={queryOf({ edit: true, plugin: one.class })}>
+              <Name value={pluginTitle(one.class)} />
+            </a>
+          ))}
       </div>
     </Card>
   );
   return (
-    <Page title={plugin ? `Create ${pluginTitle(plugin)} connector` : 'Create connector'} parent={['Connectors', '/console/connectors']}>
-      {plugin ? <ConnectorForm key={plugin} original={{ settings: { 'connector.class': plugin } }} /> : (
-        <Loaded from={plugins}>{(all) => [choices('Sources write to topics', all, 'source'), choices('Sinks read from topics', all, 'sink')]}</Loaded>
+    <Page
+      title={plugin ? `Create ${pluginTitle(plugin)} connector` : 'Create connector'}
+      parent={['Connectors', '/console/connectors']}
+    >
+      {plugin ? (
+        <ConnectorForm key={plugin} original={{ settings: { 'connector.class': plugin } }} />
+      ) : (
+        <Loaded from={plugins}>
+          {(all) => [choices('Sources write to topics', all, 'source'), choices('Sinks read from topics', all, 'sink')]}
+        </Loaded>
       )}
     </Page>
   );
@@ -34,7 +65,9 @@ export function EditConnector({ name }: { readonly name: string }): VNode {
   const detail = useApi<ConnectorDetail>('connector', { name }, 0);
   return (
     <Page title="Edit connector" parent={[name, connectorHref(name)]}>
-      <Loaded from={detail}>{({ settings, revision }) => <ConnectorForm key={revision} original={{ settings, revision }} />}</Loaded>
+      <Loaded from={detail}>
+        {({ settings, revision }) => <ConnectorForm key={revision} original={{ settings, revision }} />}
+      </Loaded>
     </Page>
   );
 }
@@ -57,10 +90,17 @@ function ConnectorForm({ original }: { readonly original: ConnectorDraft }): VNo
     return found;
   };
   useLayoutEffect(() => {
-    const timer = setTimeout(() => validate().catch((error: Error) => setProblem(error.message)), fields ? typingMs : 0);
+    const timer = setTimeout(
+      () => validate().catch((error: Error) => setProblem(error.message)),
+      fields ? typingMs : 0,
+    );
     return () => clearTimeout(timer);
   }, [JSON.stringify(Object.entries(settings).filter(([name]) => structural.test(name)))]);
-  const { isBusy, error = problem, onSubmit } = useSubmit(async () => {
+  const {
+    isBusy,
+    error = problem,
+    onSubmit,
+  } = useSubmit(async () => {
     const found = await validate();
     const invalid = found.filter(({ errors }) => errors.length > 0).map(({ name }) => name);
     setShowsErrors(true);
@@ -76,7 +116,9 @@ function ConnectorForm({ original }: { readonly original: ConnectorDraft }): VNo
       <AddSetting onAdd={(name) => onChange(name, settings[name] ?? '')} />
       <footer>
         {error && <Notice tone="error">{error}</Notice>}
-        <button type="submit" class="primary" aria-busy={isBusy}>Review</button>
+        <button type="submit" class="primary" aria-busy={isBusy}>
+          Review
+        </button>
       </footer>
     </form>
   );
@@ -91,7 +133,9 @@ interface ReviewProps {
 function Review({ original, settings, fields }: ReviewProps): VNode {
   const isNew = original.revision === undefined;
   const before = isNew ? {} : original.settings;
-  const changed = Object.keys({ ...before, ...settings }).filter((name) => before[name] !== settings[name]).sort();
+  const changed = Object.keys({ ...before, ...settings })
+    .filter((name) => before[name] !== settings[name])
+    .sort();
   const shown = (from: ConnectorSettings) => (name: string) =>
     from[name] && fields.some((one) => one.name === name && one.isSecret) ? '••••••••' : (from[name] ?? '(default)');
   const run = async (): Promise<string> => {
@@ -103,11 +147,16 @@ function Review({ original, settings, fields }: ReviewProps): VNode {
     <Dialog title={isNew ? 'Create connector' : 'Change connector'}>
       <ActionForm submit={isNew ? 'Create' : 'Save'} isDisabled={changed.length === 0} run={run}>
         <p>{isNew ? 'The connector starts immediately.' : 'The tasks restart with the new settings.'}</p>
-        <Table label="Changes" empty="Nothing has changed." rows={changed} columns={[
-          { title: 'Setting', cell: (name) => name },
-          !isNew && { title: 'Before', cell: shown(before) },
-          { title: isNew ? 'Value' : 'After', cell: shown(settings) },
-        ]} />
+        <Table
+          label="Changes"
+          empty="Nothing has changed."
+          rows={changed}
+          columns={[
+            { title: 'Setting', cell: (name) => name },
+            !isNew && { title: 'Before', cell: shown(before) },
+            { title: isNew ? 'Value' : 'After', cell: shown(settings) },
+          ]}
+        />
       </ActionForm>
     </Dialog>
   );

@@ -2,14 +2,36 @@ import type { VNode } from 'preact';
 import type { Connector, ConnectorDetail, ConnectorState } from '../../api/applications.ts';
 import { post, queryOf } from '../api.ts';
 import { navigate, useQuery } from '../router.ts';
-import { ActionForm, Badge, Card, DialogButton, Empty, Loaded, Name, Notice, Page, Search, Stat, Stats, Table, Text, type Tone, useMatch } from '../ui/index.ts';
+import {
+  ActionForm,
+  Badge,
+  Card,
+  DialogButton,
+  Empty,
+  Loaded,
+  Name,
+  Notice,
+  Page,
+  Search,
+  Stat,
+  Stats,
+  Table,
+  Text,
+  type Tone,
+  useMatch,
+} from '../ui/index.ts';
 import { useApi, useMay } from '../use-api.ts';
 import { EditConnector, NewConnector, pluginTitle } from './connector-form.tsx';
 import { connectorHref, Summary, TopicLinks } from './parts.tsx';
 
 const listHref = '/console/connectors';
 const typeTitles: Readonly<Record<string, string>> = { source: 'Source', sink: 'Sink' };
-const tones: Readonly<Record<string, Tone>> = { RUNNING: 'good', FAILED: 'error', PAUSED: 'neutral', STOPPED: 'neutral' };
+const tones: Readonly<Record<string, Tone>> = {
+  RUNNING: 'good',
+  FAILED: 'error',
+  PAUSED: 'neutral',
+  STOPPED: 'neutral',
+};
 
 export function Connectors(): VNode {
   const { name, edit } = useQuery();
@@ -17,27 +39,65 @@ export function Connectors(): VNode {
   return name === undefined ? <ConnectorList /> : <ConnectorPage key={name} name={name} />;
 }
 
-const running = ({ tasks }: Connector): string => `${tasks.filter(({ state }) => state === 'RUNNING').length} of ${tasks.length}`;
+const running = ({ tasks }: Connector): string =>
+  `${tasks.filter(({ state }) => state === 'RUNNING').length} of ${tasks.length}`;
 
 function ConnectorList(): VNode {
   const list = useApi<readonly Connector[] | null>('connectors');
   const matches = useMatch();
-  const create = useMay()('alter') && <button type="button" class="primary" onClick={() => navigate('?edit=true')}>Create connector</button>;
+  const create = useMay()('alter') && (
+    <button type="button" class="primary" onClick={() => navigate('?edit=true')}>
+      Create connector
+    </button>
+  );
   const errorOf = (one: Connector): string => [one, ...one.tasks].find(({ error }) => error)?.error ?? '';
   return (
-    <Page title="Connectors" actions={list.data && <><Search label="Search connectors" />{create}</>}>
+    <Page
+      title="Connectors"
+      actions={
+        list.data && (
+          <>
+            <Search label="Search connectors" />
+            {create}
+          </>
+        )
+      }
+    >
       <Loaded from={list}>
         {(connectors) => (
           <Card>
-            {connectors === null ? <Empty>To see connectors, set <code>console.connect.url</code> on the brokers.</Empty> : (
-              <Table label="Connectors" empty="No connectors." rows={connectors.filter(({ name, plugin }) => matches(name, plugin))} rowKey={({ name }) => name}
+            {connectors === null ? (
+              <Empty>
+                To see connectors, set <code>console.connect.url</code> on the brokers.
+              </Empty>
+            ) : (
+              <Table
+                label="Connectors"
+                empty="No connectors."
+                rows={connectors.filter(({ name, plugin }) => matches(name, plugin))}
+                rowKey={({ name }) => name}
                 columns={[
-                  { title: 'Name', sort: ({ name }) => name, cell: ({ name }) => <a href={connectorHref(name)}><Name value={name} /></a> },
+                  {
+                    title: 'Name',
+                    sort: ({ name }) => name,
+                    cell: ({ name }) => (
+                      <a href={connectorHref(name)}>
+                        <Name value={name} />
+                      </a>
+                    ),
+                  },
                   { title: 'State', sort: ({ summary }) => summary, cell: (one) => <Summary of={one} /> },
                   { title: 'Type', sort: ({ type }) => type, cell: ({ type }) => typeTitles[type] ?? '–' },
                   { title: 'Plugin', cell: ({ plugin }) => pluginTitle(plugin) },
                   { title: 'Running tasks', isNumber: true, cell: running },
-                  connectors.some(errorOf) && { title: 'Error', cell: (one) => <span class="excerpt"><Text value={errorOf(one) || '–'} /></span> },
+                  connectors.some(errorOf) && {
+                    title: 'Error',
+                    cell: (one) => (
+                      <span class="excerpt">
+                        <Text value={errorOf(one) || '–'} />
+                      </span>
+                    ),
+                  },
                 ]}
               />
             )}
@@ -56,7 +116,9 @@ function ConnectorPage({ name }: { readonly name: string }): VNode {
     <>
       <Action name={name} action="restart" />
       <Action name={name} action={['PAUSED', 'STOPPED'].includes(data.state) ? 'resume' : 'pause'} />
-      <button type="button" onClick={() => navigate(queryOf({ name, edit: true }))}>Edit</button>
+      <button type="button" onClick={() => navigate(queryOf({ name, edit: true }))}>
+        Edit
+      </button>
       <Action name={name} action="delete" />
     </>
   );
@@ -67,41 +129,84 @@ function ConnectorPage({ name }: { readonly name: string }): VNode {
   );
 }
 
-function ConnectorFacts({ connector, mayChange }: { readonly connector: ConnectorDetail; readonly mayChange: boolean }): VNode {
+function ConnectorFacts({
+  connector,
+  mayChange,
+}: {
+  readonly connector: ConnectorDetail;
+  readonly mayChange: boolean;
+}): VNode {
   const { name, type, plugin, tasks, topics, settings } = connector;
   const stateOf = ({ state, error }: ConnectorState): VNode =>
-    error && state === 'RUNNING' ? <Badge tone="warning">Retrying</Badge> : <Badge tone={tones[state] ?? 'warning'}>{state.charAt(0) + state.slice(1).toLowerCase()}</Badge>;
+    error && state === 'RUNNING' ? (
+      <Badge tone="warning">Retrying</Badge>
+    ) : (
+      <Badge tone={tones[state] ?? 'warning'}>{state.charAt(0) + state.slice(1).toLowerCase()}</Badge>
+    );
   return (
     <>
       <Failure title="The connector" of={connector} />
-      {tasks.map((task) => <Failure key={task.id} title={`Task ${task.id}`} of={task} />)}
+      {tasks.map((task) => (
+        <Failure key={task.id} title={`Task ${task.id}`} of={task} />
+      ))}
       <Stats>
-        <Stat label="Type" note={<Name value={pluginTitle(plugin)} />}>{typeTitles[type] ?? '–'}</Stat>
+        <Stat label="Type" note={<Name value={pluginTitle(plugin)} />}>
+          {typeTitles[type] ?? '–'}
+        </Stat>
         <Stat label="Running tasks">{running(connector)}</Stat>
-        <Stat label="Topics" note={<TopicLinks names={topics} />}>{topics.length}</Stat>
+        <Stat label="Topics" note={<TopicLinks names={topics} />}>
+          {topics.length}
+        </Stat>
       </Stats>
       <Card title="Tasks">
-        <Table label="Tasks" rows={tasks} columns={[
-          { title: 'Task', cell: ({ id }) => `Task ${id}` },
-          { title: 'State', cell: stateOf },
-          { title: 'Worker', cell: ({ worker }) => worker },
-          mayChange && { title: '', cell: ({ id }) => <Action name={name} action="restart" task={id} /> },
-        ]} />
+        <Table
+          label="Tasks"
+          rows={tasks}
+          columns={[
+            { title: 'Task', cell: ({ id }) => `Task ${id}` },
+            { title: 'State', cell: stateOf },
+            { title: 'Worker', cell: ({ worker }) => worker },
+            mayChange && { title: '', cell: ({ id }) => <Action name={name} action="restart" task={id} /> },
+          ]}
+        />
       </Card>
       <Card title="Settings">
-        <Table label="Settings" rows={Object.entries(settings).sort()} columns={[{ title: 'Setting', cell: ([key]) => key }, { title: 'Value', cell: ([, value]) => value }]} />
+        <Table
+          label="Settings"
+          rows={Object.entries(settings).sort()}
+          columns={[
+            { title: 'Setting', cell: ([key]) => key },
+            { title: 'Value', cell: ([, value]) => value },
+          ]}
+        />
       </Card>
     </>
   );
 }
 
-function Failure({ title, of: { state, error } }: { readonly title: string; readonly of: ConnectorState }): VNode | null {
+function Failure({
+  title,
+  of: { state, error },
+}: {
+  readonly title: string;
+  readonly of: ConnectorState;
+}): VNode | null {
   if (error === null) return null;
   const [first = '', ...trace] = error.split('\n');
   return (
     <Notice tone={state === 'FAILED' ? 'error' : 'warning'}>
-      <strong>{title} {state === 'FAILED' ? 'has failed' : 'is retrying'}.</strong> <Text value={first} />
-      {trace.length > 0 && <details class="trace"><summary>Stack trace</summary><pre class="source"><Text value={trace.join('\n')} /></pre></details>}
+      <strong>
+        {title} {state === 'FAILED' ? 'has failed' : 'is retrying'}.
+      </strong>{' '}
+      <Text value={first} />
+      {trace.length > 0 && (
+        <details class="trace">
+          <summary>Stack trace</summary>
+          <pre class="source">
+            <Text value={trace.join('\n')} />
+          </pre>
+        </details>
+      )}
     </Notice>
   );
 }
@@ -113,7 +218,15 @@ const actionTexts = {
   delete: ['Delete', 'deleted', 'The tasks stop, and the settings are lost. The topics remain.'],
 } as const;
 
-function Action({ name, action, task }: { readonly name: string; readonly action: keyof typeof actionTexts; readonly task?: number }): VNode {
+function Action({
+  name,
+  action,
+  task,
+}: {
+  readonly name: string;
+  readonly action: keyof typeof actionTexts;
+  readonly task?: number;
+}): VNode {
   const [label, done, effect] = actionTexts[action];
   const isFinal = action === 'delete';
   const run = async (): Promise<string> => {
@@ -122,8 +235,14 @@ function Action({ name, action, task }: { readonly name: string; readonly action
     return `${task === undefined ? 'The connector' : `Task ${task}`} was ${done}.`;
   };
   return (
-    <DialogButton title={`${label} ${task === undefined ? 'connector' : `task ${task}`}`} label={label} {...(isFinal && { look: 'danger' })}>
-      <ActionForm submit={label} confirmation={isFinal ? name : null} run={run}><p>{effect}</p></ActionForm>
+    <DialogButton
+      title={`${label} ${task === undefined ? 'connector' : `task ${task}`}`}
+      label={label}
+      {...(isFinal && { look: 'danger' })}
+    >
+      <ActionForm submit={label} confirmation={isFinal ? name : null} run={run}>
+        <p>{effect}</p>
+      </ActionForm>
     </DialogButton>
   );
 }

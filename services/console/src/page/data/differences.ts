@@ -16,7 +16,8 @@ export function differences(before: string, after: string): DiffLine[] {
   const at = (i: number, j: number): number => common[(i - start) * width + j - start] ?? 0;
   for (let i = endA - 1; i >= start && common.length > 0; i--) {
     for (let j = endB - 1; j >= start; j--) {
-      common[(i - start) * width + j - start] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
+      common[(i - start) * width + j - start] =
+        a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
     }
   }
   const same = (text: string): DiffLine => ['same', text];

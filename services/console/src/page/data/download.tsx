@@ -21,7 +21,8 @@ export function Download({ topic, parameters }: { readonly topic: string; readon
     let [count, scanned, hasMore] = [0, 0, false];
     const next = (): Parameters => ({ ...parameters, bytes: wholeBytesMax, limit: Math.min(500, wanted - count) });
     for await (const page of pagesOf(topic, next, closing.signal)) {
-      if (page.offline.length > 0) throw new Error(`Partition ${page.offline[0]} has no leader. Choose another partition.`);
+      if (page.offline.length > 0)
+        throw new Error(`Partition ${page.offline[0]} has no leader. Choose another partition.`);
       file = new Blob([file, page.records.map(format === 'csv' ? csvLine : jsonLine).join('')]);
       [count, scanned, hasMore] = [count + page.records.length, scanned + page.scanned, page.next !== null];
       setProgress({ count, share: Math.max(count / wanted, scanned / (scanned + page.remaining || 1)) });
@@ -31,15 +32,27 @@ export function Download({ topic, parameters }: { readonly topic: string; readon
     const rest = hasMore ? ' The limit was reached before the end of the topic.' : '';
     return `Downloaded ${plural(count, 'message')} (${bytesText(file.size)}).${rest}`;
   };
-  const stopped = (error: Error): string | Promise<never> => (closing.signal.aborted ? 'The download was stopped.' : Promise.reject(error));
+  const stopped = (error: Error): string | Promise<never> =>
+    closing.signal.aborted ? 'The download was stopped.' : Promise.reject(error);
   return (
     <ActionForm submit="Download" run={(form) => run(form).catch(stopped)}>
       <p>The file contains the messages that match the search, in the order of the list.</p>
       <div class="input-row">
-        <Field label="Format"><select name="format"><Options of={{ jsonl: 'JSON lines', csv: 'CSV' }} /></select></Field>
-        <Field label="Maximum number"><input name="count" type="number" min="1" max="1000000" defaultValue="10000" required /></Field>
+        <Field label="Format">
+          <select name="format">
+            <Options of={{ jsonl: 'JSON lines', csv: 'CSV' }} />
+          </select>
+        </Field>
+        <Field label="Maximum number">
+          <input name="count" type="number" min="1" max="1000000" defaultValue="10000" required />
+        </Field>
       </div>
-      {progress && <div class="progress-line"><Progress label="Downloaded" value={progress.share} max={1} />{plural(progress.count, 'message')}</div>}
+      {progress && (
+        <div class="progress-line">
+          <Progress label="Downloaded" value={progress.share} max={1} />
+          {plural(progress.count, 'message')}
+        </div>
+      )}
     </ActionForm>
   );
 }

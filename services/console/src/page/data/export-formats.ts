@@ -67,6 +67,12 @@ export function csvLine(record: RecordView): string {
   const [keyText, valueText] = [key, value].map((content) =>
     content === null ? undefined : (content.kind === 'binary' && !content.decoded ? '0x' : '') + plainText(content),
   );
-  const texts = [keyText, valueText, headers.length ? headersOf(record) : undefined, transaction?.outcome, problemOf(record)];
+  const texts = [
+    keyText,
+    valueText,
+    headers.length ? headersOf(record) : undefined,
+    transaction?.outcome,
+    problemOf(record),
+  ];
   return `${[partition, offset, isoTime(timestampMs), ...texts.map(cell)]}\r\n`;
 }

@@ -54,7 +54,8 @@ export function layOut(nodes: readonly number[], all: readonly Edge[]): Layout {
   });
   const parts: Set<Slot>[] = [];
   for (const slot of places.values()) {
-    if (!parts.some((part) => part.has(slot))) parts.push(reachable([slot], ({ before, after }) => [...before, ...after]));
+    if (!parts.some((part) => part.has(slot)))
+      parts.push(reachable([slot], ({ before, after }) => [...before, ...after]));
   }
   const rows = parts.sort((a, b) => b.size - a.size).reduce((top, part) => assignRows([...part], top), 0);
   return { places, routes, rows, columns: Math.max(0, ...Array.from(places.values(), ({ column }) => column + 1)) };
@@ -79,7 +80,8 @@ function assignColumns(places: ReadonlyMap<number, Slot>, edges: readonly Edge[]
     places.get(node)!.column = Math.max(-1, ...earlier.map(columnOf)) + 1;
     seen.delete(node);
   }
-  for (const node of origins) if (targets(node).length > 0) places.get(node)!.column = Math.min(...targets(node).map(columnOf)) - 1;
+  for (const node of origins)
+    if (targets(node).length > 0) places.get(node)!.column = Math.min(...targets(node).map(columnOf)) - 1;
 }
 
 /** Moves each slot toward the mean row of its neighbours. Returns the first row below the slots. */
@@ -92,9 +94,12 @@ function assignRows(slots: readonly Slot[], top: number): number {
   const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   for (const side of ['before', 'after', 'before', 'after', 'before'] as const) {
     for (const column of (side === 'before' ? columns : [...columns].reverse()).filter(Boolean)) {
-      const wanted = new Map(column.map((slot) => [slot, slot[side].length ? mean(slot[side].map(({ row }) => row)) : slot.row]));
+      const wanted = new Map(
+        column.map((slot) => [slot, slot[side].length ? mean(slot[side].map(({ row }) => row)) : slot.row]),
+      );
       column.sort((a, b) => wanted.get(a)! - wanted.get(b)!);
-      for (const [i, slot] of column.entries()) slot.row = Math.max(wanted.get(slot)!, (column[i - 1]?.row ?? -Infinity) + 1);
+      for (const [i, slot] of column.entries())
+        slot.row = Math.max(wanted.get(slot)!, (column[i - 1]?.row ?? -Infinity) + 1);
       const shift = mean(column.map((slot) => slot.row - wanted.get(slot)!));
       for (const slot of column) slot.row -= shift;
     }

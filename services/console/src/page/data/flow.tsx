@@ -32,14 +32,25 @@ function Selection({ flow }: { readonly flow: FlowData }): VNode {
   const { nodes, edges, problems } = flow;
   const matches = useMatch();
   const [count, layout] = useMemo(() => {
-    const found = lineage([...nodes.keys()].filter((i) => matches(nodes[i]!.name)), edges);
+    const found = lineage(
+      [...nodes.keys()].filter((i) => matches(nodes[i]!.name)),
+      edges,
+    );
     return [found.size, layOut([...found].slice(0, nodesMax), edges)] as const;
   }, [flow, useQuery().search]);
   const nothing = nodes.length > 0 ? 'Nothing matches.' : 'No connector, Streams application or group uses a topic.';
   return (
     <>
-      {problems.map((problem) => <Notice key={problem} tone="warning">{problem}</Notice>)}
-      {count > nodesMax && <Notice tone="info">The picture shows {nodesMax} of {numberText(count)} items. Search for a name to see its part of the flow.</Notice>}
+      {problems.map((problem) => (
+        <Notice key={problem} tone="warning">
+          {problem}
+        </Notice>
+      ))}
+      {count > nodesMax && (
+        <Notice tone="info">
+          The picture shows {nodesMax} of {numberText(count)} items. Search for a name to see its part of the flow.
+        </Notice>
+      )}
       <Card>{count === 0 ? <Empty>{nothing}</Empty> : <Picture flow={flow} layout={layout} />}</Card>
     </>
   );
@@ -50,18 +61,33 @@ function Picture({ flow: { nodes, edges }, layout }: { readonly flow: FlowData; 
   const related = pointed !== undefined && layout.places.has(pointed) ? lineage([pointed], edges) : undefined;
   const isFaint = (node: number): boolean => related?.has(node) === false;
   const size = { width: (layout.columns - 1) * columnStep + width, height: (layout.rows - 1.25) * rowStep + height };
-  const targetsOf = (node: number): string => edges.flatMap(([from, to]) => (from === node ? nodes[to]!.name : [])).join(', ');
+  const targetsOf = (node: number): string =>
+    edges.flatMap(([from, to]) => (from === node ? nodes[to]!.name : [])).join(', ');
   return (
-    <div class="flow">
+    <div class="flow flush">
       <div>
         <svg {...size} aria-hidden="true">
-          <marker id="flow-arrow" markerWidth="5" markerHeight="5" refX="4.5" refY="2.5" orient="auto-start-reverse"><path d="M0 0L5 2.5L0 5z" /></marker>
+          <marker id="flow-arrow" markerWidth="5" markerHeight="5" refX="4.5" refY="2.5" orient="auto-start-reverse">
+            <path d="M0 0L5 2.5L0 5z" />
+          </marker>
           {layout.routes.map(({ edge, places, isReversed }) => (
-            <path key={String(edge)} d={pathOf(places)} data-faint={edge.some(isFaint)} {...{ [isReversed ? 'marker-start' : 'marker-end']: 'url(#flow-arrow)' }} />
+            <path
+              key={String(edge)}
+              d={pathOf(places)}
+              data-faint={edge.some(isFaint)}
+              {...{ [isReversed ? 'marker-start' : 'marker-end']: 'url(#flow-arrow)' }}
+            />
           ))}
         </svg>
         {Array.from(layout.places, ([i, place]) => (
-          <Box key={nodes[i]!.kind + nodes[i]!.name} node={nodes[i]!} place={place} targets={targetsOf(i)} isFaint={isFaint(i)} onPoint={(isPointed) => setPointed(isPointed ? i : undefined)} />
+          <Box
+            key={nodes[i]!.kind + nodes[i]!.name}
+            node={nodes[i]!}
+            place={place}
+            targets={targetsOf(i)}
+            isFaint={isFaint(i)}
+            onPoint={(isPointed) => setPointed(isPointed ? i : undefined)}
+          />
         ))}
       </div>
     </div>
@@ -80,13 +106,33 @@ interface BoxProps {
 function Box({ node: { kind, name, summary, condition }, place, targets, isFaint, onPoint }: BoxProps): VNode {
   const { title, icon, href } = kinds[kind];
   const [enter, leave] = [() => onPoint(true), () => onPoint(false)];
-  const style = { left: `${place.column * columnStep}px`, top: `${place.row * rowStep}px`, width: `${width}px`, height: `${height}px` };
+  const style = {
+    left: `${place.column * columnStep}px`,
+    top: `${place.row * rowStep}px`,
+    width: `${width}px`,
+    height: `${height}px`,
+  };
   return (
-    <a href={href(name)} title={name} style={style} aria-label={`${title} ${name}: ${summary}${targets && `. Flows to ${targets}`}`}
-      data-kind={kind} data-condition={condition} data-faint={isFaint} onMouseEnter={enter} onFocus={enter} onMouseLeave={leave} onBlur={leave}>
+    <a
+      href={href(name)}
+      title={name}
+      style={style}
+      aria-label={`${title} ${name}: ${summary}${targets && `. Flows to ${targets}`}`}
+      data-kind={kind}
+      data-condition={condition}
+      data-faint={isFaint}
+      onMouseEnter={enter}
+      onFocus={enter}
+      onMouseLeave={leave}
+      onBlur={leave}
+    >
       <Icon name={icon} />
-      <strong><Name value={name} /></strong>
-      <small>{title} · <span>{summary}</span></small>
+      <strong>
+        <Name value={name} />
+      </strong>
+      <small>
+        {title} · <span>{summary}</span>
+      </small>
     </a>
   );
 }

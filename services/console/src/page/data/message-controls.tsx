@@ -33,7 +33,16 @@ const defaults = { from: 'newest', keyFormat: 'auto', valueFormat: 'auto', show:
 export function parametersOf(query: ReturnType<typeof useQuery>): Parameters {
   const { from, at = '', live, show, partition, key, text, where, keyFormat, valueFormat } = query;
   const start = { from, offset: from === 'offset' && at, time: from === 'time' && (new Date(at).getTime() || 0) };
-  return { ...(!live && start), partition, key, text, where, keyFormat, valueFormat, uncommitted: show !== 'committed' };
+  return {
+    ...(!live && start),
+    partition,
+    key,
+    text,
+    where,
+    keyFormat,
+    valueFormat,
+    uncommitted: show !== 'committed',
+  };
 }
 
 /** Lists apply immediately, and text fields on Enter. The URL holds the choices, so that it can be shared. */
@@ -69,18 +78,36 @@ export function MessageControls({ onSearch }: { onSearch(): void }): VNode {
     <form class="message-controls" aria-label="Messages" autocomplete="off" onSubmit={onSubmit}>
       <div>
         {select('Start', 'from', starts, { at: '', live: '' })}
-        {query.from === 'offset' && <Field label="Offset"><input type="number" min="0" {...input('at')} /></Field>}
-        {query.from === 'time' && <Field label="Time"><input type="datetime-local" step="1" {...input('at')} /></Field>}
-        <Field label="Partition"><input type="number" min="0" placeholder="All" {...input('partition')} /></Field>
+        {query.from === 'offset' && (
+          <Field label="Offset">
+            <input type="number" min="0" {...input('at')} />
+          </Field>
+        )}
+        {query.from === 'time' && (
+          <Field label="Time">
+            <input type="datetime-local" step="1" {...input('at')} />
+          </Field>
+        )}
+        <Field label="Partition">
+          <input type="number" min="0" placeholder="All" {...input('partition')} />
+        </Field>
         {select('Key format', 'keyFormat', titlesOf(keyFormats))}
         {select('Value format', 'valueFormat', titlesOf(valueFormats))}
         {select('Transactions', 'show', { all: 'All', committed: 'Committed only' })}
       </div>
       <div class="message-filters">
-        <Field label="Contains"><input type="search" placeholder="Any text" {...input('text')} /></Field>
-        <Field label="Key begins with"><input {...input('key')} /></Field>
-        <Field label="Field filter"><input placeholder='status = "paid" and total > 100' {...input('where')} /></Field>
-        <button type="submit" class="primary">Search</button>
+        <Field label="Contains">
+          <input type="search" placeholder="Any text" {...input('text')} />
+        </Field>
+        <Field label="Key begins with">
+          <input {...input('key')} />
+        </Field>
+        <Field label="Field filter">
+          <input placeholder='status = "paid" and total > 100' {...input('where')} />
+        </Field>
+        <button type="submit" class="primary">
+          Search
+        </button>
       </div>
     </form>
   );

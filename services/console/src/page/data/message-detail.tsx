@@ -25,10 +25,19 @@ function isPartial({ key, value, headers, areHeadersCut }: RecordView): boolean 
   return areHeadersCut || [key, value, ...headers.map(([, content]) => content)].some(isTruncated);
 }
 
-export function MessageDetail({ listed, source }: { readonly listed: RecordView; readonly source: MessageSource }): VNode {
+export function MessageDetail({
+  listed,
+  source,
+}: {
+  readonly listed: RecordView;
+  readonly source: MessageSource;
+}): VNode {
   const { partition, offset, timestampMs, transaction } = listed;
   const { keyFormat, valueFormat } = source.parameters;
-  const [path, place] = [`${topicPath(source.topic)}/record`, { partition, offset, keyFormat, valueFormat, uncommitted: true }];
+  const [path, place] = [
+    `${topicPath(source.topic)}/record`,
+    { partition, offset, keyFormat, valueFormat, uncommitted: true },
+  ];
   const [bytes, setBytes] = useState(shownBytes.first);
   const { data: record = listed, error } = useApi<RecordView>(isPartial(listed) ? path : null, { ...place, bytes }, 0);
   const whole = async (): Promise<RecordView> => {
@@ -45,16 +54,28 @@ export function MessageDetail({ listed, source }: { readonly listed: RecordView;
       {record.value && <ContentBlock title="Value" content={record.value} />}
       <div>
         {record.key && <ContentBlock title="Key" content={record.key} />}
-        <Pairs title="Headers" pairs={record.headers.map(([name, content]) => [name, content ? plainText(content) : '(null)'])} />
-        <Pairs title="Details" pairs={[
-          ['Timestamp', exactTimeText(timestampMs)],
-          ...(transaction ? [['Transaction', `${transaction.outcome}, producer ${transaction.producerId}`]] : []),
-        ]} />
+        <Pairs
+          title="Headers"
+          pairs={record.headers.map(([name, content]) => [name, content ? plainText(content) : '(null)'])}
+        />
+        <Pairs
+          title="Details"
+          pairs={[
+            ['Timestamp', exactTimeText(timestampMs)],
+            ...(transaction ? [['Transaction', `${transaction.outcome}, producer ${transaction.producerId}`]] : []),
+          ]}
+        />
       </div>
-      {record !== listed && isPartial(record) && <Notice tone="info">The message is too large to show in full. Copy it to receive the rest.</Notice>}
+      {record !== listed && isPartial(record) && (
+        <Notice tone="info">The message is too large to show in full. Copy it to receive the rest.</Notice>
+      )}
       {!record.error && (
         <footer>
-          {isPartial(record) && bytes < shownBytes.max && <button type="button" onClick={() => setBytes(shownBytes.max)}>Show up to 1 MB</button>}
+          {isPartial(record) && bytes < shownBytes.max && (
+            <button type="button" onClick={() => setBytes(shownBytes.max)}>
+              Show up to 1 MB
+            </button>
+          )}
           {copy('value')}
           {copy('key')}
           <CopyButton label="Copy as JSON" text={async () => jsonLine(await whole())} />
@@ -69,8 +90,14 @@ function Resending({ record, source }: { readonly record: RecordView; readonly s
   const isComplete = !isPartial(record) && !record.key?.isCut && !record.value?.isCut;
   return (
     <>
-      <DialogButton title="Send again"><SendAgain {...source} record={record} /></DialogButton>
-      {isComplete && <DialogButton title="Edit and send"><Produce {...source} record={record} /></DialogButton>}
+      <DialogButton title="Send again">
+        <SendAgain {...source} record={record} />
+      </DialogButton>
+      {isComplete && (
+        <DialogButton title="Edit and send">
+          <Produce {...source} record={record} />
+        </DialogButton>
+      )}
     </>
   );
 }
@@ -78,14 +105,27 @@ function Resending({ record, source }: { readonly record: RecordView; readonly s
 function ContentBlock({ title, content }: { readonly title: string; readonly content: Content }): VNode {
   const { kind, text, decoded, bytes, problem } = content;
   const body = useMemo(
-    () => decoded ? <Code text={indentedJson(decoded.json ?? text)} /> : <Text value={kind === 'text' ? text : hexDump(text)} />,
+    () =>
+      decoded ? (
+        <Code text={indentedJson(decoded.json ?? text)} />
+      ) : (
+        <Text value={kind === 'text' ? text : hexDump(text)} />
+      ),
     [content],
   );
   return (
     <section aria-label={title}>
-      <h3>{title} <small>{decoded?.format ?? (kind === 'text' ? 'Text' : 'Binary')} · {bytesText(bytes)}</small></h3>
+      <h3>
+        {title}{' '}
+        <small>
+          {decoded?.format ?? (kind === 'text' ? 'Text' : 'Binary')} · {bytesText(bytes)}
+        </small>
+      </h3>
       {problem && <Notice tone="warning">{`Not decoded: ${problem}.`}</Notice>}
-      <pre class={decoded || kind === 'text' ? 'source' : 'source unwrapped'}>{body}{isTruncated(content) && ' …'}</pre>
+      <pre class={decoded || kind === 'text' ? 'source' : 'source unwrapped'}>
+        {body}
+        {isTruncated(content) && ' …'}
+      </pre>
     </section>
   );
 }
@@ -96,7 +136,16 @@ function Pairs({ title, pairs }: { readonly title: string; readonly pairs: reado
     <section aria-label={title}>
       <h3>{title}</h3>
       <dl class="message-pairs">
-        {pairs.map(([name = '', value = '']) => <><dt><Text value={name} /></dt><dd><Text value={value} /></dd></>)}
+        {pairs.map(([name = '', value = '']) => (
+          <>
+            <dt>
+              <Text value={name} />
+            </dt>
+            <dd>
+              <Text value={value} />
+            </dd>
+          </>
+        ))}
       </dl>
     </section>
   );

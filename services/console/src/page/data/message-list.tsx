@@ -13,14 +13,30 @@ const outcomes: Partial<Record<TransactionOutcome, readonly [Tone, string]>> = {
   pending: ['neutral', 'Outcome unknown'],
 };
 
-export function MessageList({ records, source }: { readonly records: readonly RecordView[]; readonly source: MessageSource }): VNode {
+export function MessageList({
+  records,
+  source,
+}: {
+  readonly records: readonly RecordView[];
+  readonly source: MessageSource;
+}): VNode {
+  const isToday = records.every(
+    ({ timestampMs }) => new Date(timestampMs).toDateString() === new Date().toDateString(),
+  );
   const hasLongKeys = records.some(({ key }) => (key?.decoded?.json ?? key?.text ?? '').length > 24);
   return (
-    <div class={hasLongKeys ? 'messages long-keys' : 'messages'}>
+    <div
+      class={hasLongKeys ? 'messages flush long-keys' : 'messages flush'}
+      style={{ '--time': isToday ? '4.5rem' : '9.5rem' }}
+    >
       <div class="message-row" aria-hidden="true">
-        {['Time', 'Partition', 'Offset', 'Key', 'Value'].map((title) => <span key={title}>{title}</span>)}
+        {['Time', 'Partition', 'Offset', 'Key', 'Value'].map((title) => (
+          <span key={title}>{title}</span>
+        ))}
       </div>
-      {records.map((record) => <Message key={`${record.partition}-${record.offset}`} record={record} source={source} />)}
+      {records.map((record) => (
+        <Message key={`${record.partition}-${record.offset}`} record={record} source={source} />
+      ))}
     </div>
   );
 }
@@ -32,7 +48,9 @@ function Message({ record, source }: { readonly record: RecordView; readonly sou
   return (
     <details class="message" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary class="message-row">
-        <span><Time ms={timestampMs} /></span>
+        <span>
+          <Time ms={timestampMs} />
+        </span>
         <span data-label="Partition">{partition}</span>
         <span data-label="Offset">{offset}</span>
         <span>{!error && <Preview content={key} nothing="no key" />}</span>
@@ -51,5 +69,9 @@ function Preview({ content, nothing }: { readonly content: Content | null; reado
   if (!content?.bytes) return <i>{content ? 'empty' : nothing}</i>;
   const { kind, text, decoded } = content;
   const start = (decoded?.json ?? text).replace(/[ \t\r\n]+/g, ' ').slice(0, previewLength);
-  return <samp>{decoded ? <Code text={start} /> : <Text value={kind === 'text' ? start : start.replace(/../g, '$& ')} />}</samp>;
+  return (
+    <samp>
+      {decoded ? <Code text={start} /> : <Text value={kind === 'text' ? start : start.replace(/../g, '$& ')} />}
+    </samp>
+  );
 }

@@ -26,9 +26,18 @@ export const topicPath = (topic: string): string => `topics/${encodeURIComponent
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Yields the responses of a scan. The broker keeps no state between them, so a scan ends with its last request. */
-export async function* pagesOf(topic: string, parameters: () => Parameters, signal: AbortSignal, from = ''): AsyncGenerator<RecordPage> {
+export async function* pagesOf(
+  topic: string,
+  parameters: () => Parameters,
+  signal: AbortSignal,
+  from = '',
+): AsyncGenerator<RecordPage> {
   for (let after: string | null = from; after !== null; ) {
-    const page: RecordPage = await get(`${topicPath(topic)}/records`, { ...parameters(), after, progress: true }, signal);
+    const page: RecordPage = await get(
+      `${topicPath(topic)}/records`,
+      { ...parameters(), after, progress: true },
+      signal,
+    );
     yield page;
     if (page.next === after) await pause(retryMs);
     after = page.next;
@@ -83,7 +92,11 @@ export class MessageReader {
     const path = topicPath(this.#topic);
     // The cursor lacks the partitions that had no leader.
     if (last?.offline.length === 0) {
-      const page = await get<RecordPage>(`${path}/tail`, { ...this.#parameters, after: last.tail, limit: liveMax }, signal);
+      const page = await get<RecordPage>(
+        `${path}/tail`,
+        { ...this.#parameters, after: last.tail, limit: liveMax },
+        signal,
+      );
       if (page.isPartial) this.#set({ hasSkipped: true });
       this.#add(page, [...page.records.toReversed(), ...records].slice(0, liveMax));
       const hasUndecided = records.some(({ transaction }) => ['open', 'pending'].includes(transaction?.outcome ?? ''));
@@ -99,7 +112,10 @@ export class MessageReader {
     this.#running = new AbortController();
     const { signal } = this.#running;
     this.#set({ isBusy: true, error: undefined });
-    const error = await work(signal).then(() => undefined, (failure: Error) => failure.message);
+    const error = await work(signal).then(
+      () => undefined,
+      (failure: Error) => failure.message,
+    );
     if (!signal.aborted) this.#set({ isBusy: false, error });
   }
 

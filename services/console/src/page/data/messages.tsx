@@ -29,7 +29,13 @@ export function Messages({ topic }: { readonly topic: string }): VNode {
   }, [reader]);
   const mayWrite = useMay('topic', topic)('write');
   const { records, page, isBusy, error } = reading;
-  const nothing = isLive ? 'Waiting for messages…' : page?.next ? 'Nothing found so far.' : isFiltered ? 'No message matches.' : 'There are no messages.';
+  const nothing = isLive
+    ? 'Waiting for messages…'
+    : page?.next
+      ? 'Nothing found so far.'
+      : isFiltered
+        ? 'No message matches.'
+        : 'There are no messages.';
   return (
     <>
       <MessageControls onSearch={refresh} />
@@ -39,15 +45,34 @@ export function Messages({ topic }: { readonly topic: string }): VNode {
           <Count reading={reading} isFiltered={isFiltered} />
           {isFiltered && !isLive && <SearchProgress reader={reader} />}
           <div class="actions">
-            <button type="button" class="live" aria-pressed={isLive} onClick={() => setQuery({ live: !isLive, from: '', at: '' })}>Live</button>
-            <DialogButton title="Download messages" label="Download"><Download topic={topic} parameters={parameters} /></DialogButton>
-            {mayWrite && <DialogButton title="Produce a message" label="Produce"><Produce topic={topic} onSent={refresh} /></DialogButton>}
+            <button
+              type="button"
+              class="live"
+              aria-pressed={isLive}
+              onClick={() => setQuery({ live: !isLive, from: '', at: '' })}
+            >
+              Live
+            </button>
+            <DialogButton title="Download messages" label="Download">
+              <Download topic={topic} parameters={parameters} />
+            </DialogButton>
+            {mayWrite && (
+              <DialogButton title="Produce a message" label="Produce">
+                <Produce topic={topic} onSent={refresh} />
+              </DialogButton>
+            )}
           </div>
         </header>
-        {records.length > 0 && <MessageList records={records} source={{ topic, parameters, mayWrite, onSent: refresh }} />}
+        {records.length > 0 && (
+          <MessageList records={records} source={{ topic, parameters, mayWrite, onSent: refresh }} />
+        )}
         {records.length === 0 && !error && (page ? <Empty>{nothing}</Empty> : isBusy && <Loading />)}
         {!isLive && records.length > 0 && page?.next && (
-          <div class="pager"><button type="button" aria-busy={isBusy} onClick={() => isBusy || reader.more()}>Show more</button></div>
+          <div class="pager flush">
+            <button type="button" aria-busy={isBusy} onClick={() => isBusy || reader.more()}>
+              Show more
+            </button>
+          </div>
         )}
       </section>
     </>
@@ -72,23 +97,35 @@ function SearchProgress({ reader }: { readonly reader: MessageReader }): VNode |
     <div class="progress-line">
       <Progress label="Searched" value={share} max={1} />
       {Math.floor(100 * share)}%
-      <button type="button" onClick={() => (isBusy ? reader.stop() : reader.more())}>{isBusy ? 'Stop' : 'Continue'}</button>
+      <button type="button" onClick={() => (isBusy ? reader.stop() : reader.more())}>
+        {isBusy ? 'Stop' : 'Continue'}
+      </button>
     </div>
   );
 }
 
 function Problems({ reading: { page, error, undecoded, hasSkipped } }: { readonly reading: Reading }): VNode {
   const { offline = [], openTransactions: open = [] } = page ?? {};
-  const named = open.slice(0, transactionsShown).map(({ transactionalId, producerId, partition, firstOffset }) =>
-    `${transactionalId ?? `producer ${producerId}`} in partition ${partition} from offset ${firstOffset}`);
+  const named = open
+    .slice(0, transactionsShown)
+    .map(
+      ({ transactionalId, producerId, partition, firstOffset }) =>
+        `${transactionalId ?? `producer ${producerId}`} in partition ${partition} from offset ${firstOffset}`,
+    );
   const others = open.length > named.length ? `, and ${open.length - named.length} more` : '';
   const subject = open.length === 1 ? 'A transaction is' : 'Transactions are';
   return (
     <>
       {error && <Notice tone="error">{error}</Notice>}
-      {offline.length > 0 && <Notice tone="error">Partitions skipped because they have no leader: {offline.join(', ')}.</Notice>}
-      {open.length > 0 && <Notice tone="info">{`${subject} open: ${named.join(', ')}${others}. Consumers with read_committed wait there.`}</Notice>}
-      {undecoded && <Notice tone="warning">{`The search could not decode ${plural(undecoded.count, 'message')}: ${undecoded.reason}.`}</Notice>}
+      {offline.length > 0 && (
+        <Notice tone="error">Partitions skipped because they have no leader: {offline.join(', ')}.</Notice>
+      )}
+      {open.length > 0 && (
+        <Notice tone="info">{`${subject} open: ${named.join(', ')}${others}. Consumers with read_committed wait there.`}</Notice>
+      )}
+      {undecoded && (
+        <Notice tone="warning">{`The search could not decode ${plural(undecoded.count, 'message')}: ${undecoded.reason}.`}</Notice>
+      )}
       {hasSkipped && <Notice tone="info">The live view has skipped messages to keep up with the topic.</Notice>}
     </>
   );

@@ -11,7 +11,15 @@ export function Code({ text }: { readonly text: string }): VNode {
   const tokens = tokensOf(text.slice(0, colouredMax));
   return (
     <>
-      {tokens.map(([token, kind]) => kind ? <span class={`token-${kind}`}><Text value={token} /></span> : <Text value={token} />)}
+      {tokens.map(([token, kind]) =>
+        kind ? (
+          <span class={`token-${kind}`}>
+            <Text value={token} />
+          </span>
+        ) : (
+          <Text value={token} />
+        ),
+      )}
       <Text value={text.slice(colouredMax)} />
     </>
   );
@@ -19,8 +27,17 @@ export function Code({ text }: { readonly text: string }): VNode {
 
 export function CopyButton({ label, text }: { readonly label: string; text(): string | Promise<string> }): VNode {
   const copy = (): Promise<void> =>
-    Promise.resolve(text()).then(writeClipboard).then(() => notify('Copied.'), (error: Error) => notify(`Nothing was copied. ${error.message}`, 'error'));
-  return <button type="button" onClick={copy}>{label}</button>;
+    Promise.resolve(text())
+      .then(writeClipboard)
+      .then(
+        () => notify('Copied.'),
+        (error: Error) => notify(`Nothing was copied. ${error.message}`, 'error'),
+      );
+  return (
+    <button type="button" onClick={copy}>
+      {label}
+    </button>
+  );
 }
 
 async function writeClipboard(text: string): Promise<void> {
@@ -43,7 +60,11 @@ export function Summary({ of }: { readonly of: Pick<FlowNode, 'summary' | 'condi
 }
 
 export function TopicLinks({ names }: { readonly names: readonly string[] }): VNode {
-  return <span class="topic-links">{names.length === 0 ? '–' : names.map((name) => <TopicLink key={name} name={name} />)}</span>;
+  return (
+    <span class="topic-links">
+      {names.length === 0 ? '–' : names.map((name) => <TopicLink key={name} name={name} />)}
+    </span>
+  );
 }
 
 export const connectorHref = (name: string): string => `/console/connectors${queryOf({ name })}`;

@@ -1,6 +1,13 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Content, type NewContent, type RecordView, type WrittenFormat, type WrittenRecord, writtenFormats } from '../../api/records.ts';
+import {
+  type Content,
+  type NewContent,
+  type RecordView,
+  type WrittenFormat,
+  type WrittenRecord,
+  writtenFormats,
+} from '../../api/records.ts';
 import { post, queryOf } from '../api.ts';
 import { ActionForm, Field, Notice, numbersIn, Options } from '../ui/index.ts';
 import { plainText } from './export-formats.ts';
@@ -15,7 +22,14 @@ interface Target {
 
 type Header = readonly [name: string, value: NewContent | null];
 
-const kinds: Readonly<Record<string, WrittenFormat>> = { JSON: 'json', Integer: 'int', Long: 'long', Float: 'float', Double: 'double', UUID: 'uuid' };
+const kinds: Readonly<Record<string, WrittenFormat>> = {
+  JSON: 'json',
+  Integer: 'int',
+  Long: 'long',
+  Float: 'float',
+  Double: 'double',
+  UUID: 'uuid',
+};
 
 async function send({ topic, onSent }: Target, route: string, body: object): Promise<string> {
   const { partition, offset } = await post<WrittenRecord>(`${topicPath(topic)}/${route}`, body);
@@ -27,8 +41,13 @@ export function SendAgain({ record, ...target }: Target & { readonly record: Rec
   const { partition, offset, transaction } = record;
   return (
     <ActionForm submit="Send" run={() => send(target, `resend${queryOf({ partition, offset })}`, {})}>
-      <p>A copy of the message at offset {offset} is written to the end of partition {partition}, with the same key, value and headers. Consumers receive it as a new message.</p>
-      {transaction && transaction.outcome !== 'committed' && <Notice tone="warning">The original is not known to be committed, but all consumers receive the copy.</Notice>}
+      <p>
+        A copy of the message at offset {offset} is written to the end of partition {partition}, with the same key,
+        value and headers. Consumers receive it as a new message.
+      </p>
+      {transaction && transaction.outcome !== 'committed' && (
+        <Notice tone="warning">The original is not known to be committed, but all consumers receive the copy.</Notice>
+      )}
     </ActionForm>
   );
 }
@@ -47,16 +66,38 @@ export function Produce({ record, ...target }: Target & { readonly record?: Reco
   const [headers, setHeaders] = useState<readonly Header[]>(record?.headers ?? []);
   // A part that is not edited keeps its bytes. A key with a newer schema id would be a different key.
   const original = { key: record?.key ?? null, value: record ? record.value : ({ kind: 'text', text: '' } as const) };
-  const { key, value } = { ...(record ? { key: editable(record.key), value: editable(record.value) } : original), ...edited };
-  const run = (form: FormData): Promise<string> => send(target, 'records', { ...numbersIn(form, 'partition'), ...original, ...edited, headers });
+  const { key, value } = {
+    ...(record ? { key: editable(record.key), value: editable(record.value) } : original),
+    ...edited,
+  };
+  const run = (form: FormData): Promise<string> =>
+    send(target, 'records', { ...numbersIn(form, 'partition'), ...original, ...edited, headers });
   return (
     <ActionForm submit="Send" run={run}>
-      <ContentInput title="Key" nothing="No key" rows={1} content={key} onChange={(key) => setEdited({ ...edited, key })} />
-      <ContentInput title="Value" nothing="Tombstone" rows={8} content={value} onChange={(value) => setEdited({ ...edited, value })} />
-      {headers.map((header, i) => <HeaderInput header={header} onChange={(...changed) => setHeaders(headers.toSpliced(i, 1, ...changed))} />)}
+      <ContentInput
+        title="Key"
+        nothing="No key"
+        rows={1}
+        content={key}
+        onChange={(key) => setEdited({ ...edited, key })}
+      />
+      <ContentInput
+        title="Value"
+        nothing="Tombstone"
+        rows={8}
+        content={value}
+        onChange={(value) => setEdited({ ...edited, value })}
+      />
+      {headers.map((header, i) => (
+        <HeaderInput header={header} onChange={(...changed) => setHeaders(headers.toSpliced(i, 1, ...changed))} />
+      ))}
       <div class="input-row">
-        <Field label="Partition"><input name="partition" type="number" min="0" placeholder="Chosen by the key" /></Field>
-        <button type="button" onClick={() => setHeaders([...headers, ['', { kind: 'text', text: '' }]])}>Add header</button>
+        <Field label="Partition">
+          <input name="partition" type="number" min="0" placeholder="Chosen by the key" />
+        </Field>
+        <button type="button" onClick={() => setHeaders([...headers, ['', { kind: 'text', text: '' }]])}>
+          Add header
+        </button>
       </div>
     </ActionForm>
   );
@@ -76,24 +117,43 @@ function ContentInput({ title, nothing, rows, content, onChange }: ContentInputP
   return (
     <div class="content-input">
       <Field label={title} hint={kind === 'schema' && 'JSON, which is encoded with the latest schema of the topic.'}>
-        <textarea rows={rows} spellcheck={false} value={text} onInput={(event) => onChange({ kind, text: event.currentTarget.value })} />
+        <textarea
+          rows={rows}
+          spellcheck={false}
+          value={text}
+          onInput={(event) => onChange({ kind, text: event.currentTarget.value })}
+        />
       </Field>
-      <select aria-label={`${title} format`} value={content?.kind ?? ''} onChange={({ currentTarget: { value } }) => onChange(value ? { kind: value as WrittenFormat, text } : null)}>
+      <select
+        aria-label={`${title} format`}
+        value={content?.kind ?? ''}
+        onChange={({ currentTarget: { value } }) => onChange(value ? { kind: value as WrittenFormat, text } : null)}
+      >
         <Options of={{ '': nothing, ...titlesOf(writtenFormats) }} />
       </select>
     </div>
   );
 }
 
-function HeaderInput({ header: [name, content], onChange }: { readonly header: Header; onChange(...headers: Header[]): void }): VNode {
+function HeaderInput({
+  header: [name, content],
+  onChange,
+}: {
+  readonly header: Header;
+  onChange(...headers: Header[]): void;
+}): VNode {
   const { kind = 'text', text = '' } = content ?? {};
   return (
     <div class="input-row">
-      <Field label="Header name"><input value={name} onInput={(event) => onChange([event.currentTarget.value, content])} /></Field>
+      <Field label="Header name">
+        <input value={name} onInput={(event) => onChange([event.currentTarget.value, content])} />
+      </Field>
       <Field label={kind === 'text' ? 'Header value' : 'Header value, hexadecimal'}>
         <input value={text} onInput={(event) => onChange([name, { kind, text: event.currentTarget.value }])} />
       </Field>
-      <button type="button" onClick={() => onChange()}>Remove</button>
+      <button type="button" onClick={() => onChange()}>
+        Remove
+      </button>
     </div>
   );
 }

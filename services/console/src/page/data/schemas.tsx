@@ -19,7 +19,11 @@ export function Schemas(): VNode {
 }
 
 function subjectLink(subject: string, version?: number): VNode {
-  return <a href={`/console/schemas${queryOf({ subject, version })}`}><Name value={subject} /></a>;
+  return (
+    <a href={`/console/schemas${queryOf({ subject, version })}`}>
+      <Name value={subject} />
+    </a>
+  );
 }
 
 function SubjectList(): VNode {
@@ -30,12 +34,24 @@ function SubjectList(): VNode {
       <Loaded from={list}>
         {(subjects) => (
           <Card>
-            {subjects === null ? <Empty>To see schemas, set <code>console.schema.registry.url</code> on the brokers.</Empty> : (
-              <Table label="Subjects" empty="No subjects." rows={subjects.filter(({ name }) => matches(name))} columns={[
-                { title: 'Subject', sort: ({ name }) => name, cell: ({ name }) => subjectLink(name) },
-                { title: 'Topic', cell: ({ topic }) => <TopicLinks names={topic ? [topic] : []} /> },
-                { title: 'Describes', cell: ({ name, topic }) => (topic === null ? '–' : name.endsWith('-key') ? 'Keys' : 'Values') },
-              ]} />
+            {subjects === null ? (
+              <Empty>
+                To see schemas, set <code>console.schema.registry.url</code> on the brokers.
+              </Empty>
+            ) : (
+              <Table
+                label="Subjects"
+                empty="No subjects."
+                rows={subjects.filter(({ name }) => matches(name))}
+                columns={[
+                  { title: 'Subject', sort: ({ name }) => name, cell: ({ name }) => subjectLink(name) },
+                  { title: 'Topic', cell: ({ topic }) => <TopicLinks names={topic ? [topic] : []} /> },
+                  {
+                    title: 'Describes',
+                    cell: ({ name, topic }) => (topic === null ? '–' : name.endsWith('-key') ? 'Keys' : 'Values'),
+                  },
+                ]}
+              />
             )}
           </Card>
         )}
@@ -47,23 +63,46 @@ function SubjectList(): VNode {
 function SubjectPage({ name }: { readonly name: string }): VNode {
   const detail = useApi<SubjectDetail>('subject', { name, version: useQuery().version }, refreshMs);
   return (
-    <Page title={name} parent={['Schemas', '/console/schemas']} status={detail.data && <Badge>{types[detail.data.type]}</Badge>}>
+    <Page
+      title={name}
+      parent={['Schemas', '/console/schemas']}
+      status={detail.data && <Badge>{types[detail.data.type]}</Badge>}
+    >
       <Loaded from={detail}>
         {(subject) => (
           <>
             <Stats>
-              <Stat label="Version" note={`The latest is ${subject.versions.at(-1)}`}>{subject.version}</Stat>
-              <Stat label="Schema id" note={subject.topic && <>Topic <TopicLinks names={[subject.topic]} /></>}>{subject.id}</Stat>
-              <Stat label="Compatibility">{subject.compatibility.charAt(0) + subject.compatibility.slice(1).toLowerCase().replace('_', ', ')}</Stat>
+              <Stat label="Version" note={`The latest is ${subject.versions.at(-1)}`}>
+                {subject.version}
+              </Stat>
+              <Stat
+                label="Schema id"
+                note={
+                  subject.topic && (
+                    <>
+                      Topic <TopicLinks names={[subject.topic]} />
+                    </>
+                  )
+                }
+              >
+                {subject.id}
+              </Stat>
+              <Stat label="Compatibility">
+                {subject.compatibility.charAt(0) + subject.compatibility.slice(1).toLowerCase().replace('_', ', ')}
+              </Stat>
             </Stats>
             <SchemaText subject={subject} />
             {subject.references.length > 0 && (
               <Card title="References">
-                <Table label="References" rows={subject.references} columns={[
-                  { title: 'Name', cell: (one) => one.name },
-                  { title: 'Subject', cell: (one) => subjectLink(one.subject, one.version) },
-                  { title: 'Version', isNumber: true, cell: (one) => one.version },
-                ]} />
+                <Table
+                  label="References"
+                  rows={subject.references}
+                  columns={[
+                    { title: 'Name', cell: (one) => one.name },
+                    { title: 'Subject', cell: (one) => subjectLink(one.subject, one.version) },
+                    { title: 'Version', isNumber: true, cell: (one) => one.version },
+                  ]}
+                />
               </Card>
             )}
           </>
@@ -75,9 +114,14 @@ function SubjectPage({ name }: { readonly name: string }): VNode {
 
 /** A short object stays on one line, so that an added field is one added line. References can differ too. */
 function textOf({ type, schema, references }: SubjectDetail): string {
-  const onOneLine = (part: string): string => (part.replace(/\n */g, ' ').length > 100 ? part : part.replace(/\n */g, ' '));
-  const text = type === 'PROTOBUF' ? schema.trimEnd() : indentedJson(schema).replace(/(?<!^)\{\n[^{}]*\n *\}/g, onOneLine);
-  return [...references.map(({ name, subject, version }) => `// ${name} is version ${version} of ${subject}`), text].join('\n');
+  const onOneLine = (part: string): string =>
+    part.replace(/\n */g, ' ').length > 100 ? part : part.replace(/\n */g, ' ');
+  const text =
+    type === 'PROTOBUF' ? schema.trimEnd() : indentedJson(schema).replace(/(?<!^)\{\n[^{}]*\n *\}/g, onOneLine);
+  return [
+    ...references.map(({ name, subject, version }) => `// ${name} is version ${version} of ${subject}`),
+    text,
+  ].join('\n');
 }
 
 function SchemaText({ subject }: { readonly subject: SubjectDetail }): VNode {
@@ -87,25 +131,49 @@ function SchemaText({ subject }: { readonly subject: SubjectDetail }): VNode {
   const base = against === 'none' ? subject : other.data;
   const lines = useMemo(() => base && differences(textOf(base), textOf(subject)), [base, subject]);
   const count = (kind: DiffLine[0]): number => lines?.filter(([change]) => change === kind).length ?? 0;
-  const titles = (prefix: string, all: readonly number[]) => Object.fromEntries(all.map((one) => [one, `${prefix} ${one}`]));
+  const titles = (prefix: string, all: readonly number[]) =>
+    Object.fromEntries(all.map((one) => [one, `${prefix} ${one}`]));
   const actions = (
     <>
-      <select aria-label="Version" value={version} onChange={(event) => setQuery({ version: event.currentTarget.value, against: '' })}>
+      <select
+        aria-label="Version"
+        value={version}
+        onChange={(event) => setQuery({ version: event.currentTarget.value, against: '' })}
+      >
         <Options of={titles('Version', versions)} />
       </select>
-      <select aria-label="Compare with" value={against} onChange={(event) => setQuery({ against: event.currentTarget.value })}>
-        <Options of={{ ...titles('Compared with version', versions.filter((one) => one !== version)), none: 'No comparison' }} />
+      <select
+        aria-label="Compare with"
+        value={against}
+        onChange={(event) => setQuery({ against: event.currentTarget.value })}
+      >
+        <Options
+          of={{
+            ...titles(
+              'Compared with version',
+              versions.filter((one) => one !== version),
+            ),
+            none: 'No comparison',
+          }}
+        />
       </select>
       <CopyButton label="Copy" text={() => schema} />
     </>
   );
   const line = ([change, text]: DiffLine): VNode => {
     const Tag = ({ same: 'span', added: 'ins', removed: 'del' } as const)[change];
-    return <Tag><Code text={text} /></Tag>;
+    return (
+      <Tag>
+        <Code text={text} />
+      </Tag>
+    );
   };
   return (
-    <Card title={other.data ? `${plural(count('added'), 'line')} added, ${count('removed')} removed` : 'Schema'} actions={actions}>
-      <Loaded from={{ ...other, data: lines }}>{(all) => <pre class="schema-text">{all.map(line)}</pre>}</Loaded>
+    <Card
+      title={other.data ? `${plural(count('added'), 'line')} added, ${count('removed')} removed` : 'Schema'}
+      actions={actions}
+    >
+      <Loaded from={{ ...other, data: lines }}>{(all) => <pre class="schema-text flush">{all.map(line)}</pre>}</Loaded>
     </Card>
   );
 }
