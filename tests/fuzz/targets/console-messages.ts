@@ -6,7 +6,7 @@ import { contentOf } from '../../../services/console/src/records/content.ts';
 import { parseFieldFilter } from '../../../services/console/src/records/field-filter.ts';
 import { decoded, type FuzzTarget, textSeeds } from '../target.ts';
 
-/** What the console decodes: keys in every format, field filters, and what the members of a group say about their tasks. */
+/** What the console decodes: keys in every format, field filters, and the reports of Streams threads. */
 export const target: FuzzTarget = {
   seeds: [
     ...['089601120268691a020801', '6b0000019b76daa800', '00000000000000b8'].map((hex) => Buffer.from(hex, 'hex')),

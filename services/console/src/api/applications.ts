@@ -59,7 +59,7 @@ export interface ConnectorField {
   readonly errors: readonly string[];
 }
 
-/** `POST connector-action?name=NAME&action=ACTION`. `restart` accepts `task`, and `delete` needs `confirmation=NAME`. */
+/** `POST connector-action?name=NAME&action=ACTION`. `restart` takes `task`, and `delete` needs `confirmation=NAME`. */
 export const connectorActions = ['restart', 'pause', 'resume', 'delete'] as const;
 
 /** `GET subjects` lists the subjects, or returns null if no registry is configured. */
