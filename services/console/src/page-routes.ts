@@ -30,7 +30,7 @@ interface Page {
 }
 
 /** Serves the page, which contains no data of the cluster. Its files are prepared on the first request. */
-export function pageRoutes(_options?: unknown): Route[] {
+export function pageRoutes(): Route[] {
   let page: Promise<Page> | undefined;
   const handle = async (request: HttpRequest): Promise<HttpResponse> => {
     const { section } = request.params;

@@ -1,4 +1,8 @@
 import { render } from 'preact';
-import { Loading } from './ui/index.ts';
+import { startRouter } from './router.ts';
+import { App } from './shell/app.tsx';
+import { startTheme } from './theme.ts';
 
-render(<Loading />, document.getElementById('console') as HTMLElement);
+startTheme();
+startRouter();
+render(<App />, document.getElementById('console') as HTMLElement);

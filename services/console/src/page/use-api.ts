@@ -58,6 +58,14 @@ export function useApi<Data>(path: string | null, parameters: Parameters = {}, r
   return state.path === path ? state : {};
 }
 
+/** Loads a list twice: first as this broker knows it, and then with a flag for the details that need other brokers. */
+export function useList<Data>(path: string, parameters: Parameters, flag: string): Resource<Data> {
+  const quick = useApi<Data>(path, parameters, 0);
+  const isSettled = quick.data !== undefined || quick.error !== undefined;
+  const full = useApi<Data>(isSettled ? path + queryOf({ ...parameters, [flag]: true }) : null);
+  return full.data === undefined ? { ...quick, error: full.error ?? quick.error } : full;
+}
+
 function whenVisible(action: () => void, signal: AbortSignal): void {
   if (document.hidden) document.addEventListener('visibilitychange', action, { once: true, signal });
   else action();

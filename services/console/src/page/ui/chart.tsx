@@ -76,11 +76,10 @@ function optionsOf(
   onCursor: (index: number | null) => void,
 ): Plot.Options {
   const style = getComputedStyle(element);
-  const colour = (name: string): string => style.getPropertyValue(`--${name}`);
-  const axis: Plot.Axis = { stroke: colour('muted'), font: `11px ${style.fontFamily}`, ticks: { show: false } };
+  const axis: Plot.Axis = { stroke: style.color, font: `11px ${style.fontFamily}`, ticks: { show: false } };
   const times: Plot.Axis.Values = (_plot, ticks, _axis, _space, stepMs) =>
     ticks.map((ms) => new Date(ms).toTimeString().slice(0, stepMs < 60_000 ? 8 : 5));
-  const lines = Array.from({ length: count }, (_, i) => colour(`line-${i}`));
+  const lines = Array.from({ length: count }, (_, i) => style.getPropertyValue(`--line-${i}`));
   return {
     width: element.clientWidth,
     height,
@@ -96,7 +95,7 @@ function optionsOf(
         ...axis,
         size: 64,
         space: 28,
-        grid: { stroke: colour('line'), width: 1 },
+        grid: { stroke: style.borderTopColor, width: 1 },
         values: (_plot, ticks) => ticks.map(format),
       },
     ],

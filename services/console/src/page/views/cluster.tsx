@@ -1,0 +1,124 @@
+import type { VNode } from 'preact';
+import type { Nodes, Overview, Problem } from '../../api-types.ts';
+import { bytesText, numberText, sum } from '../format.ts';
+import { Badge, Card, Loaded, Notice, Page, Stat, Stats, Table } from '../ui/index.ts';
+import { useApi } from '../use-api.ts';
+import { BrokerTable, isNearlyFull } from './brokers.tsx';
+import { HistoryCharts } from './charts.tsx';
+import { HealthCounts } from './health.tsx';
+import { Stories } from './timeline.tsx';
+
+/** The overview, with problems first. */
+export function Cluster(): VNode {
+  const overview = useApi<Overview>('overview');
+  // This request queries every node, so the page does not wait for it.
+  const nodes = useApi<Nodes>('nodes');
+  const problems = [...(overview.data?.problems ?? []), ...(nodes.data ? nodeProblems(nodes.data) : [])];
+  const isHealthy = problems.length === 0 && [overview, nodes].every(({ data, error }) => data && !error);
+  const identity = overview.data && (
+    <small>
+      <span class="mono">{overview.data.clusterId}</span> via broker {overview.data.servedBy}
+    </small>
+  );
+  return (
+    <Page title="Cluster" status={isHealthy && <Badge tone="good">no problems</Badge>} actions={identity}>
+      <Loaded from={overview}>
+        {(data) => (
+          <>
+            {problems.length > 0 && <Problems problems={problems} />}
+            <Summary overview={data} nodes={nodes.data} />
+            <HistoryCharts path="history" />
+            <Card title="Brokers">
+              <BrokerTable overview={data} nodes={nodes.data} />
+            </Card>
+            <div class="columns">
+              <Card title="Recent events" actions={<a href="/console/timeline">Full timeline</a>}>
+                <Stories max={5} />
+              </Card>
+              <Card title="Coordinators">
+                <Loaded from={nodes}>{(found) => <Coordinators {...found} />}</Loaded>
+              </Card>
+            </div>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function nodeProblems({ disks, coordinators }: Nodes): Problem[] {
+  const full = disks.filter(isNearlyFull).map(({ id, freeBytes }) => ({
+    text: `Broker ${id} has only ${bytesText(freeBytes)} of free disk space`,
+    link: `/console/brokers/${id}`,
+  }));
+  const silent = coordinators
+    .filter(({ role }) => role === null)
+    .map(({ address }) => ({ text: `The coordinator at ${address} is not responding` }));
+  return [...full, ...silent].map((problem) => ({ severity: 'warning', ...problem }));
+}
+
+function Problems({ problems }: { readonly problems: readonly Problem[] }): VNode {
+  return (
+    <section class="problems" aria-label="Problems">
+      {problems.map(({ severity, text, link }) => (
+        <Notice key={text} tone={severity}>
+          <strong>{severity === 'error' ? 'Error' : 'Warning'}</strong>{' '}
+          {link === undefined ? text : <a href={link}>{text}</a>}
+        </Notice>
+      ))}
+    </section>
+  );
+}
+
+function Summary({ overview, nodes }: { readonly overview: Overview; readonly nodes: Nodes | undefined }): VNode {
+  const { brokers, controller, topics, internalTopics, partitions } = overview;
+  const measured = nodes?.disks.filter(({ usedBytes }) => usedBytes !== null);
+  return (
+    <Stats>
+      <Stat
+        label="Brokers online"
+        note={
+          controller === null ? <Badge tone="error">no controller</Badge> : `Broker ${controller} is the controller`
+        }
+      >
+        {brokers.filter(({ state }) => state !== 'away').length} <small>of {brokers.length}</small>
+      </Stat>
+      <Stat label="Topics" note={`and ${internalTopics} internal`}>
+        <a href="/console/topics">{numberText(topics - internalTopics)}</a>
+      </Stat>
+      <Stat label="Partitions" note={<HealthCounts counts={partitions} />}>
+        {numberText(sum(Object.values(partitions)))}
+      </Stat>
+      <Stat
+        label="Data"
+        note={
+          measured && measured.length < brokers.length
+            ? `on ${measured.length} of ${brokers.length} brokers`
+            : 'in all replicas'
+        }
+      >
+        {bytesText(measured && sum(measured.map(({ usedBytes }) => usedBytes)))}
+      </Stat>
+    </Stats>
+  );
+}
+
+function Coordinators({ coordinators }: Nodes): VNode {
+  return (
+    <Table
+      label="Coordinators"
+      rows={coordinators}
+      columns={[
+        { title: 'Address', cell: ({ address }) => address },
+        {
+          title: 'Role',
+          cell: ({ role }) => (
+            <Badge tone={role === null ? 'warning' : role === 'leader' ? 'info' : 'neutral'}>
+              {role ?? 'not responding'}
+            </Badge>
+          ),
+        },
+      ]}
+    />
+  );
+}

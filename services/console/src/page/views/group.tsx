@@ -1,0 +1,161 @@
+import type { VNode } from 'preact';
+import type { GroupDetail, GroupHistory, GroupMember, GroupPosition, LagTrend } from '../../api-types.ts';
+import { compactText, durationText, numberText } from '../format.ts';
+import {
+  Badge,
+  Card,
+  Chart,
+  type Column,
+  Field,
+  Loaded,
+  numberColumn,
+  numbersIn,
+  Options,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  TopicLink,
+  textIn,
+} from '../ui/index.ts';
+import { useApi, useMay } from '../use-api.ts';
+import { Change } from './change.tsx';
+import { PositionFields, positionIn } from './position.tsx';
+
+export function Group({ id }: { readonly id: string }): VNode {
+  const group = useApi<GroupDetail>('group', { id });
+  const history = useApi<GroupHistory>('group/history', { id });
+  const may = useMay('group', id);
+  const actions = group.data && (
+    <>
+      {may('read') && group.data.offsets.length > 0 && <ResetOffsets {...group.data} />}
+      {may('delete') && (
+        <Change
+          kind="delete-group"
+          title="Delete group"
+          look="danger"
+          next="/console/groups"
+          input={() => ({ group: id })}
+        />
+      )}
+    </>
+  );
+  return (
+    <Page
+      title={id}
+      parent={['Groups', '/console/groups']}
+      status={group.data && <GroupState state={group.data.state} />}
+      actions={actions}
+    >
+      <Loaded from={group}>
+        {(data) => (
+          <>
+            <Summary {...data} />
+            <Loaded from={history}>
+              {({ timesMs, series }) => (
+                <Chart title="Lag" timesMs={timesMs} lines={{ Records: series.lag }} format={compactText} />
+              )}
+            </Loaded>
+            <Card title="Offsets">
+              <Offsets {...data} />
+            </Card>
+            <Card title="Members">
+              <Table
+                label="Members"
+                columns={memberColumns}
+                rows={data.members}
+                empty="No consumer is running in this group."
+              />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+export function GroupState({ state }: { readonly state: string }): VNode {
+  if (state === 'Stable') return <Badge tone="good">stable</Badge>;
+  if (state === 'Empty' || state === 'Dead') return <Badge>{state === 'Empty' ? 'no members' : 'deleted'}</Badge>;
+  return <Badge tone="warning">{/Rebalance|Assigning|Reconciling/.test(state) ? 'rebalancing' : state}</Badge>;
+}
+
+export function Trend({ direction, perSecond, catchUpMs, lag }: LagTrend & { readonly lag: number | null }): VNode {
+  if (lag === 0 || direction === 'steady') return <small>{lag === 0 ? 'caught up' : 'steady'}</small>;
+  if (direction === 'rising') return <Badge tone="warning">rising by {compactText(perSecond)}/s</Badge>;
+  return <Badge tone="good">falling{catchUpMs !== null && `, ${durationText(catchUpMs)} left`}</Badge>;
+}
+
+function Summary({ lag, trend, members, offsets, assignor, coordinator }: GroupDetail): VNode {
+  const isIncomplete = offsets.some(({ endOffset }) => endOffset === null);
+  const catchUpMs = isIncomplete ? undefined : lag === 0 ? 0 : trend?.catchUpMs;
+  return (
+    <Stats>
+      <Stat
+        label="Lag"
+        note={isIncomplete ? <Badge tone="error">partly unknown</Badge> : trend && <Trend {...trend} lag={lag} />}
+      >
+        {numberText(lag)}
+      </Stat>
+      <Stat label="Time to catch up" note={catchUpMs === null && 'The lag is not falling'}>
+        {typeof catchUpMs === 'number' ? durationText(catchUpMs) : '–'}
+      </Stat>
+      <Stat label="Members" note={assignor && `assigned by ${assignor}`}>
+        {members.length}
+      </Stat>
+      <Stat label="Coordinator">Broker {coordinator}</Stat>
+    </Stats>
+  );
+}
+
+const memberColumns: readonly Column<GroupMember>[] = [
+  { title: 'Member', cell: ({ id, instanceId }) => instanceId ?? id },
+  { title: 'Client', cell: ({ clientId }) => clientId },
+  { title: 'Address', cell: ({ host }) => host },
+  numberColumn('Partitions', ({ partitions }) => partitions),
+];
+
+function Offsets({ offsets, members }: GroupDetail): VNode {
+  // The client id does not identify a member, because all instances of an application usually share it.
+  const names = new Map(members.map(({ id, instanceId }) => [id, instanceId ?? id]));
+  return (
+    <Table<GroupPosition>
+      label="Offsets"
+      rows={offsets}
+      empty="The group has no committed offsets."
+      columns={[
+        { title: 'Topic', sort: ({ topic }) => topic, cell: ({ topic }) => <TopicLink name={topic} /> },
+        numberColumn('Partition', ({ partition }) => partition),
+        numberColumn('Committed', ({ committed }) => committed),
+        numberColumn('End', ({ endOffset }) => endOffset),
+        numberColumn('Lag', ({ lag }) => lag),
+        {
+          title: 'Member',
+          cell: ({ memberId }) => (memberId === null ? <small>unassigned</small> : (names.get(memberId) ?? memberId)),
+        },
+      ]}
+    />
+  );
+}
+
+function ResetOffsets({ id, offsets }: GroupDetail): VNode {
+  return (
+    <Change
+      kind="reset-offsets"
+      title="Reset offsets"
+      input={(form) => ({
+        group: id,
+        topic: textIn(form, 'topic'),
+        ...numbersIn(form, 'partition'),
+        to: positionIn(form),
+      })}
+    >
+      <Field label="Topic" hint="The consumers of the group must be stopped.">
+        <select name="topic">
+          <Options of={[...new Set(offsets.map(({ topic }) => topic))]} />
+        </select>
+      </Field>
+      <PositionFields label="Reset to" initial="earliest" />
+    </Change>
+  );
+}
