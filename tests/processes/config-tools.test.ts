@@ -127,7 +127,7 @@ test('kafka-topics names the tools that change settings and replicas of an exist
     failed(`--config needs --create; kafka-configs.sh changes the settings of an existing topic ${hint}`),
   );
   expect(await topics('--partitions', '2', '--replication-factor', '2')).toEqual(
-    failed(`--replication-factor needs --create; kafka-reassign-partitions.sh changes the replicas ${hint}`),
+    failed(`change --replication-factor in a command of its own, without partitions or settings ${hint}`),
   );
 });
 

@@ -2,6 +2,7 @@ import { codecOf, type GeneratedMessage } from './codec/codec.ts';
 import { ActivityDefinition } from './generated/naru/broker/v1/activity.ts';
 import { BrokerDefinition } from './generated/naru/broker/v1/broker.ts';
 import { GroupsDefinition } from './generated/naru/broker/v1/groups.ts';
+import { RebalancerDefinition } from './generated/naru/broker/v1/rebalancer.ts';
 import { ControllerDefinition, PeerDefinition, ReplicationDefinition } from './generated/naru/broker/v1/replication.ts';
 import { TransactionsDefinition } from './generated/naru/broker/v1/transactions.ts';
 import { CoordinatorDefinition } from './generated/naru/coordinator/v1/coordinator.ts';
@@ -57,6 +58,8 @@ export const brokerMethods = /* @__PURE__ */ methodsOf(BrokerDefinition);
 export const groupMethods = /* @__PURE__ */ methodsOf(GroupsDefinition);
 /** Requests from transactional producers and tools to a broker. */
 export const transactionMethods = /* @__PURE__ */ methodsOf(TransactionsDefinition);
+/** Requests from tools to the controller. */
+export const rebalancerMethods = /* @__PURE__ */ methodsOf(RebalancerDefinition);
 /** Requests from a follower to a leader. */
 export const replicationMethods = /* @__PURE__ */ methodsOf(ReplicationDefinition);
 /** Requests from brokers to the controller. */

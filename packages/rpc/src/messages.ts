@@ -4,6 +4,7 @@ export * as activity from './generated/naru/broker/v1/activity.ts';
 export * as broker from './generated/naru/broker/v1/broker.ts';
 export * as groups from './generated/naru/broker/v1/groups.ts';
 export * as quotas from './generated/naru/broker/v1/quotas.ts';
+export * as rebalancer from './generated/naru/broker/v1/rebalancer.ts';
 export * as replication from './generated/naru/broker/v1/replication.ts';
 export * as transactions from './generated/naru/broker/v1/transactions.ts';
 export * as coordinator from './generated/naru/coordinator/v1/coordinator.ts';

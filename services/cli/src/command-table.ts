@@ -45,6 +45,11 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     load: () => import('./commands/streams-application-reset.ts'),
   },
   'get-offsets': { summary: 'Print the offsets of partitions', load: () => import('./commands/get-offsets.ts') },
+  rebalance: {
+    summary: 'Spread bytes and leaders evenly over the brokers',
+    load: () => import('./commands/rebalance.ts'),
+  },
+  drain: { summary: 'Move all replicas off a broker', load: () => import('./commands/drain.ts') },
   'reassign-partitions': {
     summary: 'Move partitions to other brokers',
     load: () => import('./commands/reassign-partitions.ts'),

@@ -101,6 +101,10 @@ export class ApiError extends KafkaError {
 
 // ---- errors of the client itself
 
+/** A rebalance cannot be planned, started or changed. Nothing has changed, and the message gives the reason. */
+export class RebalanceRefusedError extends KafkaError {
+  static override readonly traits = traits('INVALID_REPLICA_ASSIGNMENT');
+}
 /** A configuration key or value is invalid. The message describes the valid input. */
 export class ConfigError extends KafkaError {
   static override readonly traits = traits('INVALID_CONFIG');

@@ -1,4 +1,4 @@
-import { brokerMethods, groupMethods, transactionMethods } from '@naru/rpc';
+import { brokerMethods, groupMethods, rebalancerMethods, transactionMethods } from '@naru/rpc';
 import { beforeAll, expect, test } from 'vitest';
 import { auditedCalls, auditedNames } from '../../../services/broker/src/requests/audited-calls.ts';
 import type { ClientCalls } from '../../../services/broker/src/requests/client-calls.ts';
@@ -8,7 +8,7 @@ import { AccessWorld } from './access-world.ts';
 import { everything } from './acls.ts';
 import { names } from './samples.ts';
 
-const methods = { ...brokerMethods, ...groupMethods, ...transactionMethods };
+const methods = { ...brokerMethods, ...groupMethods, ...rebalancerMethods, ...transactionMethods };
 const timeoutMs = 10_000;
 const topic = 'audited';
 const acl = {
@@ -89,6 +89,7 @@ const elsewhere: readonly (readonly [
     { errorCode: 0, partitions: [{ topic, partition: 0, errorCode: 0 }] },
     { topic, partition: 0, unclean: true },
   ],
+  ['alterRebalance', { id: 'a', cancel: true }, { errorCode: 0 }, { id: 'a', cancel: true }],
   ['unregisterBroker', { brokerId: 3 }, { errorCode: 0 }, { broker: 3 }],
 ];
 

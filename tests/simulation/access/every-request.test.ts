@@ -1,5 +1,5 @@
 import { type Api, apis, type Encodable, errorCodes, type Fields } from '@naru/kafka-protocol';
-import { brokerMethods, groupMethods, RpcError, transactionMethods } from '@naru/rpc';
+import { brokerMethods, groupMethods, RpcError, rebalancerMethods, transactionMethods } from '@naru/rpc';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Needs, Permission } from '../../../services/broker/src/requests/authorization/required-acls.ts';
 import { clientCalls } from '../../../services/broker/src/requests/client-calls.ts';
@@ -17,7 +17,7 @@ import { names, type Sample } from './samples.ts';
 const calls = clientCalls({} as RequestDependencies);
 const table = requestTable({ calls } as Parameters<typeof requestTable>[0]);
 const methodOf = new Map(
-  [brokerMethods, groupMethods, transactionMethods]
+  [brokerMethods, groupMethods, rebalancerMethods, transactionMethods]
     .flatMap((methods) => Object.values(methods))
     .map((one) => [one.path, one]),
 );

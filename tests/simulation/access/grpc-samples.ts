@@ -38,6 +38,8 @@ export const grpcSamples: Samples = {
   CreatePartitions: [{ request: { topics: [{ name: topic, count: 9, assignments: [] }], validateOnly: true } }],
   AlterPartitionReassignments: [{ request: { partitions: [{ topic, partition: 0, target: [], cancel: true }] } }],
   ListPartitionReassignments: [{ request: {} }],
+  AlterRebalance: [{ request: { id: 'absent', cancel: true } }],
+  DescribeRebalance: [{ request: {} }],
   ElectLeaders: [{ request: { partitions } }],
   UnregisterBroker: [
     { request: { brokerId: 99 }, when: ['from a client'] },

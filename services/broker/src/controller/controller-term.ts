@@ -7,6 +7,7 @@ import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Member } from '../metadata/partition-state.ts';
+import type { Rebalance } from '../metadata/rebalance.ts';
 import type { Election } from './controller-election.ts';
 import { absentBrokers, planAbsences, planUnregistration } from './core/absent-brokers.ts';
 import { planStopping } from './core/broker-changes.ts';
@@ -23,6 +24,8 @@ import {
   scopeOf,
 } from './core/planner.ts';
 import { planCompletions } from './core/reassignment.ts';
+import { planRebalanceChange, type RebalanceChange } from './core/rebalance-changes.ts';
+import { planRebalanceStep } from './core/rebalance-step.ts';
 import { type Refusal, refuse } from './core/refusal.ts';
 import { planAlterResourceConfig } from './core/resource-config-change.ts';
 import { deletedBy, planAddPartitions, planCreateTopic, planDeletionMark, planRemoval } from './core/topic-changes.ts';
@@ -64,6 +67,10 @@ export interface TreeChange extends Done {
   readonly multis: readonly (readonly WriteOperation[])[];
 }
 
+export interface RebalanceDone extends Done {
+  readonly rebalance: Rebalance;
+}
+
 export interface TopicDone extends Done {
   readonly topicId: string;
   readonly replicas: readonly (readonly number[])[];
@@ -83,6 +90,7 @@ export class ControllerTerm {
   #preferredDue = false;
   #removalsDue = true;
   #absencesDue = true;
+  #rebalanceDue = true;
   /** Set if `__consumer_offsets` may have fewer replicas than configured while a broker could host another replica. */
   #growthDue = true;
   /** Topics with reassignments that may be complete. */
@@ -128,6 +136,7 @@ export class ControllerTerm {
     else this.#everythingDirty = true;
     if (delta.topicsMarkedForDeletion.length > 0) this.#removalsDue = true;
     if (delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#absencesDue = true;
+    this.#rebalanceDue = true;
     const isAboutGroups = delta.partitionsChanged.some(({ topic }) => topic.name === groupsTopic);
     if (isAboutGroups || delta.brokersGone.length + delta.brokersAppeared.length > 0) this.#growthDue = true;
     this.#wake();
@@ -215,6 +224,15 @@ export class ControllerTerm {
   /** For resources other than topics and brokers. `key` is `type:name`. */
   alterResourceConfig(key: string, change: ConfigChange, validateOnly: boolean): Promise<Done | Refusal> {
     return this.change(({ image }, guard) => planAlterResourceConfig(image, key, change, guard), { validateOnly });
+  }
+
+  /** Starts or cancels a rebalance, or changes its throttle. */
+  alterRebalance(change: RebalanceChange, validateOnly: boolean): Promise<RebalanceDone | Refusal> {
+    const decide = (view: ClusterView): (TreeChange & RebalanceDone) | Refusal => {
+      this.#rebalanceDue = true;
+      return planRebalanceChange(view, change, this.#nowMs, this.#guard);
+    };
+    return this.change(decide, { validateOnly });
   }
 
   /** The broker is assigned no more replicas until it registers again. */
@@ -344,6 +362,7 @@ export class ControllerTerm {
         if (command !== undefined) await command.run();
         else if (this.#absencesDue) await this.#noteAbsences();
         else if (this.#growthDue) await this.#growGroupsTopic();
+        else if (this.#rebalanceDue) await this.#advanceRebalance();
         else break;
       }
     }
@@ -409,6 +428,19 @@ export class ControllerTerm {
         return { ok: true, multis: isThere ? planCompletions(this.#view(), topic, this.#guard) : [] };
       });
     }
+  }
+
+  /** As with `#finishMoves`, each write triggers the next step. */
+  async #advanceRebalance(): Promise<void> {
+    this.#rebalanceDue = false;
+    const { logger, onElection } = this.#options;
+    const step = await this.#change(() => planRebalanceStep(this.#view(), this.#guard));
+    if (!step.ok) return logger.warn({ reason: step.message }, 'could not continue the rebalance');
+    for (const write of step.elections ?? []) onElection?.(write);
+    if (step.ended === undefined) return;
+    this.#growthDue = true;
+    const { description, state, settled } = step.ended;
+    logger.info({ description, state, ...settled }, 'the rebalance has ended');
   }
 
   async #noteAbsences(): Promise<void> {

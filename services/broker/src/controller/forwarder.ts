@@ -53,6 +53,11 @@ export class ControllerForwarder {
     this.#options = options;
   }
 
+  /** The controller of this broker, for requests that are not forwarded. */
+  get controller(): Controller {
+    return this.#options.controller;
+  }
+
   async forward<Request, Response>(
     call: ControllerCall<Request, Response>,
     request: Request,

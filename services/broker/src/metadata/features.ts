@@ -21,6 +21,8 @@ export const supportedFeatures = {
   replication_defaults: 1,
   /** 1: matches ACLs whose host is a range of addresses (KIP-1276). */
   acl_ranges: 1,
+  /** 1: carries out and throttles the moves in `/admin/rebalance`. */
+  rebalance: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -5,6 +5,7 @@ import { decodeAcls } from './acl-codec.ts';
 import { decodeClientQuota } from './client-quota.ts';
 import { type ConfigOverrides, emptyImage, type MetadataImage, noConfig, type TopicImage } from './metadata-image.ts';
 import { decodePartitionState } from './partition-state-codec.ts';
+import { decodeRebalance } from './rebalance.ts';
 import { assignmentOf, newDraft, stateEntry, type TopicDraft, topicOf, unplacedOf } from './topic-draft.ts';
 import { decodeUser, decodeUserSecret } from './user-image.ts';
 import {
@@ -99,6 +100,9 @@ class ImageBuilder {
       case 'user-secret':
         this.#fields.userSecret = decodeUserSecret(path, data);
         return;
+      case 'rebalance':
+        this.#fields.rebalance = decodeRebalance(path, data);
+        return;
       case 'controller-epoch':
         this.#fields.controllerEpoch = decodeControllerEpoch(path, data);
         this.#fields.controllerEpochVersion = stat.version;
@@ -107,10 +111,7 @@ class ImageBuilder {
         this.#putBroker(subject.brokerId, path, data, stat);
         return;
       case 'broker-directory':
-        this.#map('directories').set(subject.brokerId, {
-          ...decodeDirectory(path, data),
-          since: stat.mzxid,
-        });
+        this.#map('directories').set(subject.brokerId, { ...decodeDirectory(path, data), since: stat.mzxid });
         return;
       case 'broker-away':
         this.#map('absences').set(subject.brokerId, decodeAbsence(path, data));
@@ -219,6 +220,9 @@ class ImageBuilder {
       case 'user-secret':
         this.#fields.userSecret = undefined;
         return;
+      case 'rebalance':
+        this.#fields.rebalance = undefined;
+        return;
       case 'deleted-topic':
         this.#map('deletedTopicIds').delete(subject.topicId);
         return;
@@ -291,6 +295,9 @@ class ImageBuilder {
         return;
       case 'user-secret':
         this.#fields.userSecret = previous.userSecret;
+        return;
+      case 'rebalance':
+        this.#fields.rebalance = previous.rebalance;
         return;
       case 'deleted-topic':
         // The existence of the znode proves the deletion. Its content is only a name.

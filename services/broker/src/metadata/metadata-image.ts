@@ -2,6 +2,7 @@ import type { Zxid } from '@naru/coordinator-client';
 import type { ResourceAcls } from './acl.ts';
 import type { ClientQuota } from './client-quota.ts';
 import type { Member, PartitionState } from './partition-state.ts';
+import type { Rebalance } from './rebalance.ts';
 import { SharedMap } from './shared-map.ts';
 import type { UserImage } from './user-image.ts';
 import type {
@@ -58,6 +59,8 @@ export interface MetadataImage {
   readonly users: ReadonlyMap<string, UserImage>;
   /** A secret that all brokers share and no client can read. Undefined until the first user is created. */
   readonly userSecret: string | undefined;
+  /** The current or most recent rebalance. */
+  readonly rebalance: Rebalance | undefined;
   /**
    * Config, deletion marks and states of topics whose own znode is missing or was never readable. Only for
    * `MetadataBuilder`.
@@ -154,6 +157,7 @@ export const emptyImage: MetadataImage = {
   clientQuotas: new Map(),
   users: new Map(),
   userSecret: undefined,
+  rebalance: undefined,
   unplaced: new Map(),
 };
 

@@ -289,7 +289,7 @@ export class ReplicaFetchSession implements Expiring {
     for (const followed of this.#ready) {
       if (left <= 0) break;
       if (!followed.hasRecords) continue;
-      const limit = Math.min(partitionMaxBytes, left);
+      const limit = Math.min(partitionMaxBytes, left, followed.position.maxBytes || left);
       const { partition, position } = followed;
       const now = partition.readNowForFollower(position.fetchOffset, limit);
       left -= now?.sizeBytes ?? limit;

@@ -255,7 +255,7 @@ describe('a partition that has left the session', () => {
     follower.takeRequests();
     const bytes = records(0);
     await follower.respond(
-      { partition: 0, fetchOffset: 0, records: [bytes] },
+      { partition: 0, fetchOffset: 0, records: [bytes], highWatermark: 5 },
       { partition: 1, fetchOffset: 0, records: [bytes] },
     );
     expect(asked).toEqual([
@@ -269,6 +269,14 @@ describe('a partition that has left the session', () => {
     expect(asked.at(-1)).toEqual([follower.partitions[0]?.topic, 0, 0]);
     await follower.run(200);
     expect(follower.takeRequests()).toEqual(['report 0@1/1']);
+  });
+
+  test('a throttled replica that has caught up does not pause, because it may join the ISR', async () => {
+    const follower = await Follower.start(1, () => 1_000);
+    follower.takeRequests();
+    await follower.respond({ partition: 0, fetchOffset: 0, records: [records(0)], highWatermark: 1 });
+    await follower.run(100);
+    expect(follower.takeRequests()).toEqual(['fetch 0@1/0', 'report 0@1/1']);
   });
 
   test('a rejected partition is named again after a pause, and does not delay the others', async () => {

@@ -18,6 +18,8 @@ export interface ReplicaFetcherConfig {
    * nothing is throttled.
    */
   readonly pauseMs?: (topic: string, partition: number, bytes: number) => number;
+  /** Returns the size limit for the next fetch of a throttled replica, and undefined for any other replica. */
+  readonly fetchBytesMax?: (topic: string, partition: number) => number | undefined;
 }
 
 export interface ReplicaFetcherOptions {
@@ -129,6 +131,9 @@ export class ReplicaFetcher {
     this.#assignments.set(partition, assignment);
     const topic = this.#byTopicId.get(partition.topicId) ?? new Map<number, Assignment>();
     this.#byTopicId.set(partition.topicId, topic.set(partition.index, assignment));
+    // A small replica is complete after its first fetch, so the throttle also applies before that fetch.
+    const pauseMs = this.#throttledBytesMax(assignment) === undefined ? 0 : this.#pauseMs(assignment, 0);
+    if (pauseMs > 0) this.#pause(assignment, pauseMs);
     this.#markChanged(assignment);
   }
 
@@ -205,7 +210,7 @@ export class ReplicaFetcher {
     const nowMs = this.#options.clock.monotonicMs();
     for (const assignment of this.#changed) {
       const isWanted = !assignment.isBusy && assignment.notBeforeMs <= nowMs;
-      if (isWanted) partitions.push(positionOf(assignment));
+      if (isWanted) partitions.push(positionOf(assignment, this.#throttledBytesMax(assignment)));
       else if (assignment.isInSession) forgotten.push(nameOf(assignment));
       assignment.isInSession = isWanted;
     }
@@ -275,16 +280,25 @@ export class ReplicaFetcher {
     } else {
       assignment.failures = 0;
       // A response that only updates the high watermark needs no further request.
-      if (fetched.records.length > 0) this.#continue(assignment, fetched.records);
+      if (fetched.records.length > 0) this.#continue(assignment, fetched);
     }
   }
 
-  /** A throttled replica leaves the session for the time that its records would have taken at the configured rate. */
-  #continue(assignment: Assignment, records: readonly Uint8Array[]): void {
+  /**
+   * A throttled replica leaves the session for the time that its records would have taken at the configured rate. A
+   * replica that has caught up stays, because the leader may add it to the ISR, and producers then wait for it.
+   */
+  #continue(assignment: Assignment, { records, highWatermark }: replication.ReplicaPartitionFetched): void {
     const bytes = records.reduce((sum, part) => sum + part.length, 0);
     const pauseMs = this.#pauseMs(assignment, bytes);
     this.#changed.add(assignment);
-    if (pauseMs > 0) this.#pause(assignment, pauseMs);
+    if (pauseMs > 0 && assignment.partition.log.logEndOffset < highWatermark) this.#pause(assignment, pauseMs);
+  }
+
+  #throttledBytesMax({ partition }: Assignment): number | undefined {
+    const { fetchBytesMax, partitionBytesMax } = this.#options.config;
+    const bytes = fetchBytesMax?.(partition.topic, partition.index);
+    return bytes && Math.min(bytes, partitionBytesMax);
   }
 
   /** Returns the throttle delay of this replica, in milliseconds. */
@@ -427,7 +441,7 @@ function nameOf({ partition }: Assignment): replication.ReplicaPartition {
   return { topicId: partition.topicId, partition: partition.index };
 }
 
-function positionOf({ partition, followed }: Assignment): replication.ReplicaPartitionFetch {
+function positionOf({ partition, followed }: Assignment, maxBytes?: number): replication.ReplicaPartitionFetch {
   const { log, topicId, index } = partition;
   return {
     topicId,
@@ -437,5 +451,6 @@ function positionOf({ partition, followed }: Assignment): replication.ReplicaPar
     flushedOffset: Math.min(log.flushedOffset, log.logEndOffset),
     lastFetchedEpoch: log.latestEpoch,
     logStartOffset: log.logStartOffset,
+    maxBytes,
   };
 }

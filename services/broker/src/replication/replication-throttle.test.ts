@@ -25,9 +25,10 @@ test('fetches are spread over the time that the rate requires', () => {
   const { now, pause } = setUp(imageWith('0:3, 1:3'));
   expect(pause(0, 200_000)).toBeCloseTo(200);
   expect(pause(1, 100_000)).toBeCloseTo(300);
+  // Only 200 ms of the unused time count.
   now.ms += 1_000;
-  expect(pause(0, 5_000)).toBe(0);
-  expect(pause(0, 5_000)).toBeCloseTo(10);
+  expect(pause(0, 201_000)).toBe(0);
+  expect(pause(0, 9_000)).toBeCloseTo(10);
 });
 
 /** Bytes per second over 1,000 seconds, when each replica fetches a million bytes after its pauses. */
@@ -69,8 +70,8 @@ test('other replicas, members of the ISR, and brokers without a rate are not thr
 test('the pause of a far too low rate ends soon after the rate was removed', () => {
   const { now, pause } = setUp(imageWith('*'));
   now.rate = 0;
-  expect(pause(0, 1_000_000)).toBe(5_000);
-  now.ms += 5_000;
+  expect(pause(0, 1_000_000)).toBe(1_000);
+  now.ms += 1_000;
   now.rate = 1_000_000;
   expect(pause(0, 100_000)).toBeCloseTo(100);
 });

@@ -2,9 +2,14 @@ import type { Clock } from '@naru/runtime';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 
 /** Shorter delays do not justify a timer, and are accumulated instead. */
-const pauseMsMin = 10;
+const pauseMsMin = 2;
 /** A longer delay is split into several, so that a new rate takes effect quickly. */
-const pauseMsMax = 5_000;
+const pauseMsMax = 1_000;
+/** Unused time counts for this long, so that slow fetches and the gaps between moves do not lower the average rate. */
+const creditMsMax = 200;
+/** A fetch asks for the bytes of this time. In-sync replicas share its stream, and would wait behind a large response. */
+const fetchMs = 4;
+const fetchBytesMin = 16_384;
 
 export interface ReplicationThrottleOptions {
   readonly brokerId: number;
@@ -15,17 +20,17 @@ export interface ReplicationThrottleOptions {
 }
 
 /**
- * Limits the rate at which this broker fetches replicas that are listed in `follower.replication.throttled.replicas` of
- * their topics (KIP-73), so that a reassignment leaves bandwidth for clients. A replica in the ISR is never throttled,
- * because producers wait for it.
+ * Limits the rate at which this broker copies replicas, so that a reassignment leaves bandwidth for clients. It applies
+ * to the replicas that a rebalance adds, and to those in `follower.replication.throttled.replicas` of their topics
+ * (KIP-73). A replica in the ISR is never throttled, because producers wait for it.
  *
- * The rate holds on average: replicas that resume at the same time fetch a burst, and the next pause makes up for it.
+ * The rate holds on average: a batch is always fetched whole, and the next pause makes up for it.
  */
 export class ReplicationThrottle {
   readonly #options: ReplicationThrottleOptions;
   /** The parsed lists, by the topic configuration that they come from. */
   readonly #throttled = new WeakMap<ConfigOverrides, ReadonlySet<string>>();
-  /** Fetched bytes that exceed what the rate has allowed so far. */
+  /** Fetched bytes that exceed what the rate has allowed so far. Negative if fewer bytes were fetched. */
   #excessBytes = 0;
   #updatedMs = 0;
 
@@ -38,23 +43,41 @@ export class ReplicationThrottle {
    * call this again with 0 bytes.
    */
   pauseMs(topic: string, partition: number, bytes: number): number {
-    const rate = this.#options.rate();
-    if (rate === undefined || !this.#isThrottled(topic, partition)) return 0;
+    const rate = this.#rateOf(topic, partition);
+    if (rate === undefined) return 0;
     const nowMs = this.#options.clock.monotonicMs();
-    const allowedBytes = (rate * (nowMs - this.#updatedMs)) / 1_000;
-    this.#excessBytes = Math.max(0, this.#excessBytes - allowedBytes) + bytes;
+    const elapsedMs = nowMs - this.#updatedMs;
+    // Idle time is no credit, so a move does not begin with a burst.
+    const creditMs = elapsedMs > 2 * pauseMsMax ? 0 : creditMsMax;
+    this.#excessBytes = Math.max((-rate * creditMs) / 1_000, this.#excessBytes - (rate * elapsedMs) / 1_000) + bytes;
     this.#updatedMs = nowMs;
     const pauseMs = (this.#excessBytes / Math.max(1, rate)) * 1_000;
     return pauseMs < pauseMsMin ? 0 : Math.min(pauseMs, pauseMsMax);
   }
 
-  #isThrottled(topicName: string, partition: number): boolean {
-    const { image, brokerId } = this.#options;
-    const topic = image().topics.get(topicName);
-    if (topic === undefined) return false;
+  /**
+   * The size limit of the replica's next fetch, or undefined if it is not throttled. The limit grows while the rate is
+   * not reached, as on a link with a long round trip.
+   */
+  fetchBytesMax(topic: string, partition: number): number | undefined {
+    const rate = this.#rateOf(topic, partition);
+    if (rate === undefined) return undefined;
+    return Math.ceil(Math.max(fetchBytesMin, (rate * fetchMs) / 1_000, -this.#excessBytes / 2));
+  }
+
+  #rateOf(topicName: string, partition: number): number | undefined {
+    const { brokerId } = this.#options;
+    const { topics, rebalance } = this.#options.image();
+    const rate = this.#options.rate();
+    if (rate === undefined && !rebalance?.moves.size) return undefined;
+    const topic = topics.get(topicName);
+    const image = topic?.partitions[partition];
+    if (topic === undefined || image?.state?.isr.some((member) => member.brokerId === brokerId)) return undefined;
+    if (rebalance?.moves.get(topic.id)?.has(partition) && image?.adding.includes(brokerId)) {
+      return rebalance.throttle || undefined;
+    }
     const replicas = this.#replicasOf(topic.config);
-    if (!replicas.has('*') && !replicas.has(`${partition}:${brokerId}`)) return false;
-    return !topic.partitions[partition]?.state?.isr.some((member) => member.brokerId === brokerId);
+    return replicas.has('*') || replicas.has(`${partition}:${brokerId}`) ? rate : undefined;
   }
 
   #replicasOf(config: ConfigOverrides): ReadonlySet<string> {

@@ -46,6 +46,10 @@ const changes: { readonly [Name in Exclude<keyof ClientCalls, Unaudited>]: Chang
       const errorCode = response.partitions[i]?.errorCode;
       return { topic, partition, ...(cancel ? { cancel } : { target }), errorCode };
     }),
+  alterRebalance: ({ id, start, cancel, throttle }, { errorCode }) => {
+    const started = start && { description: start.description, moves: start.moves.length };
+    return [{ id, ...started, ...(cancel && !start ? { cancel } : { throttle }), errorCode }];
+  },
   electLeaders: (request, { partitions, errorCode }) => {
     const { unclean } = request;
     if (errorCode !== errorCodes.NONE) return [{ partitions: request.partitions, unclean, errorCode }];

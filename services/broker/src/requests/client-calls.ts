@@ -29,6 +29,7 @@ import {
   listPartitionReassignments,
   listPartitionReassignmentsRule,
 } from './admin/reassignments.ts';
+import { alterRebalance, alterRebalanceRule, describeRebalance, describeRebalanceRule } from './admin/rebalance.ts';
 import {
   alterScramCredentials,
   alterScramCredentialsRule,
@@ -47,18 +48,8 @@ import type { RequestDependencies } from './request-dependencies.ts';
 import { transactionCalls } from './transactions/transaction-calls.ts';
 
 /** The requests that both protocols serve, except produce and fetch. Each handler is combined with its ACL rule. */
-export function clientCalls({
-  authorizer,
-  acls,
-  admin,
-  describe,
-  groups,
-  listOffsets,
-  logs,
-  producerIds,
-  quotas,
-  transactions,
-}: RequestDependencies) {
+export function clientCalls(deps: RequestDependencies) {
+  const { authorizer, acls, admin, describe, groups, listOffsets, logs, producerIds, quotas, transactions } = deps;
   const check = checkWith(authorizer);
   const limited = mutationLimit(quotas, () => admin.publisher.image);
   return {
@@ -89,6 +80,8 @@ export function clientCalls({
     listPartitionReassignments: check(listPartitionReassignmentsRule, (request) =>
       listPartitionReassignments(admin, request),
     ),
+    alterRebalance: check(alterRebalanceRule, (request) => alterRebalance(admin, request)),
+    describeRebalance: check(describeRebalanceRule, () => describeRebalance(admin)),
     deleteRecords: check(deleteRecordsRule, (request) => deleteRecords(logs, request)),
     describeLogDirs: check(describeLogDirsRule, (request) => describeLogDirs(logs, request)),
     describeProducers: check(describeProducersRule, (request) => describeProducers(logs.replicas, request)),

@@ -4,6 +4,7 @@ import {
   controllerMethods,
   groupMethods,
   peerMethods,
+  rebalancerMethods,
   transactionMethods,
 } from '@naru/rpc';
 import type { Controller } from '../controller/controller.ts';
@@ -78,6 +79,8 @@ export function requestTable({ produce, fetch, calls }: ServedRequests): Request
       entry(brokerMethods.describeAcls, calls.describeAcls, largeCost),
       entry(brokerMethods.createAcls, calls.createAcls, largeCost),
       entry(brokerMethods.deleteAcls, calls.deleteAcls, largeCost),
+      entry(rebalancerMethods.alterRebalance, calls.alterRebalance, largeCost),
+      entry(rebalancerMethods.describeRebalance, calls.describeRebalance, largeCost),
       entry(transactionMethods.endTransaction, calls.endTransaction, smallCost),
       entry(transactionMethods.commitTransactionOffsets, calls.commitTransactionOffsets, largeCost),
       entry(transactionMethods.listTransactions, calls.listTransactions, largeCost),

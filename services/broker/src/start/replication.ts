@@ -56,6 +56,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
       waitMaxMs: config['replica.fetch.wait.max.ms'],
       backoffMaxMs: config['replica.fetch.backoff.ms'],
       pauseMs: (topic, partition, bytes) => throttle.pauseMs(topic, partition, bytes),
+      fetchBytesMax: (topic, partition) => throttle.fetchBytesMax(topic, partition),
     },
     logConfigOf: logConfigReader(() => dynamic.topicDefaults, logger),
     onDamagedChanged: () => reportDamaged(context, cluster, logs),

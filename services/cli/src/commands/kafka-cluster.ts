@@ -70,7 +70,7 @@ function remainingReplicas(id: number, topics: readonly TopicDescription[]): str
   };
   return [
     ...warning(true, 'has the only replica', 'these partitions are offline until the broker returns with its data'),
-    ...warning(false, 'still has a replica', 'move these replicas with kafka-reassign-partitions.sh'),
+    ...warning(false, 'still has a replica', `replace these replicas with 'naru drain ${id}'`),
   ];
 }
 

@@ -1,7 +1,8 @@
 import { type Admin, type ConfigEntry, orThrow, type PartitionDescription, type TopicDescription } from '@naru/client';
 import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
-import { type FlagValues, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
+import { type FlagValues, keyValues, parseFlags, remark, UsageError, wholeNumber } from '../flags.ts';
+import { checkRebalanceFlags, rebalanceFlags } from '../reassign/rebalance-flags.ts';
 import { topicPattern } from '../topic-pattern.ts';
 
 const flags = {
@@ -10,7 +11,7 @@ const flags = {
   delete: { kind: 'switch', doc: 'Delete topics' },
   describe: { kind: 'switch', doc: 'Show topics with their partitions' },
   list: { kind: 'switch', doc: 'List the names of topics' },
-  alter: { kind: 'switch', doc: 'Increase the number of partitions to --partitions' },
+  alter: { kind: 'switch', doc: 'Increase the number of partitions to --partitions, or change --replication-factor' },
   topic: {
     kind: 'value',
     value: 'name',
@@ -24,7 +25,7 @@ const flags = {
   'replication-factor': {
     kind: 'value',
     value: 'count',
-    doc: 'With --create: replicas per partition (default: default.replication.factor of the brokers)',
+    doc: 'Replicas per partition; --alter moves replicas according to a plan (--create default: default.replication.factor of the brokers)',
   },
   'replica-assignment': {
     kind: 'value',
@@ -49,6 +50,7 @@ const flags = {
     kind: 'switch',
     doc: 'With --describe: only topics with settings of their own, without their partitions',
   },
+  ...rebalanceFlags,
   'topic-id': { kind: 'value', value: 'id', doc: 'With --describe: the topic with this id', compatibility: 'former' },
   'delete-config': {
     kind: 'list',
@@ -56,10 +58,9 @@ const flags = {
     doc: 'With --alter and --zookeeper: reset a setting of the topic',
     compatibility: 'former',
   },
-  force: { kind: 'switch', doc: 'There is no prompt to suppress', compatibility: 'ignored' },
-  'disable-rack-aware': {
+  force: {
     kind: 'switch',
-    doc: 'The brokers place the replicas; use --replica-assignment',
+    doc: 'Only --alter --replication-factor has a prompt, which --yes suppresses',
     compatibility: 'ignored',
   },
   'partition-size-limit-per-response': {
@@ -83,6 +84,7 @@ export const command: Command<typeof flags> = {
     if (actions.length !== 1)
       throw new UsageError('specify exactly one of --create, --delete, --describe, --list, --alter');
     checkCreateFlags(values);
+    checkMoveFlags(values);
     const action = { create, delete: remove, describe, list, alter }[actions[0] as 'create'];
     try {
       return await withClient(values, {}, (client) => action(client.admin(), values));
@@ -105,8 +107,21 @@ function checkCreateFlags(values: Values): void {
     throw new UsageError('--replica-assignment needs --create, or --alter with --partitions');
   if (values.config.length > 0 && !altersSettings)
     throw new UsageError('--config needs --create; kafka-configs.sh changes the settings of an existing topic');
-  if (values['replication-factor'] !== undefined)
-    throw new UsageError('--replication-factor needs --create; kafka-reassign-partitions.sh changes the replicas');
+  if (values['replication-factor'] !== undefined && !values.alter)
+    throw new UsageError('--replication-factor needs --create or --alter');
+}
+
+function checkMoveFlags(values: Values): void {
+  if (values.alter && values['replication-factor'] !== undefined) {
+    if (values.partitions !== undefined || values.config.length + values['delete-config'].length > 0)
+      throw new UsageError('change --replication-factor in a command of its own, without partitions or settings');
+    checkRebalanceFlags(values);
+    return;
+  }
+  for (const flag of Object.keys(rebalanceFlags).filter((name) => values[name as keyof typeof rebalanceFlags])) {
+    if (flag !== 'disable-rack-aware') throw new UsageError(`--${flag} needs --alter with --replication-factor`);
+    remark(`--${flag} has no effect: the brokers place the replicas; use --replica-assignment`);
+  }
 }
 
 async function create(admin: Admin, values: Values): Promise<number> {
@@ -162,10 +177,21 @@ async function list(admin: Admin, values: Values): Promise<number> {
   return 0;
 }
 
+async function alterReplicationFactor(admin: Admin, values: Values, factor: string): Promise<number> {
+  const replicationFactor = wholeNumber('replication-factor', factor, 1, 32_767);
+  const topics = await matchingTopics(admin, values, requireTopic(values, '--alter'));
+  if (topics.length === 0) return 0;
+  const { runRebalance } = await import('../reassign/rebalance-run.ts');
+  return runRebalance(admin.rebalancer, { kind: 'replication-factor', topics, replicationFactor }, values);
+}
+
 async function alter(admin: Admin, values: Values): Promise<number> {
+  const factor = values['replication-factor'];
+  if (factor !== undefined) return alterReplicationFactor(admin, values, factor);
   const change = { set: keyValues('config', values.config), remove: values['delete-config'] };
   const changesSettings = values.config.length + change.remove.length > 0;
-  if (values.partitions === undefined && !changesSettings) throw new UsageError('--alter needs --partitions');
+  if (values.partitions === undefined && !changesSettings)
+    throw new UsageError('--alter needs --partitions or --replication-factor');
   const count = values.partitions === undefined ? undefined : wholeNumber('partitions', values.partitions, 1);
   const names = await matchingTopics(admin, values, requireTopic(values, '--alter'));
   for (const name of changesSettings ? names : []) {
@@ -228,7 +254,7 @@ async function topicsToDescribe(admin: Admin, values: Values): Promise<string[]>
 function isReported(report: string, partition: PartitionDescription, minIsr: number): boolean {
   switch (report) {
     case 'under-replicated-partitions':
-      return partition.isr.length < partition.replicas.length;
+      return partition.isr.length < partition.replicas.length - partition.addingReplicas.length;
     case 'unavailable-partitions':
       return partition.leader === undefined;
     case 'under-min-isr-partitions':

@@ -58,6 +58,7 @@ import type {
 } from './placement-results.ts';
 import { QuotaAdmin } from './quota-admin.ts';
 import type { ClientQuota, ClientQuotaAlteration, ClientQuotaFilter, ClientQuotaOutcome } from './quota-results.ts';
+import { Rebalancer } from './rebalance/rebalancer.ts';
 import { requestTopic } from './request-topic.ts';
 import { TopicAdmin } from './topic-admin.ts';
 import { TransactionAdmin } from './transaction-admin.ts';
@@ -78,6 +79,8 @@ import type { ScramCredentialAlteration, UserOutcome, UserScramCredentials } fro
  * unreachable cluster or a timeout, is thrown.
  */
 export class Admin {
+  /** Rebalances the cluster, drains brokers and changes replication factors. */
+  readonly rebalancer: Rebalancer;
   readonly #cluster: Cluster;
   readonly #calls: CallRunner;
   readonly #topics: TopicAdmin;
@@ -108,6 +111,13 @@ export class Admin {
     this.#users = new UserAdmin(cluster);
     this.#quotas = new QuotaAdmin(cluster);
     this.#transactions = new TransactionAdmin(cluster);
+    this.rebalancer = new Rebalancer(cluster, this.#calls, {
+      brokers: this.#brokers,
+      topics: this.#topics,
+      configs: this.#configs,
+      logs: this.#logs,
+      placement: this.#placement,
+    });
   }
 
   // ---- Topics

@@ -3,6 +3,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type BrokerAbsence, encodeAbsence } from '../../metadata/znode-codecs.ts';
 import { paths } from '../../metadata/znode-paths.ts';
 import { type ControllerGuard, controllerCheck } from './planner.ts';
+import { forgetDrained } from './rebalance-changes.ts';
 import { type Refusal, refuse } from './refusal.ts';
 
 /**
@@ -43,11 +44,12 @@ export function planAbsences(
 
 /** Marks a broker as unregistered: it is assigned no replicas until it registers again. */
 export function planUnregistration(
-  { brokers, directories, absences }: MetadataImage,
+  image: MetadataImage,
   brokerId: number,
   nowMs: number,
   guard: ControllerGuard,
 ): { readonly ok: true; readonly multis: readonly (readonly WriteOperation[])[] } | Refusal {
+  const { brokers, directories, absences } = image;
   if (brokers.has(brokerId)) {
     return refuse('INVALID_REQUEST', `Broker ${brokerId} is running; stop it before you unregister it.`);
   }
@@ -55,9 +57,10 @@ export function planUnregistration(
   if (!directories.has(brokerId)) {
     return refuse('BROKER_ID_NOT_REGISTERED', `No broker ${brokerId} has ever been in this cluster.`);
   }
-  if (absence?.unregistered) return { ok: true, multis: [] };
+  const forgotten = forgetDrained(image, brokerId);
+  if (absence?.unregistered && forgotten.length === 0) return { ok: true, multis: [] };
   const write = absenceWrite(brokerId, absence, { sinceMs: absence?.sinceMs ?? nowMs, unregistered: true });
-  return { ok: true, multis: [[controllerCheck(guard), write]] };
+  return { ok: true, multis: [[controllerCheck(guard), write, ...forgotten]] };
 }
 
 function absenceWrite(brokerId: number, before: BrokerAbsence | undefined, after: BrokerAbsence): WriteOperation {

@@ -127,7 +127,7 @@ export function decideWithin(
   const image = topic.partitions[partition] as PartitionImage;
   const { state } = image;
   if (state === undefined) return undefined;
-  const candidate = candidateOf(view, topic, partition, { ...image, replicas: staying });
+  const candidate = candidateOf(view, topic, partition, { ...image, replicas: staying, adding: [] });
   const stays = ({ brokerId }: Member): boolean => staying.includes(brokerId);
   const elr = state.elr.filter(stays);
   if (state.leader === noLeader) {
@@ -152,7 +152,7 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
     partition,
     replicas: image.replicas,
     adding: image.adding,
-    minIsr: effectiveMinIsr(settings.minInsyncReplicas, image.replicas.length),
+    minIsr: effectiveMinIsr(settings.minInsyncReplicas, image.replicas.length - image.adding.length),
     unclean: settings.uncleanLeaderElection,
     health: undefined,
   };

@@ -83,7 +83,7 @@ function originalOf({ replicas, adding }: PartitionImage): readonly number[] {
 }
 
 /** The replicas after the current reassignment. */
-function targetOf({ replicas, removing }: PartitionImage): readonly number[] {
+export function targetOf({ replicas, removing }: PartitionImage): readonly number[] {
   return replicas.filter((id) => !removing.includes(id));
 }
 
@@ -195,7 +195,7 @@ function completionOf(
 }
 
 /** The messages match those of Kafka's controller. */
-function targetProblem(
+export function targetProblem(
   { image, away }: ClusterView,
   { replicas }: PartitionImage,
   target: readonly number[],

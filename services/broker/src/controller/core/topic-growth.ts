@@ -12,8 +12,8 @@ import { type PartitionMove, planMoves } from './reassignment.ts';
  * operator has assigned replicas.
  *
  * A broker first receives a replica of one partition, and receives the others only after it has joined that partition's
- * ISR. `min.insync.replicas` counts replicas that are being added, so a broker that cannot reach the leaders would
- * otherwise block every group.
+ * ISR. Leaders of earlier releases count replicas that are being added for `min.insync.replicas`, so a broker that
+ * cannot reach the leaders would otherwise block every group.
  */
 export function planGrowth(
   view: ClusterView,
@@ -21,8 +21,9 @@ export function planGrowth(
   replicationFactor: number,
   guard: ControllerGuard,
 ): readonly (readonly WriteOperation[])[] {
-  if (topic.markedForDeletion || topic.placedByOperator) return [];
-  const brokers = [...view.image.brokers.values()].filter((broker) => !view.stopping.has(broker.id));
+  const { moves: rebalanced, drained = [] } = view.image.rebalance ?? {};
+  if (topic.markedForDeletion || topic.placedByOperator || rebalanced?.has(topic.id)) return [];
+  const brokers = [...view.image.brokers.values()].filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
   const load = new Load(topic);
   const joined = new Set(topic.partitions.flatMap(({ state }) => state?.isr.map((member) => member.brokerId) ?? []));
   const tried = new Set(topic.partitions.flatMap(({ adding }) => adding));

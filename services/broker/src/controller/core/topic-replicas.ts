@@ -2,6 +2,7 @@ import { assert, type Random } from '@naru/runtime';
 import type { TopicImage } from '../../metadata/metadata-image.ts';
 import { assignReplicas } from './assignment.ts';
 import type { ClusterView } from './leader-election.ts';
+import { targetOf } from './reassignment.ts';
 import { type Refusal, refuse } from './refusal.ts';
 import type { TopicRules, TopicSpec } from './topic-spec.ts';
 
@@ -46,18 +47,20 @@ interface Wanted {
 }
 
 /**
- * Prefers brokers that are not shutting down. If there are too few, each of them receives every partition. The
- * remaining replicas are assigned to brokers that are shutting down and then to absent brokers, most recently departed
- * first, because a long absence is more likely to be permanent. These replicas start to fetch when their broker
- * restarts.
+ * Prefers brokers that are neither shutting down nor drained. If there are too few, each of them receives every
+ * partition. The remaining replicas go to brokers that are shutting down, then to absent brokers, and last to drained
+ * brokers. The most recently departed broker is chosen first, because a long absence is more likely to be permanent.
+ * These replicas start to fetch when their broker restarts.
  */
 function assign(view: ClusterView, wanted: Wanted, random: Random): Replicas | Refusal {
   const { replicationFactor } = wanted;
   const live = [...view.image.brokers.values()];
-  const staying = live.filter((broker) => !view.stopping.has(broker.id));
+  const drained = view.image.rebalance?.drained ?? [];
+  const staying = live.filter(({ id }) => !view.stopping.has(id) && !drained.includes(id));
   const leaders = staying.length > 0 ? staying : live;
   if (leaders.length === 0) return refuse('INVALID_REPLICATION_FACTOR', 'No broker is running.');
   const others = [...live.filter((broker) => !leaders.includes(broker)).map((broker) => broker.id), ...view.away];
+  others.sort((a, b) => Number(drained.includes(a)) - Number(drained.includes(b)));
   if (leaders.length + others.length < replicationFactor) {
     return tooFewBrokers(view, replicationFactor, leaders.length + others.length);
   }
@@ -118,7 +121,8 @@ export function addedReplicas(
   random: Random,
 ): Replicas | Refusal {
   const existing = topic.partitions.length;
-  const first = topic.partitions[0]?.replicas ?? [];
+  // During a reassignment, `replicas` has more members than the replication factor.
+  const first = topic.partitions[0] === undefined ? [] : targetOf(topic.partitions[0]);
   if (assignments.length === 0) {
     const wanted = {
       partitions: count - existing,

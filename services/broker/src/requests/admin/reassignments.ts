@@ -3,6 +3,7 @@ import { type broker, controllerMethods } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
 import type { Controller } from '../../controller/controller.ts';
 import { isMoving, type PartitionMove, planMoves } from '../../controller/core/reassignment.ts';
+import { withdrawMoves } from '../../controller/core/rebalance-changes.ts';
 import { refuse } from '../../controller/core/refusal.ts';
 import type { ControllerCall } from '../../controller/forwarder.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -79,7 +80,10 @@ export async function alterPartitionReassignmentsAtController(
           return refuse('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name}' does not exist.`);
         }
         const allowReplicationFactorChange = !request.keepReplicationFactor;
-        return planMoves(view, topic, moves, { guard, allowReplicationFactorChange, isRepeat });
+        const planned = planMoves(view, topic, moves, { guard, allowReplicationFactorChange, isRepeat });
+        const accepted = planned.results.flatMap(({ partition, refusal }) => (refusal ? [] : [partition]));
+        const withdrawal = withdrawMoves(view.image, topic.id, accepted);
+        return { ...planned, multis: planned.multis.map((multi) => [...multi, ...withdrawal]) };
       }),
     );
     for (const [index, each] of wanted.entries()) {

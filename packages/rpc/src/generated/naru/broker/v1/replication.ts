@@ -126,6 +126,10 @@ export interface ReplicaPartitionFetch {
    * truncation point (KIP-595's rule).
    */
   lastFetchedEpoch: number;
+  /** A lower limit than partition_max_bytes, for a throttled replica. */
+  maxBytes?:
+    | number
+    | undefined;
   /** A deletion of records is complete when every live replica has removed them (KIP-107). */
   logStartOffset: number;
 }
@@ -961,6 +965,7 @@ function createBaseReplicaPartitionFetch(): ReplicaPartitionFetch {
     fetchOffset: 0,
     flushedOffset: 0,
     lastFetchedEpoch: 0,
+    maxBytes: undefined,
     logStartOffset: 0,
   };
 }
@@ -984,6 +989,9 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
     }
     if (message.lastFetchedEpoch !== 0) {
       writer.uint32(48).int32(message.lastFetchedEpoch);
+    }
+    if (message.maxBytes !== undefined) {
+      writer.uint32(104).int32(message.maxBytes);
     }
     if (message.logStartOffset !== 0) {
       writer.uint32(56).int64(message.logStartOffset);
@@ -1050,6 +1058,14 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
             }
 
             message.lastFetchedEpoch = reader.int32();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.maxBytes = reader.int32();
             continue;
           }
           case 7: {

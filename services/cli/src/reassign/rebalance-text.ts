@@ -1,0 +1,83 @@
+import type { BrokerLoad, PlannedMove, RebalancePlan, RebalanceProgress } from '@naru/client';
+import { durationText } from '@naru/observability';
+import { partitionName } from '../partitions.ts';
+
+const movesShownMax = 20;
+const barWidth = 16;
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+
+export function bytesText(bytes: number): string {
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${(bytes / 1_024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}
+
+export function throttleText(throttle: number | undefined): string {
+  return throttle === undefined || throttle === Infinity ? 'none' : `${bytesText(throttle)}/s for each broker`;
+}
+
+export function planText(plan: RebalancePlan, throttle: number): string {
+  const { description, brokers, moves, bytesToMove, leaderChanges, rackViolations } = plan;
+  const rows = brokers.map(({ id, rack, isOnline, before, after, incomingBytes }) => {
+    const change = (text: (load: BrokerLoad) => string | number): string => `${text(before)} -> ${text(after)}`;
+    return [
+      isOnline ? String(id) : `${id} (offline)`,
+      rack ?? '-',
+      change(({ replicas }) => replicas),
+      change(({ leaders }) => leaders),
+      change(({ bytes }) => bytesText(bytes)),
+      before.diskUse === undefined ? '-' : change(({ diskUse = 0 }) => `${Math.round(100 * diskUse)}%`),
+      bytesText(incomingBytes),
+    ];
+  });
+  const parts = [
+    `Plan for the ${description}:`,
+    table([['BROKER', 'RACK', 'REPLICAS', 'LEADERS', 'SIZE', 'DISK USE', 'RECEIVES'], ...rows]),
+  ];
+  if (moves.length > 0) {
+    const copyMs = (1_000 * Math.max(...brokers.map(({ incomingBytes }) => incomingBytes))) / throttle;
+    const racks = `${rackViolations.before} -> ${rackViolations.after} partitions could span more racks`;
+    const summary = [
+      ['Partitions:', String(moves.length)],
+      ['Bytes to move:', bytesText(bytesToMove)],
+      ['Leader changes:', String(leaderChanges)],
+      ...(brokers.some(({ rack }) => rack !== undefined) && !plan.goal.ignoreRacks ? [['Racks:', racks]] : []),
+      ['Throttle:', `${throttleText(throttle)}${copyMs > 0 ? `, about ${durationText(copyMs)}` : ''}`],
+    ];
+    parts.push(movesText(moves), table(summary));
+  }
+  return `${parts.join('\n\n')}\n`;
+}
+
+/** Lists the largest moves. */
+export function movesText(moves: readonly PlannedMove[]): string {
+  const copied = ({ from, to, sizeBytes }: PlannedMove): number =>
+    sizeBytes * to.filter((id) => !from.includes(id)).length;
+  const shown = moves.toSorted((a, b) => copied(b) - copied(a)).slice(0, movesShownMax);
+  const rows = shown.map((move) => [partitionName(move), `${move.from} -> ${move.to}`, bytesText(copied(move))]);
+  const more = moves.length > shown.length ? `\nand ${moves.length - shown.length} more` : '';
+  return `${table([['PARTITION', 'REPLICAS', 'COPIES'], ...rows])}${more}`;
+}
+
+export function progressText(progress: RebalanceProgress): string {
+  const { state, bytesDone, bytesTotal, movesDone, movesSkipped, movesTotal, remainingMs } = progress;
+  const exact = bytesTotal > 0 ? bytesDone / bytesTotal : (movesDone + movesSkipped) / Math.max(1, movesTotal);
+  const share = Math.min(exact, 0.99);
+  const bar = '#'.repeat(Math.floor(share * barWidth)).padEnd(barWidth, '-');
+  const left = remainingMs === undefined ? 'time left unknown' : `${durationText(remainingMs)} left`;
+  const counts = `${bytesText(bytesDone)} of ${bytesText(bytesTotal)}, ${movesDone}/${movesTotal} partitions`;
+  return `[${bar}] ${Math.floor(100 * share)}% ${counts}, ${state === 'cancelling' ? state : left}`;
+}
+
+export function resultText(progress: RebalanceProgress): string {
+  const { description, state, movesDone, movesSkipped, movesTotal, bytesDone } = progress;
+  const counts = `${movesDone} of ${movesTotal} partitions changed, ${bytesText(bytesDone)} moved`;
+  const skipped = ` Skipped because they were deleted or reassigned: ${movesSkipped}. Repeat the command to plan again.`;
+  const outcome = state === 'completed' ? 'is complete' : 'was cancelled';
+  return `The ${description} ${outcome}: ${counts}.${movesSkipped > 0 ? skipped : ''}`;
+}
+
+function table(rows: readonly (readonly string[])[]): string {
+  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const padded = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)));
+  return padded.map((row) => row.join('  ').trimEnd()).join('\n');
+}
