@@ -11,6 +11,8 @@ export interface ClusterOptions {
   readonly brokers?: number;
   readonly coordinators?: number;
   readonly brokerConfig?: Readonly<Record<string, unknown>>;
+  /** The rack of each broker, starting with broker 1. */
+  readonly racks?: readonly string[];
   /** The budget of file descriptors of each broker; default: no budget. */
   readonly openFilesMax?: number;
   readonly logger?: (name: string) => Logger;
@@ -229,6 +231,7 @@ export class SimulatedCluster {
   async #startBroker(id: number): Promise<void> {
     const config = parseBrokerConfig({
       'broker.id': id,
+      ...(this.#options.racks && { 'broker.rack': this.#options.racks[id - 1] }),
       'log.dirs': '/data',
       listeners: `PLAINTEXT://b${id}:${clientPort}`,
       'coordinator.connect': [...this.#coordinatorNodes.keys()].map((n) => `c${n}:${coordinatorPort}`),

@@ -285,7 +285,11 @@ const consumerSettings = {
     default: ['range', 'cooperative-sticky'],
     doc: 'range, roundrobin, sticky, cooperative-sticky, RoundRobinAssigner (KafkaJS) or the name of a custom assignor; the first one that all members support is used',
   },
-  'client.rack': { type: 'string', default: '', doc: 'Rack of the client' },
+  'client.rack': {
+    type: 'string',
+    default: '',
+    doc: 'Rack of the consumer. It reads from a replica in this rack if the brokers set replica.selector.class',
+  },
   'exclude.internal.topics': {
     type: 'boolean',
     default: true,

@@ -103,10 +103,6 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'tiered storage is not supported',
   },
   {
-    keys: 'replica.selector.class',
-    reason: 'consumers only read from leaders',
-  },
-  {
     keys: `
       replica.fetch.min.bytes replica.socket.timeout.ms request.timeout.ms socket.connection.setup.*
       max.incremental.fetch.session.cache.slots max.request.partition.size.limit`,

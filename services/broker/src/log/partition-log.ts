@@ -378,7 +378,7 @@ export class PartitionLog {
     await this.#commit.exclusive(() => this.#segments.close());
   }
 
-  /** Nobody reads from a follower, so its batches are not cached, and their buffer can be reused immediately. */
+  /** A follower does not cache its batches, so that their buffer can be reused immediately. */
   #appendAsFollower(records: Uint8Array, nextOffset: number): void {
     this.#tail.clear();
     this.#append(records, nextOffset);

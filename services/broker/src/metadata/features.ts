@@ -10,6 +10,8 @@ export const supportedFeatures = {
   transactions: 1,
   /** 1: coordinates streams groups (KIP-1071). */
   streams_groups: 1,
+  /** 1: as a follower, serves the consumers in its rack (KIP-392). */
+  follower_reads: 1,
   /**
    * 1: records unclean elections in the partition state, and replaces a leader after a follower has refused to truncate
    * committed records.

@@ -23,14 +23,23 @@ export interface PartitionFollowerOptions {
  * epoch or is being truncated.
  */
 export class PartitionFollower {
+  /** Returns the time of the leader's last response, or undefined while the partition is not fetched. */
+  lastContactMs: (() => number | undefined) | undefined;
   readonly #replica: LocalReplica;
   readonly #log: PartitionLog;
   readonly #options: PartitionFollowerOptions;
+  #isBehind = false;
 
   constructor(replica: LocalReplica, options: PartitionFollowerOptions) {
     this.#replica = replica;
     this.#log = options.log;
     this.#options = options;
+  }
+
+  /** Whether the leader has responded since the given time, and this replica had all committed records then. */
+  isCurrentSince(sinceMs: number): boolean {
+    if (this.#replica.state.role !== 'follower' || this.#replica.isTruncating || this.#isBehind) return false;
+    return (this.lastContactMs?.() ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   }
 
   /** Appends the response of the leader `followed` to a fetch from `fetchOffset`. */
@@ -59,6 +68,7 @@ export class PartitionFollower {
     } finally {
       if (this.#log.logEndOffset > fetchOffset) this.#replica.appendedAsFollower();
     }
+    this.#isBehind = response.highWatermark > this.#log.logEndOffset;
     this.#replica.leaderResponded(response.highWatermark);
     if (response.logStartOffset > this.#log.logStartOffset) this.#deleteBefore(response.logStartOffset);
     return 'appended';

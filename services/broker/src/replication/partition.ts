@@ -5,6 +5,7 @@ import type { EndOffset, FetchedBatches, LeaderAppend, ReadResult } from '../log
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { MarkerRequest, ProducerVerdict } from '../log/producers/producer-state.ts';
 import type { VerificationGuard } from '../log/transactions/verifications.ts';
+import type { Member } from '../metadata/partition-state.ts';
 import type { TopicTraffic } from '../observability/traffic/topic-traffic.ts';
 import type { AckWaiter } from './ack-queue.ts';
 import { type FollowerLogEnd, type Reconciliation, reconcile } from './core/log-reconciliation.ts';
@@ -15,9 +16,12 @@ import type { AppendOutcome, FollowerRequest, LeaderCheck, MarkersOutcome } from
 import type { Watchers } from './watchers.ts';
 
 export interface PartitionOptions extends Omit<LocalReplicaOptions, 'onFollowerProgress'>, PartitionFollowerOptions {
-  /** Called on a follower when its flushed offset or log start offset has increased. */
+  /** Called on a follower when its flushed offset or log start offset has increased, or consumers have arrived. */
   readonly onFollowerProgress: (partition: Partition) => void;
 }
+
+/** A follower counts as read by consumers for this long after their last fetch. */
+const consumerIdleMs = 10_000;
 
 const noOffsets: readonly number[] = [];
 
@@ -41,6 +45,7 @@ export class Partition {
   readonly highWatermarkWatchers: Watchers;
   readonly followerLogStarts: FollowerLogStarts;
   readonly #options: PartitionOptions;
+  #consumerFetchedAtMs: number | undefined;
 
   constructor(options: PartitionOptions) {
     const { log } = options;
@@ -233,6 +238,30 @@ export class Partition {
     await this.log.lifecycle.deleteRecordsBefore(offset);
     this.replica.logStartMoved();
     this.followerLogStarts.watchers.wakeAll();
+  }
+
+  // Reads from followers (KIP-392).
+
+  /** On the leader: whether a follower has `offset` in its log, and has been caught up since the given time. */
+  isAvailableAt({ brokerId, brokerEpoch }: Member, offset: number, caughtUpSinceMs: number): boolean {
+    // Fetch sessions skip a dormant replica, and record their last fetch only now.
+    this.replica.wakeWatchers.wakeAll();
+    const progress = this.state.leader?.progressOf(brokerId);
+    if (progress?.brokerEpoch !== brokerEpoch || progress.caughtUpAtMs < caughtUpSinceMs) return false;
+    return (this.followerLogStarts.of(brokerId, brokerEpoch) ?? 0) <= offset && offset <= progress.replicatedOffset;
+  }
+
+  /** On a follower: whether the leader should send each new high watermark immediately. */
+  get hasConsumers(): boolean {
+    if (this.#consumerFetchedAtMs === undefined) return false;
+    const idleMs = this.#options.clock.monotonicMs() - this.#consumerFetchedAtMs;
+    return idleMs < consumerIdleMs || this.highWatermarkWatchers.size > 0;
+  }
+
+  consumerFetchedFromFollower(): void {
+    const isFirst = !this.hasConsumers;
+    this.#consumerFetchedAtMs = this.#options.clock.monotonicMs();
+    if (isFirst) this.#options.onFollowerProgress(this);
   }
 
   // Requests from followers.

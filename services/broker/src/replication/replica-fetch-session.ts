@@ -134,9 +134,11 @@ export class ReplicaFetchSession implements Expiring {
   readonly #ready = new Set<FollowedPartition>();
   /**
    * Partitions whose high watermark or log start offset may differ from the value last sent. Such a change alone does
-   * not trigger a response.
+   * not trigger a response, unless consumers read the partition from the follower.
    */
   readonly #moved = new Set<FollowedPartition>();
+  /** Consumers of the follower are waiting for a high watermark in `#moved`. */
+  #isHighWatermarkDue = false;
   /** The positions that were rejected since the last response. */
   #rejections: PartitionResponse[] = [];
   #pending: PendingFetch | undefined;
@@ -202,6 +204,7 @@ export class ReplicaFetchSession implements Expiring {
     followed.position = position;
     followed.isServed = false;
     this.#count(followed);
+    if (position.hasConsumers && followed.hasUnsentOffsets) this.#isHighWatermarkDue = true;
   }
 
   readonly #events = {
@@ -211,6 +214,9 @@ export class ReplicaFetchSession implements Expiring {
     },
     onHighWatermark: (followed: FollowedPartition): void => {
       this.#moved.add(followed);
+      if (!followed.position.hasConsumers) return;
+      this.#isHighWatermarkDue = true;
+      if (this.#pending !== undefined) this.#options.turnEnd.schedule(this.#respondIfReady);
     },
   };
 
@@ -277,7 +283,7 @@ export class ReplicaFetchSession implements Expiring {
       if (check !== 'leader') this.#refuse(followed, codeOf[check]);
       else if (!followed.hasRecords) this.#ready.delete(followed);
     }
-    if (this.#ready.size > 0 || this.#rejections.length > 0) this.#respond(this.#pending);
+    if (this.#ready.size > 0 || this.#rejections.length > 0 || this.#isHighWatermarkDue) this.#respond(this.#pending);
   };
 
   #respond({ maxBytes, partitionMaxBytes }: PendingFetch): void {
@@ -336,6 +342,7 @@ export class ReplicaFetchSession implements Expiring {
       if (isLeader && followed.hasUnsentOffsets) responses.push(responseWith(followed, followed.position, noRecords));
     }
     this.#moved.clear();
+    this.#isHighWatermarkDue = false;
     responses.push(...this.#rejections);
     this.#rejections = [];
     this.#options.send(responses);

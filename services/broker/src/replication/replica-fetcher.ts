@@ -95,6 +95,8 @@ export class ReplicaFetcher {
   #isWaiting = false;
   #hasResponded = false;
   #fetchedAtMs = 0;
+  /** The time of the last response, or of the start of the stream. */
+  #contactAtMs = 0;
   /** Set until the next report of progress. */
   #syncStartedAtMs: number | undefined;
   /** The duration of the last sync. */
@@ -129,6 +131,7 @@ export class ReplicaFetcher {
   add(partition: Partition, followed: FollowedLeader): void {
     const assignment = { partition, followed, isInSession: false, notBeforeMs: 0, failures: 0, isBusy: false };
     this.#assignments.set(partition, assignment);
+    partition.follower.lastContactMs = () => (assignment.isInSession ? this.#contactAtMs : undefined);
     const topic = this.#byTopicId.get(partition.topicId) ?? new Map<number, Assignment>();
     this.#byTopicId.set(partition.topicId, topic.set(partition.index, assignment));
     // A small replica is complete after its first fetch, so the throttle also applies before that fetch.
@@ -249,6 +252,7 @@ export class ReplicaFetcher {
       startsSync ||= replica.needsSync && log.flushedOffset >= fetched.fetchOffset;
     }
     const nowMs = this.#options.clock.monotonicMs();
+    this.#contactAtMs = nowMs;
     if (startsSync) this.#syncStartedAtMs = nowMs;
     if (startsSync && nowMs - this.#fetchedAtMs > this.#syncMs) this.#retryAt(nowMs + syncWaitMaxMs);
     else this.#sendChanges();
@@ -380,6 +384,7 @@ export class ReplicaFetcher {
     });
     this.#channel = channel;
     this.#stream = stream;
+    this.#contactAtMs = this.#options.clock.monotonicMs();
     for (const assignment of this.#assignments.values()) this.#changed.add(assignment);
     this.#endBackoff();
     this.#sendChanges();
@@ -452,5 +457,6 @@ function positionOf({ partition, followed }: Assignment, maxBytes?: number): rep
     lastFetchedEpoch: log.latestEpoch,
     logStartOffset: log.logStartOffset,
     maxBytes,
+    hasConsumers: partition.hasConsumers || undefined,
   };
 }

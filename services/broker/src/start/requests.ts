@@ -22,6 +22,7 @@ import { onlyFromBrokers } from '../requests/authorization/inter-broker-identity
 import { clientCalls, type ServedRequests } from '../requests/client-calls.ts';
 import { withDelegation } from '../requests/delegation.ts';
 import { FetchHandler } from '../requests/fetch/fetch.ts';
+import { ReplicaSelector } from '../requests/fetch/replica-selector.ts';
 import type { GroupDependencies } from '../requests/groups/group-dependencies.ts';
 import { kafkaRegistry } from '../requests/kafka/registry.ts';
 import { RequestScheduler } from '../requests/limits/request-scheduler.ts';
@@ -66,6 +67,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
   const brokerId = config['broker.id'];
   const responseBytesMax = config['fetch.max.bytes'];
   const authorizer = authorizerOf(context, publisher, serving.gate);
+  const selector = new ReplicaSelector(config, publisher, clock);
   const scheduler = new RequestScheduler(runtime);
   const creationLimits = {
     partitionsMax: config['request.max.new.partitions'],
@@ -98,7 +100,7 @@ export function createHandlers(context: BrokerContext, serving: ServingParts): R
       },
       transactions: serving.transactions.links,
     }),
-    fetch: new FetchHandler({ authorizer, replicas, leaders, deadlines, turnEnd, responseBytesMax }),
+    fetch: new FetchHandler({ authorizer, replicas, leaders, selector, deadlines, turnEnd, responseBytesMax }),
     listOffsets: new ListOffsetsHandler(replicas, leaders, scheduler),
     logs: { replicas, deadlines, publisher, logDirectory: config['log.dirs'], volume: runtime.disk },
     producerIds: serving.producerIds,

@@ -33,13 +33,16 @@ export interface FetcherParts<K, V> {
  * buffer is bounded. No fetch is sent while `fetch.max.bytes` are buffered, and the fetches in flight can return at
  * most about the same amount again.
  *
- * Each leader has one fetch session, which is its stream (`FetchLane`). A request names a partition when its position
+ * Each broker has one fetch session, which is its stream (`FetchLane`). A request names a partition when its position
  * moves, and a response contains the partition when there is something to return. A response for an offset other than
  * the partition's fetch offset predates a seek and is discarded, regardless of its content.
  *
  * Each fetch carries the leader epoch of the record before the position (KIP-320). If the log has a different epoch at
  * that offset, it was truncated. The current leader therefore validates every position, including a position that
  * another consumer committed.
+ *
+ * With `client.rack`, a leader can redirect a partition to a follower (KIP-392). After any failure there, the partition
+ * returns to the leader, so only the leader's response can reset a position.
  */
 export class Fetcher<K, V> {
   readonly #cluster: Cluster;
@@ -68,7 +71,7 @@ export class Fetcher<K, V> {
       },
     });
     this.#stopListening = cluster.metadata.onRefresh(() => {
-      for (const lane of this.#lanes.values()) this.#dropFormerLeader(lane);
+      for (const lane of this.#lanes.values()) this.#dropFormerReplica(lane);
       this.wake();
     });
   }
@@ -101,7 +104,7 @@ export class Fetcher<K, V> {
   #runPass(): void {
     const nowMs = this.#cluster.nowMs();
     let nextMs = this.#resetUnresponsiveLanes(nowMs);
-    const byLeader = new Map<number, PartitionState<K, V>[]>();
+    const byBroker = new Map<number, PartitionState<K, V>[]>();
     const toReset: PartitionState<K, V>[] = [];
     let bufferedBytes = 0;
     for (const state of this.#parts.partitions()) {
@@ -112,23 +115,23 @@ export class Fetcher<K, V> {
       if (state.failure !== undefined || (state.isPaused && state.reset === undefined)) continue;
       if (state.retryAtMs > nowMs) nextMs = Math.min(nextMs, state.retryAtMs);
       else if (state.reset !== undefined) toReset.push(state);
-      else if (ownBytes < this.#config['max.partition.fetch.bytes']) this.#assignToLeader(state, byLeader);
+      else if (ownBytes < this.#config['max.partition.fetch.bytes']) this.#assignToBroker(state, byBroker, nowMs);
     }
     if (toReset.length > 0) this.#positions.lookUp(toReset);
     const roomBytes = this.#config['fetch.max.bytes'] - bufferedBytes;
-    if (roomBytes > 0) for (const [leaderId, states] of byLeader) this.#addToSession(leaderId, states);
+    if (roomBytes > 0) for (const [brokerId, states] of byBroker) this.#addToSession(brokerId, states, nowMs);
     this.#fetch(roomBytes, nowMs);
     this.#wakeups.wakeAt(nextMs);
   }
 
-  #assignToLeader(state: PartitionState<K, V>, byLeader: Map<number, PartitionState<K, V>[]>): void {
-    const leaderId = this.#cluster.metadata.partition(state.topic, state.partition)?.leaderId ?? -1;
-    if (leaderId < 0) {
+  #assignToBroker(state: PartitionState<K, V>, byBroker: Map<number, PartitionState<K, V>[]>, nowMs: number): void {
+    const brokerId = state.replica.choose(this.#cluster.metadata.partition(state.topic, state.partition), nowMs);
+    if (brokerId < 0) {
       this.#onNoLeader(state);
       return;
     }
-    const states = byLeader.get(leaderId);
-    if (states === undefined) byLeader.set(leaderId, [state]);
+    const states = byBroker.get(brokerId);
+    if (states === undefined) byBroker.set(brokerId, [state]);
     else states.push(state);
   }
 
@@ -156,27 +159,57 @@ export class Fetcher<K, V> {
       if (deadlineMs <= nowMs || pending.isReplaced(this.#cluster, brokerId, lane.partitions)) {
         this.#cluster.logger.warn({ broker: brokerId }, 'fetch timed out');
         lane.reset();
-      } else nextMs = Math.min(nextMs, deadlineMs, pending.nextCheckMs);
+        continue;
+      }
+      if (pending.isLate) this.#leaveFollower(brokerId, lane.partitions);
+      nextMs = Math.min(nextMs, deadlineMs, pending.nextCheckMs);
     }
     return nextMs;
   }
 
   /**
    * A leader that is disconnected from the cluster does not know that it was replaced. As soon as the metadata names
-   * the new leader, the partition is fetched there.
+   * the new leader, the partition is fetched there. The same applies to a follower that has left the ISR.
    */
-  #dropFormerLeader(lane: FetchLane<K, V>): void {
+  #dropFormerReplica(lane: FetchLane<K, V>): void {
+    const nowMs = this.#cluster.nowMs();
     for (const state of lane.partitions) {
-      const leaderId = this.#cluster.metadata.partition(state.topic, state.partition)?.leaderId ?? -1;
-      if (leaderId >= 0 && leaderId !== lane.brokerId) lane.forget(state);
+      const { replica } = state;
+      const info = this.#cluster.metadata.partition(state.topic, state.partition);
+      const isAtFollower = replica.followerId !== undefined;
+      if (isAtFollower && !info?.isr.includes(lane.brokerId)) replica.fallBack('declined', nowMs);
+      const brokerId = replica.choose(info, nowMs);
+      if (brokerId !== lane.brokerId && (brokerId >= 0 || isAtFollower)) lane.forget(state);
     }
   }
 
-  #addToSession(leaderId: number, states: readonly PartitionState<K, V>[]): void {
-    const lane = this.#lane(leaderId);
+  #addToSession(brokerId: number, states: readonly PartitionState<K, V>[], nowMs: number): void {
+    const lane = this.#lane(brokerId);
+    if (lane?.isOpen) {
+      for (const state of states) lane.add(state);
+      return;
+    }
     if (lane === undefined) this.#cluster.metadata.requestRefresh();
-    else if (!lane.isOpen) lane.ensureOpen();
-    else for (const state of states) lane.add(state);
+    else lane.ensureOpen();
+    const connectByMs = states.find(({ replica }) => replica.followerId === brokerId)?.replica.connectByMs;
+    if (connectByMs === undefined) return;
+    if (nowMs < connectByMs) this.#wakeups.wakeAt(connectByMs);
+    else this.#leaveFollower(brokerId, states);
+  }
+
+  /** Returns the partitions that are read from an unreachable follower to their leaders. */
+  #leaveFollower(brokerId: number, states: Iterable<PartitionState<K, V>>): void {
+    const affected = [...states].filter(({ replica }) => replica.followerId === brokerId);
+    if (affected.length === 0) return;
+    this.#cluster.logger.warn(
+      { broker: brokerId },
+      'the replica in client.rack is unreachable; reading from the leader',
+    );
+    for (const state of affected) {
+      state.replica.fallBack('unreachable', this.#cluster.nowMs());
+      state.session?.forget(state);
+    }
+    this.wake();
   }
 
   /** Buffered records and the open fetches share the memory limit. */
@@ -202,6 +235,7 @@ export class Fetcher<K, V> {
   readonly #partitionFetch = (state: PartitionState<K, V>): broker.PartitionFetch => {
     const { topic, partition, fetchOffset, fetchEpoch } = state;
     const info = this.#cluster.metadata.image.topics.get(topic);
+    const rack = this.#config['client.rack'];
     return {
       topic,
       topicId: state.topicId,
@@ -210,6 +244,7 @@ export class Fetcher<K, V> {
       currentLeaderEpoch: info?.partitions[partition]?.leaderEpoch ?? -1,
       lastFetchedEpoch: fetchEpoch,
       maxBytes: this.#config['max.partition.fetch.bytes'],
+      clientRack: rack !== '' && state.replica.acceptsRedirection(this.#cluster.nowMs()) ? rack : undefined,
     };
   };
 
@@ -242,6 +277,10 @@ export class Fetcher<K, V> {
 
   /** Returns true when something arrived for the application. */
   #take(lane: FetchLane<K, V>, state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
+    if (this.#changeReplica(state, result)) {
+      lane.remove(state);
+      return false;
+    }
     if (result.errorCode !== 0) {
       lane.remove(state);
       return this.#onError(state, result);
@@ -271,6 +310,25 @@ export class Fetcher<K, V> {
       state.fetched(data, last.lastOffset + 1, last.partitionLeaderEpoch);
     }
     return state.fetchOffset > before;
+  }
+
+  /** Returns true if the response requires a fetch from another replica. */
+  #changeReplica(state: PartitionState<K, V>, result: broker.PartitionFetched): boolean {
+    const { errorCode, diverging, preferredReadReplica } = result;
+    const { replica, topic, partition } = state;
+    const isFailed = errorCode !== 0 || diverging !== undefined;
+    if (replica.followerId !== undefined && (isFailed || preferredReadReplica !== undefined)) {
+      this.#cluster.logger.debug({ topic, partition, errorCode }, 'reading from the leader');
+      replica.fallBack('declined', this.#cluster.nowMs());
+      this.#cluster.metadata.applyLeaderHint(result);
+      this.#cluster.metadata.requestRefresh();
+      return true;
+    }
+    if (isFailed || preferredReadReplica === undefined) return false;
+    this.#cluster.logger.debug({ topic, partition, broker: preferredReadReplica }, 'reading from a follower');
+    const leaderEpoch = this.#cluster.metadata.partition(topic, partition)?.leaderEpoch ?? -1;
+    replica.redirect(preferredReadReplica, leaderEpoch, this.#cluster.nowMs(), this.#config['metadata.max.age.ms']);
+    return true;
   }
 
   /** Returns true if the error must be reported to the application. */
@@ -359,6 +417,7 @@ export class Fetcher<K, V> {
   #onBroken(lane: FetchLane<K, V>, error: KafkaError): void {
     if (this.#wakeups.isClosed) return;
     this.#cluster.logger.debug({ err: error, broker: lane.brokerId }, 'fetch stream failed');
+    this.#leaveFollower(lane.brokerId, this.#parts.partitions());
     const describe = (): string => `records cannot be fetched: ${error.message}`;
     this.#cluster.problems.report(`fetch ${lane.brokerId}`, describe);
     this.#cluster.metadata.requestRefresh();

@@ -2,6 +2,7 @@ import type { ResetPolicy } from '../config.ts';
 import type { KafkaError } from '../errors.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import type { FetchedData } from './fetched-data.ts';
+import { ReadReplica } from './read-replica.ts';
 
 /** The fetch session that contains a partition. */
 export interface FetchSession<K, V> {
@@ -66,6 +67,7 @@ export class PartitionState<K, V> {
   isAssigned = true;
   /** The session that fetches the partition, from the moment it is added. */
   session: FetchSession<K, V> | undefined;
+  readonly replica = new ReadReplica();
   /** The position is being looked up. */
   isInLookup = false;
   /** Incremented by every seek. The result of a lookup with an older generation is dropped. */

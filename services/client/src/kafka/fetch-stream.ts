@@ -97,8 +97,8 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
       const key = partitionKey(asked.topic, asked.partition);
       // The consumer has left this position meanwhile.
       if (this.#session.get(key) !== asked) continue;
-      if (result.errorCode !== 0 || result.diverging !== undefined || result.records.length > 0)
-        this.#session.delete(key);
+      const isDeclined = result.errorCode !== 0 || result.preferredReadReplica !== undefined;
+      if (isDeclined || result.diverging !== undefined || result.records.length > 0) this.#session.delete(key);
       partitions.push(result);
     }
     this.#wanted = undefined;
@@ -113,6 +113,8 @@ export class FetchStream extends TranslatedStream<broker.FetchRequest, broker.Fe
       minBytes,
       maxBytes: Math.min(maxBytes, fetchBytesMax),
       isolationLevel,
+      // The rack applies to the whole request, so it is omitted if one partition must be read from its leader.
+      rackId: partitions.every((one) => one.clientRack) ? (partitions[0]?.clientRack ?? '') : '',
       topics: topics.map((topic) => ({ ...topic, topic: topic.name })),
     };
     const limits = { timeoutMs: maxWaitMs + requestTimeoutMs };
@@ -153,5 +155,6 @@ function resultOf({ topic, partition, fetchOffset }: broker.PartitionFetch, fetc
     diverging: divergingEpoch !== null && divergingEpoch.endOffset >= 0 ? divergingEpoch : undefined,
     records: records === null || records.length === 0 ? [] : [records],
     abortedTransactions: [...(fetched.abortedTransactions ?? [])],
+    preferredReadReplica: fetched.preferredReadReplica >= 0 ? fetched.preferredReadReplica : undefined,
   };
 }

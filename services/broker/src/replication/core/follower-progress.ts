@@ -41,6 +41,11 @@ export class FollowerProgress {
     return this.#mayJoin;
   }
 
+  /** The latest time at which the follower had all records of the leader. */
+  get caughtUpAtMs(): number {
+    return this.#caughtUpAtMs;
+  }
+
   fetched(fetchOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
     this.#mayJoin = true;
     // Within one incarnation and epoch, the fetch offset only decreases when the follower has lost its log and starts

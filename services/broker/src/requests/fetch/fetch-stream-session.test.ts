@@ -11,6 +11,7 @@ import { ReplicaWorld } from '../../replication/testing/replica-world.ts';
 import { ClientSession } from '../../security/caller.ts';
 import { anonymous } from '../../security/principal.ts';
 import { FetchStreamSession } from './fetch-stream-session.ts';
+import type { ReplicaSelector } from './replica-selector.ts';
 
 /** The leader of a partition without followers, and a client with one fetch stream. */
 class Leader {
@@ -38,6 +39,7 @@ class Leader {
       caller: new ClientSession('127.0.0.1', 'PLAINTEXT', anonymous),
       replicas,
       leaders: { confirm: async () => true },
+      selector: { isNear: () => false, selectFollower: () => undefined } as unknown as ReplicaSelector,
       deadlines,
       turnEnd,
       responseBytesMax: 1_000_000,

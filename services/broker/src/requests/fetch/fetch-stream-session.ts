@@ -6,13 +6,14 @@ import { codeOf, type Outcome } from '../../replication/error-codes.ts';
 import type { LeaderConfirmation } from '../../replication/leader-confirmation.ts';
 import type { Isolation, Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import type { Watcher } from '../../replication/watchers.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Caller } from '../../security/caller.ts';
 import { Access } from '../authorization/access.ts';
 import { need } from '../authorization/required-acls.ts';
 import { isolationOf } from '../isolation.ts';
 import type { ResponseShare } from '../limits/response-memory.ts';
+import type { ReplicaSelector } from './replica-selector.ts';
+import { StreamPartition } from './stream-partition.ts';
 import { type Wait, WaitingPositions } from './waiting-positions.ts';
 
 type PartitionResult = broker.PartitionFetched;
@@ -25,6 +26,7 @@ export interface FetchStreamSessionOptions {
   readonly caller: Caller;
   readonly replicas: ReplicaManager;
   readonly leaders: Pick<LeaderConfirmation, 'confirm'>;
+  readonly selector: ReplicaSelector;
   readonly deadlines: Deadlines;
   readonly turnEnd: TurnEnd;
   /** `fetch.max.bytes`: the maximum size of a response. The first batch may exceed it (KIP-74). */
@@ -35,56 +37,16 @@ export interface FetchStreamSessionOptions {
   readonly send: (results: PartitionResult[], recordBytes: number) => void;
 }
 
-/**
- * A partition in the session, with the position that the client wants to read from. A new position gets a new object.
- */
-class StreamPartition implements Watcher {
-  readonly partition: Partition;
-  readonly requested: broker.PartitionFetch;
-  readonly #leaderEpoch: number;
-  readonly #onWake: (entry: StreamPartition) => void;
-
-  constructor(partition: Partition, requested: broker.PartitionFetch, onWake: (entry: StreamPartition) => void) {
-    this.partition = partition;
-    this.requested = requested;
-    this.#leaderEpoch = partition.leaderEpoch;
-    this.#onWake = onWake;
-  }
-
-  wake(): void {
-    this.#onWake(this);
-  }
-
-  /**
-   * This broker still leads the partition in the epoch in which the position was checked. In that epoch the log has
-   * only grown at its end.
-   */
-  get isLeader(): boolean {
-    return this.partition.isLeader && this.partition.leaderEpoch === this.#leaderEpoch;
-  }
-
-  hasRecords(isolation: Isolation): boolean {
-    return this.requested.fetchOffset < this.partition.endFor(isolation);
-  }
-
-  watch(): void {
-    this.partition.highWatermarkWatchers.add(this);
-  }
-
-  release(): void {
-    this.partition.highWatermarkWatchers.delete(this);
-  }
-}
-
 /** The records read for a response, in the order of the request. */
-type Read = Map<StreamPartition, Pick<FetchedBatches, 'records' | 'sizeBytes' | 'aborted'>>;
+type Read = Map<StreamPartition, Pick<FetchedBatches, 'records' | 'sizeBytes' | 'nextOffset' | 'aborted'>>;
 
-const nothingRead = { records: [], sizeBytes: 0 };
+const nothingRead = { records: [], sizeBytes: 0, nextOffset: 0 };
 
 /** A read returns a complete batch regardless of its limit, so a disk read counts as at least this many bytes. */
 const diskReadBytesMin = 1_048_576;
 /** The reads for one response count as at most this many bytes, unless `fetch.max.bytes` is larger. */
 const readBytesMax = 64 * diskReadBytesMin;
+const followerCheckIntervalMs = 250;
 
 /**
  * The fetch session of a gRPC stream. Sessions of Kafka's protocol (KIP-227) are in
@@ -92,8 +54,8 @@ const readBytesMax = 64 * diskReadBytesMin;
  *
  * The session lives as long as its stream and stores the partitions that the client reads, so that the cost of a poll
  * depends only on the changes. A consumer of 1,000 partitions names a partition only when its position has moved.
- * Records, an error or a divergence remove a partition from the session. To continue reading, the client sends the next
- * position.
+ * Records, an error, a divergence or a redirection remove a partition from the session. To continue reading, the client
+ * sends the next position.
  *
  * Invariant: **a partition that the client considers part of the session is in the session, or a response for it is in
  * flight.** This holds because the stream is reliable and ordered, the session ends with its stream, and a partition
@@ -123,6 +85,8 @@ export class FetchStreamSession implements Expiring {
   #isExpired = false;
   /** The authorizer's version at the last check of all partitions. */
   #aclVersion: unknown;
+  /** Undefined until the session reads from a follower. */
+  #followersCheckedAtMs: number | undefined;
   #isReading = false;
   #isClosed = false;
 
@@ -155,6 +119,7 @@ export class FetchStreamSession implements Expiring {
       if (this.#want !== undefined) return false;
       this.#want = request;
       this.#isExpired = request.maxWaitMs <= 0 || request.minBytes <= 0;
+      this.#checkFollowers();
     }
     this.#respondIfDue();
     const isWaiting = request.wantData && this.#want === request && !this.#isExpired;
@@ -198,6 +163,8 @@ export class FetchStreamSession implements Expiring {
     const found = replicas.find(requested.topic, requested.topicId, requested.partition);
     const outcome = found.kind === 'partition' ? found.partition.checkLeader(requested.currentLeaderEpoch) : found.kind;
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
+    if (found.kind === 'partition' && outcome === 'not-leader' && this.#addAtFollower(found.partition, requested))
+      return;
     if (found.kind !== 'partition' || outcome !== 'leader') {
       const isEarly = outcome !== 'fenced-leader-epoch' && outcome !== 'storage-failed';
       const mayWait = isEarly && waitedFor === undefined;
@@ -219,11 +186,43 @@ export class FetchStreamSession implements Expiring {
       partition.traffic.failedFetchRequests.add();
       this.#failed.push({ ...emptyResult(requested, partition), errorCode: codeOf['out-of-range'] });
     } else {
-      const entry = new StreamPartition(partition, requested, this.#onWake);
-      this.#partitions.set(partition, entry);
-      this.#ready.add(entry);
-      this.#unreported.add(entry);
+      const { selector, caller } = this.#options;
+      const preferredReadReplica = selector.selectFollower(partition, requested, caller.listener);
+      if (preferredReadReplica === undefined) this.#serve(partition, requested);
+      else this.#failed.push({ ...emptyResult(requested, partition), preferredReadReplica });
     }
+  }
+
+  /**
+   * Returns false if this replica does not serve the position. A follower never reports a position as out of range or
+   * diverging, because its log may be behind and the client would reset a valid position. The leader decides that.
+   */
+  #addAtFollower(partition: Partition, requested: broker.PartitionFetch): boolean {
+    const { selector } = this.#options;
+    if (!selector.isNear(requested) || !selector.servesAsFollower(partition)) return false;
+    if (requested.fetchOffset > partition.log.logEndOffset) return false;
+    if (partition.checkPosition(requested).kind !== 'consistent') return false;
+    partition.traffic.fetchRequests.add();
+    partition.consumerFetchedFromFollower();
+    this.#followersCheckedAtMs ??= selector.clock.monotonicMs();
+    this.#serve(partition, requested);
+    return true;
+  }
+
+  #serve(partition: Partition, requested: broker.PartitionFetch): void {
+    const entry = new StreamPartition(partition, requested, this.#options.selector, this.#onWake);
+    this.#partitions.set(partition, entry);
+    this.#ready.add(entry);
+    this.#unreported.add(entry);
+  }
+
+  /** No event wakes the session when a follower loses contact with its leader or leaves the ISR. */
+  #checkFollowers(): void {
+    if (this.#followersCheckedAtMs === undefined) return;
+    const nowMs = this.#options.selector.clock.monotonicMs();
+    if (nowMs - this.#followersCheckedAtMs < followerCheckIntervalMs) return;
+    this.#followersCheckedAtMs = nowMs;
+    for (const entry of this.#partitions.values()) if (!entry.isServed) this.#withdraw(entry);
   }
 
   readonly #onWake = (entry: StreamPartition): void => {
@@ -281,9 +280,21 @@ export class FetchStreamSession implements Expiring {
     if (found.kind === 'partition') this.#remove(this.#partitions.get(found.partition));
   }
 
+  /**
+   * A consumer in this broker's rack may have been redirected here. It is redirected back to the leader, because some
+   * clients keep their read replica for minutes after an error. If its leader epoch is current, its metadata needs no
+   * refresh, and it receives no error.
+   */
   #reject(requested: broker.PartitionFetch, outcome: Outcome): void {
-    const hint = this.#options.replicas.leaderOf(requested.topic, requested.partition);
-    this.#failed.push({ ...emptyResult(requested, undefined), errorCode: codeOf[outcome], ...hint });
+    const { replicas, selector } = this.#options;
+    const hint = replicas.leaderOf(requested.topic, requested.partition);
+    const result = { ...emptyResult(requested, undefined), errorCode: codeOf[outcome], ...hint };
+    const isAboutReplica = outcome !== 'unknown-topic-id' && outcome !== 'fenced-leader-epoch';
+    if (isAboutReplica && selector.isNear(requested) && hint.leaderId >= 0 && hint.leaderId !== selector.brokerId) {
+      result.preferredReadReplica = hint.leaderId;
+      if (requested.currentLeaderEpoch === hint.leaderEpoch) result.errorCode = errorCodes.NONE;
+    }
+    this.#failed.push(result);
   }
 
   #remove(entry: StreamPartition | undefined): void {
@@ -299,7 +310,7 @@ export class FetchStreamSession implements Expiring {
     this.#checkPermissions();
     const isolation = isolationOf(this.#want);
     for (const entry of this.#ready) {
-      if (!entry.isLeader) this.#leaderLost(entry);
+      if (!entry.isServed) this.#withdraw(entry);
       else if (!entry.hasRecords(isolation)) this.#watch(entry);
     }
     if (this.#ready.size === 0 && this.#failed.length === 0 && !this.#isDue(0)) return;
@@ -320,7 +331,7 @@ export class FetchStreamSession implements Expiring {
     entry.watch();
   }
 
-  #leaderLost(entry: StreamPartition): void {
+  #withdraw(entry: StreamPartition): void {
     this.#remove(entry);
     const check = entry.partition.checkLeader(entry.requested.currentLeaderEpoch);
     this.#reject(entry.requested, check === 'leader' ? 'not-leader' : check);
@@ -403,13 +414,14 @@ export class FetchStreamSession implements Expiring {
   #fail(entry: StreamPartition, outcome: Outcome): void {
     this.#remove(entry);
     entry.partition.traffic.failedFetchRequests.add();
-    this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome] });
+    if (entry.isAtFollower) this.#reject(entry.requested, 'not-leader');
+    else this.#failed.push({ ...emptyResult(entry.requested, entry.partition), errorCode: codeOf[outcome] });
   }
 
   /**
    * The response describes the state of each partition after the read (row 16). The records were below the high
-   * watermark when they were read, and the log of a leader only grows at its end. The records are dropped if this
-   * broker has lost the leadership in the meantime, or if the log start has passed them.
+   * watermark when they were read, and that part of the log only grows at its end. The records are dropped if this
+   * broker no longer serves the partition, or if the log start has passed them.
    *
    * Only the first partition with records may exceed the limits (KIP-74). A later partition whose first batch exceeds
    * them comes first in the next response.
@@ -422,7 +434,7 @@ export class FetchStreamSession implements Expiring {
       const { partition, requested } = entry;
       const isCurrent = this.#partitions.get(partition) === entry;
       const isGood =
-        isCurrent && entry.isLeader && requested.fetchOffset >= partition.logStartOffset && records.length > 0;
+        isCurrent && entry.isServed && requested.fetchOffset >= partition.logStartOffset && records.length > 0;
       if (isGood && (isFirst || sizeBytes <= Math.min(left, requested.maxBytes))) {
         isFirst = false;
         left -= sizeBytes;
@@ -431,7 +443,7 @@ export class FetchStreamSession implements Expiring {
       read.delete(entry);
       releaseAll(records);
       if (isGood || !isCurrent) continue;
-      if (!entry.isLeader) this.#leaderLost(entry);
+      if (!entry.isServed) this.#withdraw(entry);
       else if (records.length === 0) this.#watch(entry);
       else this.#fail(entry, 'out-of-range');
     }
@@ -445,10 +457,11 @@ export class FetchStreamSession implements Expiring {
     this.#stopWaiting();
     const results: PartitionResult[] = [];
     let bytes = 0;
-    for (const [entry, { records, sizeBytes, aborted }] of read) {
+    for (const [entry, { records, sizeBytes, nextOffset, aborted }] of read) {
       bytes += sizeBytes;
       this.#remove(entry);
       entry.partition.traffic.bytesOut.add(sizeBytes);
+      entry.partition.traffic.messagesOut.add(nextOffset - entry.requested.fetchOffset);
       const result = { ...emptyResult(entry.requested, entry.partition), records: records as Uint8Array[] };
       // KafkaJS requires this order to find overlapping transactions.
       if (aborted !== undefined) {
@@ -457,8 +470,8 @@ export class FetchStreamSession implements Expiring {
       results.push(result);
     }
     for (const entry of this.#unreported) {
-      if (entry.isLeader) results.push(emptyResult(entry.requested, entry.partition));
-      else this.#leaderLost(entry);
+      if (entry.isServed) results.push(emptyResult(entry.requested, entry.partition));
+      else this.#withdraw(entry);
     }
     this.#unreported.clear();
     // A response in Kafka's protocol must contain all requested partitions.

@@ -85,6 +85,7 @@ export class KafkaFetchSession {
       status.errorCode !== errorCodes.NONE ||
       status.hasRecords ||
       status.isDiverging ||
+      status.isRedirected === true ||
       status.highWatermark !== partition.highWatermark ||
       status.logStartOffset !== partition.logStartOffset;
     // After an error, the next successful response must contain the partition.
@@ -104,6 +105,7 @@ export interface PartitionStatus {
   readonly errorCode: number;
   readonly hasRecords: boolean;
   readonly isDiverging: boolean;
+  readonly isRedirected?: boolean;
   readonly highWatermark: number;
   readonly logStartOffset: number;
 }

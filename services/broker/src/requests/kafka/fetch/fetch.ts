@@ -103,6 +103,7 @@ class KafkaFetch {
         currentLeaderEpoch,
         lastFetchedEpoch,
         maxBytes: partitionMaxBytes,
+        clientRack: request.rackId,
       });
     }
     return requested;
@@ -145,6 +146,7 @@ function statusOf({
   highWatermark,
   logStartOffset,
   divergingEpoch,
+  preferredReadReplica,
   records,
 }: PartitionResult): PartitionStatus {
   return {
@@ -153,6 +155,7 @@ function statusOf({
     logStartOffset: logStartOffset ?? -1,
     hasRecords: records !== null && records.length > 0,
     isDiverging: divergingEpoch !== undefined && divergingEpoch !== null,
+    isRedirected: (preferredReadReplica ?? -1) >= 0,
   };
 }
 
@@ -174,6 +177,7 @@ function resultOf(fetched: broker.PartitionFetched, isolationLevel: number): Par
     divergingEpoch: diverging ?? null,
     currentLeader: errorCode !== errorCodes.NONE && leaderId >= 0 ? { leaderId, leaderEpoch } : null,
     abortedTransactions: isolationLevel === 0 ? null : abortedTransactions,
+    preferredReadReplica: fetched.preferredReadReplica ?? -1,
     records: fetched.records,
   };
 }

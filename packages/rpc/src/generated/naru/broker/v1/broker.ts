@@ -175,6 +175,8 @@ export interface PartitionFetch {
    */
   lastFetchedEpoch: number;
   maxBytes: number;
+  /** The consumer's rack, if it can read from a follower (KIP-392). */
+  clientRack?: string | undefined;
 }
 
 export interface FetchResponse {
@@ -208,6 +210,8 @@ export interface PartitionFetched {
   records: Uint8Array[];
   /** Only with read_committed: records of these transactions are among `records` and must be skipped. */
   abortedTransactions: AbortedTransaction[];
+  /** The broker to fetch from instead. The entry has no records, and the partition has left the session (KIP-392). */
+  preferredReadReplica?: number | undefined;
 }
 
 /** The producer's transactional batches from first_offset up to its next ABORT marker. */
@@ -1845,6 +1849,7 @@ function createBasePartitionFetch(): PartitionFetch {
     currentLeaderEpoch: 0,
     lastFetchedEpoch: 0,
     maxBytes: 0,
+    clientRack: undefined,
   };
 }
 
@@ -1870,6 +1875,9 @@ export const PartitionFetch: MessageFns<PartitionFetch> = {
     }
     if (message.maxBytes !== 0) {
       writer.uint32(56).int32(message.maxBytes);
+    }
+    if (message.clientRack !== undefined) {
+      writer.uint32(66).string(message.clientRack);
     }
     return writer;
   },
@@ -1941,6 +1949,14 @@ export const PartitionFetch: MessageFns<PartitionFetch> = {
             }
 
             message.maxBytes = reader.int32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.clientRack = reader.string();
             continue;
           }
         }
@@ -2017,6 +2033,7 @@ function createBasePartitionFetched(): PartitionFetched {
     diverging: undefined,
     records: [],
     abortedTransactions: [],
+    preferredReadReplica: undefined,
   };
 }
 
@@ -2060,6 +2077,9 @@ export const PartitionFetched: MessageFns<PartitionFetched> = {
     }
     for (const v of message.abortedTransactions) {
       AbortedTransaction.encode(v!, writer.uint32(106).fork()).join();
+    }
+    if (message.preferredReadReplica !== undefined) {
+      writer.uint32(112).int32(message.preferredReadReplica);
     }
     return writer;
   },
@@ -2179,6 +2199,14 @@ export const PartitionFetched: MessageFns<PartitionFetched> = {
             }
 
             message.abortedTransactions.push(AbortedTransaction.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.preferredReadReplica = reader.int32();
             continue;
           }
         }

@@ -132,6 +132,8 @@ export interface ReplicaPartitionFetch {
     | undefined;
   /** A deletion of records is complete when every live replica has removed them (KIP-107). */
   logStartOffset: number;
+  /** Consumers read from this follower, so a new high watermark is sent without waiting for records (KIP-392). */
+  hasConsumers?: boolean | undefined;
 }
 
 export interface ReplicaFetchResponse {
@@ -967,6 +969,7 @@ function createBaseReplicaPartitionFetch(): ReplicaPartitionFetch {
     lastFetchedEpoch: 0,
     maxBytes: undefined,
     logStartOffset: 0,
+    hasConsumers: undefined,
   };
 }
 
@@ -995,6 +998,9 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
     }
     if (message.logStartOffset !== 0) {
       writer.uint32(56).int64(message.logStartOffset);
+    }
+    if (message.hasConsumers !== undefined) {
+      writer.uint32(104).bool(message.hasConsumers);
     }
     return writer;
   },
@@ -1074,6 +1080,14 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
             }
 
             message.logStartOffset = longToNumber(reader.int64());
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.hasConsumers = reader.bool();
             continue;
           }
         }
