@@ -14,6 +14,7 @@ import { javaClient } from './java-client.ts';
 import { suitesOf } from './java-suites.ts';
 import { javaTools } from './java-tools.ts';
 import { kcat } from './kcat.ts';
+import { nearestReplica } from './nearest-replica.ts';
 import { sdkOnKafka } from './on-kafka/suite.ts';
 import { kafkaJs, scriptClients } from './script-clients.ts';
 import { securityMatrix } from './security/matrix.ts';
@@ -51,6 +52,7 @@ const all: readonly (Suite | OwnSuite)[] = [
   sdkOnKafka('4.4.0'),
   ...suitesOf(newest),
   ...connectSuites(newest.version, '3.7.1.Final'),
+  nearestReplica(newest),
   restOfSecurity,
   securityTools(newest),
   asSuite(javaClient(older)),

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { ConfigError, type ConfigInput } from '@naru/config';
-import type { Runtime } from '@naru/runtime';
+import { formatAddress, type Runtime } from '@naru/runtime';
 import { type NodeEdges, type RunningNode, runService, type Service } from '@naru/service-process';
 import { createBroker } from './broker.ts';
 import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './config/broker-config.ts';
@@ -9,7 +9,7 @@ import { addConsole } from './console/add-console.ts';
 import { consoleModeOf } from './console/console-mode.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
 
-const service: Service<BrokerConfig> = {
+export const service: Service<BrokerConfig> = {
   name: 'broker',
   settings: brokerConfigDefinition.settings,
   parse: (input) => parseBrokerConfig(input),
@@ -43,7 +43,7 @@ const service: Service<BrokerConfig> = {
 export type CoordinatorStart = (runtime: Runtime, settings: ConfigInput, edges: NodeEdges) => Promise<RunningNode>;
 
 /** Starts the nodes that Kafka's `process.roles` asks for. The coordinator starts first and stops last. */
-async function startRoles(
+export async function startRoles(
   runtime: Runtime,
   config: BrokerConfig,
   edges: NodeEdges,
@@ -52,7 +52,11 @@ async function startRoles(
   if (config.ownCoordinator === undefined) return service.start(runtime, config, edges);
   if (startCoordinator === undefined) throw new ConfigError('process.roles', "start this node with 'naru broker'");
   const coordinator = await startCoordinator(runtime, config.ownCoordinator.settings, edges);
-  const broker = config.ownCoordinator.isAlone ? undefined : await service.start(runtime, config, edges);
+  const hasFreePort = config.ownCoordinator.settings['client.port'] === 0;
+  const connected = hasFreePort
+    ? { ...config, 'coordinator.connect': [formatAddress(coordinator.clientAddress)] }
+    : config;
+  const broker = config.ownCoordinator.isAlone ? undefined : await service.start(runtime, connected, edges);
   return {
     name: broker === undefined ? 'coordinator' : 'broker',
     clientAddress: (broker ?? coordinator).clientAddress,

@@ -121,6 +121,7 @@ export const commands: Readonly<Record<string, CommandEntry>> = {
     summary: 'Print a completion script for bash, zsh or fish',
     load: () => import('./commands/completion.ts'),
   },
+  server: { summary: 'Run a coordinator and a broker in one process', load: () => import('./commands/server.ts') },
   broker: {
     summary: 'Run one broker',
     load: () => import('./commands/servers.ts').then((m) => ({ command: m.brokerCommand })),

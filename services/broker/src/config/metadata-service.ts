@@ -75,7 +75,8 @@ function ofControllers(key: string, input: ConfigInput): MetadataService {
   const own = coordinatorOf(key, input, voters, name);
   const isAlone = !roles.includes('broker');
   const peers = voters.length === 1 ? '' : `, and on port ${own['peer.port']} for the other coordinators`;
-  const remark = `process.roles includes controller: this process runs a coordinator on port ${own['client.port']}${peers}, with its data in ${own['data.dir']}`;
+  const port = own['client.port'] === 0 ? 'a free port' : `port ${own['client.port']}`;
+  const remark = `process.roles includes controller: this process runs a coordinator on ${port}${peers}, with its data in ${own['data.dir']}`;
   // A node without a broker has no other listener, so the defaults of a broker stand in.
   const unused = /^(process\.roles|metadata\.log\.dir)$/;
   const ofBroker = /^(advertised\.)?listeners$|inter\.broker/;
@@ -120,7 +121,7 @@ function coordinatorOf(key: string, input: ConfigInput, voters: readonly Voter[]
     isOnly ? 0 : port + (port > 64_000 ? -peerPortOffset : peerPortOffset);
   const localHost = own.host === 'localhost' ? '127.0.0.1' : own.host.replace(/[[\]]/g, '');
   const directory =
-    ['metadata.log.dir', 'log.dirs', 'log.dir'].map((one) => textOf(input, one)).find(Boolean) ?? 'data';
+    ['metadata.log.dir', 'log.dirs', 'log.dir'].map((one) => itemsOf(input, one)[0]).find(Boolean) ?? 'data';
   return {
     'node.id': idOf(own),
     'data.dir': join(directory, 'coordinator'),

@@ -30,14 +30,18 @@ const ownKeys = Object.keys(brokerConfigDefinition.settings);
  * Parses the settings of a broker process. The command line takes precedence over the `KAFKA_*` variables, and these
  * over the file, as in Kafka's container images. Throws one `ConfigError` that names all problems.
  */
-export function readBrokerConfig(given: GivenSettings, sources: ProviderSources): BrokerConfig {
+export function readBrokerConfig(
+  given: GivenSettings,
+  sources: ProviderSources,
+  parse = parseBrokerConfig,
+): BrokerConfig {
   const listeners = namesIn(`${given.file.listeners},${given.overrides.listeners}`);
   const variables = new Map(imageVariables(sources, listeners));
   const ignored = leaveOutUnusable(variables, given.overrides);
   const jaas = jaasFileOf(sources) ?? jaasFileOfUsers(sources.environment);
   for (;;) {
     try {
-      const config = parseBrokerConfig(resolveProviders(merged(given, variables), sources), jaas);
+      const config = parse(resolveProviders(merged(given, variables), sources), jaas);
       return { ...config, remarks: [...remarksOn(variables, ignored, given.file), ...config.remarks] };
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;

@@ -1,0 +1,24 @@
+import { Client } from '@naru/client';
+import { expect, test } from 'vitest';
+import { freePort } from '../harness/ports.ts';
+import { Server } from '../harness/server.ts';
+
+test('naru server needs only a listener, and keeps a transaction after SIGKILL', { timeout: 180_000 }, async () => {
+  await using server = new Server({
+    KAFKA_LISTENERS: `PLAINTEXT://127.0.0.1:${await freePort()}`,
+    KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
+  });
+  {
+    await using client = new Client({ bootstrapServers: await server.ready(), logger: false });
+    const producer = client.producer({ transactionalId: 'one' });
+    await producer.transaction((transaction) => transaction.send({ topic: 'events', value: 'kept' }));
+    await server.program.kill();
+    server.start();
+    await server.ready();
+    const consumer = client.consumer({ groupId: 'g', autoOffsetReset: 'earliest', isolationLevel: 'read_committed' });
+    consumer.subscribe(['events']);
+    const records = [...(await consumer.poll(60_000))];
+    expect(records.map(({ value }) => Buffer.from(value ?? []).toString())).toEqual(['kept']);
+  }
+  expect(await server.program.stop()).toBe(0);
+});
