@@ -1000,7 +1000,7 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
       writer.uint32(56).int64(message.logStartOffset);
     }
     if (message.hasConsumers !== undefined) {
-      writer.uint32(104).bool(message.hasConsumers);
+      writer.uint32(96).bool(message.hasConsumers);
     }
     return writer;
   },
@@ -1082,8 +1082,8 @@ export const ReplicaPartitionFetch: MessageFns<ReplicaPartitionFetch> = {
             message.logStartOffset = longToNumber(reader.int64());
             continue;
           }
-          case 13: {
-            if (tag !== 104) {
+          case 12: {
+            if (tag !== 96) {
               break;
             }
 
