@@ -19,6 +19,8 @@ export interface LocalCluster extends AsyncDisposable {
 export interface LocalClusterOptions {
   readonly brokers?: number;
   readonly coordinators?: number;
+  /** The number of data directories of each broker. */
+  readonly logDirs?: number;
   readonly brokerSettings?: Readonly<Record<string, string>>;
   /** Enables TLS and authentication, like `naru cluster start --secure`. */
   readonly isSecure?: boolean;
@@ -36,6 +38,7 @@ export async function startLocalCluster(options: LocalClusterOptions = {}): Prom
     version: 1,
     ...size,
     portOffset: await freePortOffset(size.brokers, size.coordinators),
+    ...(options.logDirs === undefined ? {} : { logDirs: options.logDirs }),
     ...(options.isSecure ? { isSecure: true } : {}),
   };
   const cleanUp = (): void => {

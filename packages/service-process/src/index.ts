@@ -1,3 +1,4 @@
 export * from './arguments.ts';
 export { measureProcess, type ProcessLoad } from './process-metrics.ts';
 export * from './run-service.ts';
+export * from './writable-directory.ts';

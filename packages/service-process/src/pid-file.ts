@@ -39,7 +39,10 @@ export class PidFile {
     this.#isRemoved = true;
     this.#retry?.cancel();
     await this.#writing;
-    await this.#runtime.disk.remove(this.#path);
+    // A broker with several disks may have outlived the disk with this file.
+    await this.#runtime.disk.remove(this.#path).catch((error: unknown) => {
+      this.#logger.warn({ err: error }, 'could not remove the pid file');
+    });
   }
 
   /**

@@ -20,9 +20,9 @@ import type { MetadataPublisher } from './metadata/metadata-publisher.ts';
 import type { Member } from './metadata/partition-state.ts';
 import { ProducerIds } from './metadata/producer-ids.ts';
 import { BrokerHealth } from './observability/broker-conditions.ts';
+import type { DataDisks } from './observability/data-disks.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
-import { WatchedDisk } from './observability/watched-disk.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
@@ -40,7 +40,7 @@ import { prepareMaintenance, serveRestartCheck } from './start/operations.ts';
 import { replicate, reportDamaged } from './start/replication.ts';
 import { createHandlers, serve } from './start/requests.ts';
 import { RunningParts } from './start/running-parts.ts';
-import { deleteRemovedLogs, openStorage } from './start/storage.ts';
+import { deleteRemovedLogs, openStorage, watchDisks } from './start/storage.ts';
 import { openListenerTls } from './start/tls.ts';
 import { coordinateTransactions } from './start/transactions.ts';
 import type { TransactionCoordinator } from './transactions/coordinator/transaction-coordinator.ts';
@@ -102,7 +102,7 @@ export async function createBroker(
   const parts = new RunningParts();
   const health = new BrokerHealth({ clock, timers, logger, metrics, onNotice });
   parts.started('conditions', () => health.conditions.close());
-  const disk = new WatchedDisk(runtime.disk, clock, config['log.dirs']);
+  const disk = watchDisks({ runtime, config, health, parts });
   const watched = { ...runtime, disk: disk.disk };
   const context: BrokerContext = {
     runtime: watched,
@@ -128,11 +128,7 @@ export async function createBroker(
 }
 
 /** Creates the parts in the order in which a record passes through them. `RunningParts` defines the shutdown order. */
-async function start(
-  context: BrokerContext,
-  disk: WatchedDisk,
-  logThreshold: LogThreshold | undefined,
-): Promise<Broker> {
+async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogThreshold | undefined): Promise<Broker> {
   const { config, logger, metrics, health, failure, audit } = context;
   const brokerId = config['broker.id'];
   const tls = openListenerTls(context);
@@ -144,8 +140,8 @@ async function start(
   health.watchDisk(disk);
   health.conditions.watch('descriptors-exhausted', { trouble: () => context.runtime.descriptors?.trouble });
   registerBrokerState(metrics, health);
-  metrics.gauge('naru_disk_free_bytes', 'Free space for the data directory', () => disk.freeBytes);
-  const logs = await openStorage(context, clusterId);
+  metrics.gauge('naru_disk_free_bytes', 'Free space for the fullest data directory', () => disk.freeBytes);
+  const logs = await openStorage(context, disk, { clusterId, sessions });
   const { listeners, addresses, endpoints, logins } = await bindPorts(context, tls, links.gate);
 
   const rpc = createRpc(links.runtime, {
@@ -153,7 +149,7 @@ async function start(
   });
   const cluster = prepareMembership(context, { sessions, clusterId, endpoints, logs });
   const replication = replicate(context, cluster, logs, rpc);
-  reportImpairments(context, cluster, { disk, replicas: replication.replicas, rpc });
+  reportImpairments(context, cluster, { disk, logs, replicas: replication.replicas, rpc });
   const control = prepareController(context, cluster, rpc);
   const groups = coordinateGroups(context, cluster, replication, control);
   const producerIds = new ProducerIds(brokerId, () => cluster.membership.session, context.runtime.clock);

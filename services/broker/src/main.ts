@@ -8,15 +8,16 @@ import { readBrokerConfig } from './config/process-config.ts';
 import { addConsole } from './console/add-console.ts';
 import { consoleModeOf } from './console/console-mode.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
+import { withWritableNodeDirectory } from './start/node-directory.ts';
 
 export const service: Service<BrokerConfig> = {
   name: 'broker',
   settings: brokerConfigDefinition.settings,
   parse: (input) => parseBrokerConfig(input),
-  parseWithEnvironment: readBrokerConfig,
+  parseWithEnvironment: (given, sources) => withWritableNodeDirectory(readBrokerConfig(given, sources)),
   nodeOf: (config) => ({
     id: config['broker.id'],
-    directory: config['node.dir'] ?? config['log.dirs'],
+    directory: config.nodeDirectory,
     logLevel: config['log.level'],
     logFile: config['log.file'],
     openFilesMax: config['max.open.files'],

@@ -157,7 +157,7 @@ class Cluster implements TestCluster {
       listeners: `PLAINTEXT://${host}:${port}`,
       'coordinator.connect': formatAddress((this.#coordinator as Coordinator).clientAddress),
     });
-    await node.runtime.disk.makeDirectory(config['log.dirs']);
+    await node.runtime.disk.makeDirectory(config.nodeDirectory);
     const broker = await createBroker(node.runtime, config, { logger: this.#logger(`broker-${id}`) });
     member.broker = broker;
     member.port = broker.endpoints[0]?.address.port ?? 0;

@@ -56,6 +56,7 @@ export const grpcSamples: Samples = {
   Authenticate: [{ request: {} }],
   AlterUserScramCredentials: [{ request: { alterations: [removal] } }],
   DescribeUserScramCredentials: [{ request: {} }],
+  AlterReplicaLogDirs: [{ request: { replicas: [{ topic: 'unknown', partition: 0, path: '/data' }] } }],
   DescribeLogDirs: [{ request: {} }],
   DescribeProducers: [{ request: { partitions } }],
   ReadReplica: [{ request: { topic, partition: 0 } }],

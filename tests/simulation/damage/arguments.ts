@@ -1,14 +1,16 @@
 import { parseOptions, positiveNumber, UsageError, wholeNumber } from '../../harness/command-line.ts';
-import { type Case, orders, outages, roles } from './cases.ts';
+import { type Case, orders, outages, roles, volumeFaults } from './cases.ts';
 import { damageKinds } from './file-damage.ts';
 
 export const usage = `npm run sim:damage -- [options]    damage each file of one node in each way, and check that nothing is lost
-   --role, --outage, --order, --damage
+   --role, --outage, --order, --damage, --directories
                       run only cases with one of these values, separated by commas:
                       role    ${roles.join(', ')}
                       outage  ${outages.join(', ')}
                       order   ${orders.join(', ')}
                       damage  ${damageKinds.join(', ')}
+                              with two directories also ${volumeFaults.join(', ')}
+                      directories  1, 2 (the data directories of each broker)
    --path PATH        only this file, directory or type of file, as --list prints it
    --match REGEX      only the paths that match
    --sample 200       only this many of the selected cases, drawn at random
@@ -27,17 +29,21 @@ export type Options = ReturnType<typeof parseArguments>;
 export function parseArguments(argv: readonly string[]) {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
   const values = parseOptions(argv, {
-    ...{ role: text, outage: text, order: text, damage: text, path: text, match: text },
+    ...{ role: text, outage: text, order: text, damage: text, path: text, match: text, directories: text },
     ...{ sample: text, seed: text, minutes: text, workers: text, mutant: text },
     ...{ list: flag, verbose: flag, trace: flag, help: flag },
   });
   const chosenOrders = someOf('order', values.order, orders);
-  const damages = someOf('damage', values.damage, damageKinds);
+  const damages = someOf('damage', values.damage, [...damageKinds, ...volumeFaults]);
   const pattern = patternOf(values.match ?? '');
   const unlimited = Number.POSITIVE_INFINITY;
   return {
     situations: someOf('role', values.role, roles).flatMap((role) =>
-      someOf('outage', values.outage, outages).map((outage) => ({ role, outage })),
+      someOf('outage', values.outage, outages).flatMap((outage) =>
+        someOf('directories', values.directories, ['1', '2'])
+          .map((count) => ({ role, outage, directories: Number(count) }))
+          .filter(({ directories }) => role === 'broker' || directories === 1),
+      ),
     ),
     selects: ({ order, damage, path }: Case): boolean =>
       chosenOrders.includes(order) && damages.includes(damage) && path === (values.path ?? path) && pattern.test(path),

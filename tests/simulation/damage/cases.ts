@@ -1,5 +1,6 @@
 import type { DamageKind } from './file-damage.ts';
 
+export const dataDirectories = ['/data', '/data2'] as const;
 export const roles = ['broker', 'coordinator'] as const;
 /**
  * `alone`: only the victim is killed. `stopped`, `killed`: the whole cluster. `lagging`: the whole cluster is killed
@@ -9,14 +10,19 @@ export const outages = ['alone', 'stopped', 'killed', 'lagging'] as const;
 /** Whether the victim restarts before or after the other nodes. */
 export const orders = ['first', 'last'] as const;
 
+/** Faults of one of two data directories. A failed or unmounted disk returns at a later restart. */
+export const volumeFaults = ['swapped', 'failed', 'unmounted'] as const;
+
 export interface Situation {
   readonly role: (typeof roles)[number];
   readonly outage: (typeof outages)[number];
+  /** The number of data directories of each broker. The default is 1. */
+  readonly directories?: number;
 }
 
 export interface Case extends Situation {
   readonly order: (typeof orders)[number];
-  readonly damage: DamageKind;
+  readonly damage: DamageKind | (typeof volumeFaults)[number];
   /** The name of a target on the victim's disk. */
   readonly path: string;
 }
@@ -29,6 +35,6 @@ export interface CaseReport {
 }
 
 /** The arguments that select exactly this case. */
-export function argumentsOf({ role, outage, order, damage, path }: Case): string {
-  return `--role ${role} --outage ${outage} --order ${order} --damage ${damage} --path '${path}'`;
+export function argumentsOf({ role, outage, order, damage, path, directories = 1 }: Case): string {
+  return `--role ${role} --directories ${directories} --outage ${outage} --order ${order} --damage ${damage} --path '${path}'`;
 }

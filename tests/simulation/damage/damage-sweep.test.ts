@@ -29,6 +29,17 @@ test.each(sample)(
   },
 );
 
+test.each([
+  ['emptied', '/data'],
+  ['older', '/data2'],
+  ['oldest', '/data'],
+  ['swapped', '/data'],
+  ['unmounted', '/data2'],
+] as const)('nothing is lost with two directories: %s %s', { timeout: 60_000 }, async (damage, path) => {
+  const report = await cases.play({ role: 'broker', directories: 2, outage: 'lagging', order: 'first', damage, path });
+  expect(report.failure).toBeUndefined();
+});
+
 test('the prepared broker has the files of compaction, transactions, deleted records and groups', {
   timeout: 60_000,
 }, async () => {

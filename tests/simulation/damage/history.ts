@@ -4,6 +4,7 @@ import { brokerMethods, createRpc } from '@naru/rpc';
 import type { DiskImage } from '@naru/runtime/simulated';
 import { segmentPaths } from '../checkers/stored-log.ts';
 import { batchesIn } from '../checkers/truth.ts';
+import { dataDirectories } from './cases.ts';
 import type { Ledger } from './ledger.ts';
 import { clientPort, coordinatorPort, hosts, ids, type Machines, type PartitionName } from './machines.ts';
 import { Writes } from './writes.ts';
@@ -55,9 +56,25 @@ export async function writePast(machines: Machines, ledger: Ledger): Promise<Rea
   for (const topic of ['events', 'table']) await writes.configure(topic, 'segment.ms', neverMs);
   await writes.deleteRecords('events', 1);
   await writes.commitOffset('billing', 2);
+  if (machines.directories > 1) await moveReplica(machines, { topic: 'table', partition: 0 });
   await lead(machines, [{ topic: '__consumer_offsets', partition: 0 }], victimId);
   await lead(machines, [{ topic: '__transaction_state', partition: 0 }], 2);
   return oldest;
+}
+
+/** Moves a replica of the victim, so that an older copy of one directory holds a second log of it, or none. */
+async function moveReplica(machines: Machines, name: PartitionName): Promise<void> {
+  const isIn = (path: string): boolean =>
+    machines.replica(victimId, name)?.log.directory.startsWith(`${path}/`) ?? false;
+  const path = dataDirectories.find((each) => !isIn(each)) as string;
+  await machines.complete(
+    'a move starts',
+    machines.client
+      .admin()
+      .alterReplicaLogDirs([{ ...name, brokerId: victimId, path }])
+      .orThrow(),
+  );
+  await machines.until('the replica has moved', () => isIn(path));
 }
 
 async function createTopics(machines: Machines, ledger: Ledger, writes: Writes): Promise<void> {
@@ -87,7 +104,9 @@ async function createTopics(machines: Machines, ledger: Ledger, writes: Writes):
 
 function hasAbortMarker(machines: Machines, brokerId: number): boolean {
   const { disk } = machines.node(`b${brokerId}`);
-  const batches = segmentPaths(disk, '/data/table-0').flatMap((path) => [...batchesIn(disk.contentOf(path))]);
+  const batches = dataDirectories
+    .flatMap((directory) => segmentPaths(disk, `${directory}/table-0`))
+    .flatMap((path) => [...batchesIn(disk.contentOf(path))]);
   return batches.some(({ bytes }) => readMarker(bytes)?.outcome === 'abort');
 }
 
@@ -102,6 +121,7 @@ export async function writeLastChanges(machines: Machines, ledger: Ledger): Prom
   await run(writes.send({ changed: 'third' }));
   const { offsets } = await run(writes.begin(transactionalProducer(machines), 'open'));
   for (const [index, partition] of ledger.partitions.entries()) partition.openFrom = offsets[index];
+  if (machines.directories > 1) await moveReplica(machines, { topic: 'events', partition: 0 });
   await run(writes.send({ last: 'first' }));
   await writes.commitOffset('billing', 3);
 }

@@ -5,6 +5,7 @@ import { createSimulation, type DiskImage, type SimulatedNode, type Simulation }
 import type { Replica } from '../checkers/truth.ts';
 import type { RunLog } from '../swarm/run-log.ts';
 import { Violation } from '../swarm/violation.ts';
+import { dataDirectories } from './cases.ts';
 
 export const ids = [1, 2, 3] as const;
 export const brokerHosts: readonly string[] = ids.map((id) => `b${id}`);
@@ -32,6 +33,7 @@ const coordinatorSettings = { 'heartbeat.interval.ms': 250, 'snapshot.threshold.
 export interface SavedDisks {
   readonly disks: ReadonlyMap<string, DiskImage>;
   readonly elapsedMs: number;
+  readonly directories: number;
 }
 
 export interface PartitionName {
@@ -46,6 +48,8 @@ export class Machines {
   readonly brokers = new Map<number, Broker>();
   readonly coordinators = new Map<number, Coordinator>();
   readonly runLog: RunLog;
+  /** The number of data directories of each broker. */
+  readonly directories: number;
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #startMs: number;
   #client: Client | undefined;
@@ -54,6 +58,7 @@ export class Machines {
   constructor(seed: string, runLog: RunLog, saved?: SavedDisks) {
     this.sim = createSimulation({ seed });
     this.runLog = runLog;
+    this.directories = saved?.directories ?? 1;
     runLog.clock = () => this.sim.nowMs;
     this.#startMs = saved?.elapsedMs ?? 0;
     this.clientNode = this.sim.addNode('client');
@@ -78,7 +83,7 @@ export class Machines {
 
   save(): SavedDisks {
     const disks = new Map(hosts.map((host) => [host, this.node(host).disk.image()]));
-    return { disks, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
+    return { disks, directories: this.directories, elapsedMs: Math.ceil(this.#startMs + this.sim.nowMs) };
   }
 
   /** Starts any of the given nodes that are down, without waiting for them. */
@@ -191,7 +196,7 @@ export class Machines {
   async #openBroker(host: string): Promise<Broker> {
     const config = parseBrokerConfig({
       'broker.id': Number(host.slice(1)),
-      'log.dirs': '/data',
+      'log.dirs': dataDirectories.slice(0, this.directories).join(),
       listeners: `PLAINTEXT://${host}:${clientPort}`,
       'coordinator.connect': coordinatorHosts.map((each) => `${each}:${coordinatorPort}`),
       ...brokerSettings,

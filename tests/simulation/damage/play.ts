@@ -2,7 +2,15 @@ import { createHash } from 'node:crypto';
 import type { DiskImage } from '@naru/runtime/simulated';
 import { RunLog } from '../swarm/run-log.ts';
 import { Violation } from '../swarm/violation.ts';
-import { argumentsOf, type Case, type CaseReport, orders, type Situation } from './cases.ts';
+import {
+  argumentsOf,
+  type Case,
+  type CaseReport,
+  dataDirectories,
+  orders,
+  type Situation,
+  volumeFaults,
+} from './cases.ts';
 import { type Backups, changedPaths, damaged, targetsOn } from './file-damage.ts';
 import { electPreferred, leadQuorum, victimId, writeLastChanges, writePast } from './history.ts';
 import type { Ledger } from './ledger.ts';
@@ -32,7 +40,7 @@ const uncaught = ['unhandledRejection', 'uncaughtException'] as const;
  * disks.
  */
 export class DamageCases {
-  #past: Promise<Past> | undefined;
+  readonly #pasts = new Map<number, Promise<Past>>();
   readonly #outages = new Map<string, Promise<Outage>>();
 
   /** Skips and counts the combinations that change nothing or produce the same disk as an earlier combination. */
@@ -49,11 +57,14 @@ export class DamageCases {
         seen.add(result);
       }
     }
+    for (const path of situation.directories === 2 ? dataDirectories : []) {
+      cases.push(...volumeFaults.flatMap((damage) => orders.map((order) => ({ ...situation, order, damage, path }))));
+    }
     return { cases, skipped };
   }
 
   async play(chosen: Case, runLog = new RunLog()): Promise<CaseReport> {
-    const [past, prepared] = [await this.#thePast(), await this.#outage(chosen)];
+    const [past, prepared] = [await this.#thePast(chosen), await this.#outage(chosen)];
     const startedAt = process.cpuUsage();
     // Nodes that stay up cannot be copied, so their outage is simulated again from the same seed.
     const isAlone = chosen.outage === 'alone';
@@ -88,29 +99,34 @@ export class DamageCases {
     return { case: chosen, failure, events: machines.sim.eventCount, cpuMs: (user + system) / 1_000 };
   }
 
-  #thePast(): Promise<Past> {
-    this.#past ??= (async () => {
-      const machines = new Machines('past', new RunLog());
-      const ledger: Ledger = { partitions: [], topics: new Map(), groupOffsets: new Map(), producerId: -1 };
-      const oldest = await writePast(machines, ledger);
-      await machines.stopAll();
-      return { saved: machines.save(), ledger, oldest };
-    })();
-    return this.#past;
+  #thePast({ directories = 1 }: Situation): Promise<Past> {
+    const past =
+      this.#pasts.get(directories) ??
+      (async () => {
+        const machines = new Machines('past', new RunLog(), { disks: new Map(), elapsedMs: 0, directories });
+        const ledger: Ledger = { partitions: [], topics: new Map(), groupOffsets: new Map(), producerId: -1 };
+        const oldest = await writePast(machines, ledger);
+        await machines.stopAll();
+        return { saved: machines.save(), ledger, oldest };
+      })();
+    this.#pasts.set(directories, past);
+    return past;
   }
 
   #outage(situation: Situation): Promise<Outage> {
     const seed = seedOf(situation);
     const outage =
       this.#outages.get(seed) ??
-      this.#thePast().then((past) => runIntoOutage(new Machines(seed, new RunLog(), past.saved), past, situation));
+      this.#thePast(situation).then((past) =>
+        runIntoOutage(new Machines(seed, new RunLog(), past.saved), past, situation),
+      );
     this.#outages.set(seed, outage);
     return outage;
   }
 }
 
-function seedOf({ role, outage }: Situation): string {
-  return `${role} ${outage}`;
+function seedOf({ role, outage, directories = 1 }: Situation): string {
+  return `${role} ${outage}${directories === 1 ? '' : ` ${directories}`}`;
 }
 
 /** The host of a node that has the victim's role. */
@@ -151,12 +167,17 @@ async function runIntoOutage(machines: Machines, past: Past, situation: Situatio
 
 function damageVictim(machines: Machines, chosen: Case, backups: Backups): void {
   const { disk } = machines.node(victimOf(chosen));
-  const image = disk.image();
-  const target = targetsOn(image).find(({ name }) => name === chosen.path);
-  if (target === undefined) throw new Error(`${victimOf(chosen)} has no ${chosen.path}`);
-  const result = damaged(image, target, chosen.damage, backups);
-  machines.runLog.write('CASE', `${chosen.damage}: ${changedPaths(image, result).join(' ')}`);
-  disk.restore(result);
+  if (chosen.damage === 'swapped') disk.volume(dataDirectories[0]).swapWith(disk.volume(dataDirectories[1]));
+  else if (chosen.damage === 'failed') disk.volume(chosen.path).fail();
+  else if (chosen.damage === 'unmounted') disk.volume(chosen.path).unmount();
+  else {
+    const image = disk.image();
+    const target = targetsOn(image).find(({ name }) => name === chosen.path);
+    if (target === undefined) throw new Error(`${victimOf(chosen)} has no ${chosen.path}`);
+    const result = damaged(image, target, chosen.damage, backups);
+    machines.runLog.write('CASE', `${chosen.damage}: ${changedPaths(image, result).join(' ')}`);
+    disk.restore(result);
+  }
 }
 
 /** Starts the nodes that are down in the order of the case. A producer writes as soon as the cluster allows it. */
@@ -184,6 +205,11 @@ async function bringBack(machines: Machines, ledger: Ledger, chosen: Case): Prom
   }
   machines.start(hosts);
   await machines.complete('records are acknowledged', written);
+  if (chosen.damage !== 'failed' && chosen.damage !== 'unmounted') return;
+  await machines.until('the victim runs without one directory', () => machines.brokers.has(victimId));
+  machines.kill([victim]);
+  machines.node(victim).disk.volume(chosen.path).heal();
+  machines.start([victim]);
 }
 
 /** Waits until the sessions of all other brokers have expired, and then long enough for an election. */

@@ -2,6 +2,7 @@ import { batchesOf, decodeRecords, readMarker, validateBatch } from '@naru/recor
 import { segmentPaths } from '../checkers/stored-log.ts';
 import { batchesIn } from '../checkers/truth.ts';
 import { require } from '../swarm/violation.ts';
+import { dataDirectories } from './cases.ts';
 import { lead, leadQuorum, transactionalProducer, victimId } from './history.ts';
 import { checkRecords, type Ledger, type Written } from './ledger.ts';
 import { ids, type Machines, type PartitionName } from './machines.ts';
@@ -142,16 +143,18 @@ async function checkReplicas(machines: Machines, ledger: Ledger): Promise<void> 
 
 function storedBatches(machines: Machines, brokerId: number, name: PartitionName, startOffset: number): Buffer {
   const { disk } = machines.node(`b${brokerId}`);
-  const batches = segmentPaths(disk, `/data/${name.topic}-${name.partition}`).flatMap((path) =>
-    [...batchesIn(disk.contentOf(path))]
-      .filter(({ endOffset }) => endOffset > startOffset)
-      .map(({ bytes, baseOffset }) => {
-        const validation = validateBatch(bytes, 0, { maxBatchBytes: bytes.length, source: 'log' });
-        require(validation.kind === 'valid', 'corrupt batch remains', () =>
-          `b${brokerId} ${path} at offset ${baseOffset}`);
-        return bytes;
-      }),
-  );
+  const batches = dataDirectories
+    .flatMap((directory) => segmentPaths(disk, `${directory}/${name.topic}-${name.partition}`))
+    .flatMap((path) =>
+      [...batchesIn(disk.contentOf(path))]
+        .filter(({ endOffset }) => endOffset > startOffset)
+        .map(({ bytes, baseOffset }) => {
+          const validation = validateBatch(bytes, 0, { maxBatchBytes: bytes.length, source: 'log' });
+          require(validation.kind === 'valid', 'corrupt batch remains', () =>
+            `b${brokerId} ${path} at offset ${baseOffset}`);
+          return bytes;
+        }),
+    );
   return Buffer.concat(batches);
 }
 

@@ -11,6 +11,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import { type AccessConfig, accessOf, accessRemarks, authorizationSettings } from './authorization-config.ts';
 import { brokerIdOf } from './broker-id.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
+import { dataDirectoriesOf } from './data-directories.ts';
 import { boundedGroupSettings, checkGroupBounds } from './group-bounds.ts';
 import { brokerPrincipalsOf, interBrokerSecuritySettings } from './inter-broker-security.ts';
 import { withKafkaForms } from './kafka-forms.ts';
@@ -76,6 +77,10 @@ type Parsed = ConfigValues<typeof brokerConfigDefinition.settings>;
 /** The parsed settings, with the broker id and the topic defaults that follow from them. */
 export type BrokerConfig = Omit<Parsed, 'broker.id' | 'node.id'> & {
   readonly 'broker.id': number;
+  /** The entries of `log.dirs`. */
+  readonly dataDirectories: readonly string[];
+  /** `node.dir`, or else a data directory. */
+  readonly nodeDirectory: string;
   /** The parsed listener settings. */
   readonly listening: Listeners;
   /** The settings of each listener that uses TLS, by listener name. */
@@ -135,10 +140,13 @@ export function parseBrokerConfig(input: ConfigInput, jaas?: JaasFile): BrokerCo
   );
   const perAddress = problems.attempt(() => connectionsPerAddress(parsed['max.connections.per.ip.overrides']));
   const access = problems.attempt(() => accessOf(parsed));
+  const dataDirectories = problems.attempt(() => dataDirectoriesOf(parsed['log.dirs'])) ?? [];
   problems.throwIfAny();
   return {
     ...parsed,
     'broker.id': id as number,
+    dataDirectories,
+    nodeDirectory: parsed['node.dir'] ?? (dataDirectories[0] as string),
     listening: listening as Listeners,
     listenerTls: listenerTls as NonNullable<typeof listenerTls>,
     listenerSettings: listenerSettings(ofListeners, ownSasl, ownLimits),

@@ -4,6 +4,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import { type ConfigOverrides, defaultBrokerConfig, noConfig } from '../metadata/metadata-image.ts';
 import { type BrokerConfig, brokerConfigDefinition } from './broker-config.ts';
 import { connectionsPerAddress } from './connections-per-address.ts';
+import { unknownCordons } from './data-directories.ts';
 import {
   dynamicListenerLimit,
   type ListenerLimit,
@@ -48,6 +49,8 @@ const names = [
   'log.cleaner.io.max.bytes.per.second',
   'producer.id.expiration.ms',
   // These apply within a second.
+  'cordoned.log.dirs',
+  'replica.alter.log.dirs.io.max.bytes.per.second',
   'log.scrub.enable',
   'log.scrub.interval.ms',
   'log.scrub.io.max.bytes.per.second',
@@ -129,6 +132,7 @@ export class DynamicConfig {
     this.#topicDefaults = config.topicDefaults;
     this.#connectionsPerAddress = config.connectionsPerAddress;
     this.#listenerLimits = config.listenerLimits;
+    this.#warnUnknownCordons();
   }
 
   /** The configuration of topics without overrides. */
@@ -185,7 +189,13 @@ export class DynamicConfig {
     const rate = this.#own.get(followerRate) ?? this.#ofAll.get(followerRate);
     this.#followerRate = rate === undefined ? undefined : Number(rate);
     this.#warnWithoutEffect();
+    this.#warnUnknownCordons();
     this.#logger.info({ own: withoutSecrets(this.#own), ofAll: withoutSecrets(this.#ofAll) }, 'dynamic settings');
+  }
+
+  #warnUnknownCordons(): void {
+    const paths = unknownCordons(this.#values['cordoned.log.dirs'], this.#config.dataDirectories);
+    if (paths.length > 0) this.#logger.warn({ paths }, "these entries of 'cordoned.log.dirs' are not in 'log.dirs'");
   }
 
   /** These settings are stored and described, but have no effect. Each is logged once. */

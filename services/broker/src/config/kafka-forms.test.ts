@@ -15,7 +15,6 @@ test("Kafka 2's address settings define the listener, unless listeners is set", 
 });
 
 test.each([
-  ['log.dirs', '/a, /b', '/a', '/b'],
   ['group.consumer.assignors', 'x.Y,org.apache.kafka.coordinator.group.assignor.RangeAssignor', ['range'], 'x.Y'],
 ] as const)('%s=%s keeps the entry that can be used', (key, given, value, omitted) => {
   const config = parse({ [key]: given });

@@ -47,15 +47,7 @@ export function withKafkaForms(input: ConfigInput): Rewritten {
     delete settings['cluster.id'];
     remarks.push("without effect: cluster.id (an id consists of up to 100 letters, digits, '.', '_' and '-')");
   }
-  for (const key of ['log.dirs', 'log.dir']) {
-    const [first, ...others] = itemsOf(input, key);
-    if (!textOf(input, key).includes(',') || first === undefined) continue;
-    settings[key] = first;
-    if (others.length === 0) continue;
-    remarks.push(
-      `without effect: ${others.join(', ')} in '${key}' (a broker has one data directory, which is ${first})`,
-    );
-  }
+  if (Array.isArray(input['log.dirs'])) settings['log.dirs'] = textOf(input, 'log.dirs');
   if (input['group.consumer.assignors'] !== undefined) {
     const names = itemsOf(input, 'group.consumer.assignors');
     settings['group.consumer.assignors'] = names.map((name) => assignorClass.exec(name)?.[1]?.toLowerCase() ?? name);

@@ -87,8 +87,8 @@ export const unusedKeys: readonly UnsupportedKeys[] = [
     reason: 'the log needs no tuning',
   },
   {
-    keys: 'log.dir.failure.timeout.ms cordoned.log.dirs num.replica.alter.log.dirs.threads alter.log.dirs.replication.* replica.alter.log.dirs.io.max.bytes.per.second',
-    reason: 'a broker has one data directory',
+    keys: 'num.replica.alter.log.dirs.threads alter.log.dirs.replication.*',
+    reason: 'replicas move between data directories one at a time, at an even rate',
   },
   {
     keys: 'log.message.format.version log.message.downconversion.enable inter.broker.protocol.version',

@@ -19,7 +19,6 @@ const unused: Readonly<Record<string, Pick<Setting, 'type'> & { readonly min?: n
   'compression.type': text,
   'compression.zstd.level': { type: 'int', min: -131_072, max: 22 },
   'config.providers': { type: 'list' },
-  'cordoned.log.dirs': { type: 'list' },
   'errors.deadletterqueue.auto.create.topics.enable': flag,
   'errors.deadletterqueue.topic.name.prefix': text,
   'follower.fetch.last.tiered.offset.enable': flag,
@@ -57,7 +56,6 @@ const unused: Readonly<Record<string, Pick<Setting, 'type'> & { readonly min?: n
   'remote.log.manager.fetch.max.bytes.per.second': bytes,
   'remote.log.manager.follower.thread.pool.size': positive,
   'remote.log.reader.threads': positive,
-  'replica.alter.log.dirs.io.max.bytes.per.second': count,
   'share.coordinator.cached.buffer.max.bytes': bytes,
   'transaction.partition.verification.enable': flag,
 };

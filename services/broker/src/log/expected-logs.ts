@@ -1,4 +1,3 @@
-import type { Logger } from '@naru/observability';
 import { assert } from '@naru/runtime';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import type { LogManifest, ManifestEntry } from './files/log-manifest.ts';
@@ -17,17 +16,28 @@ export interface MissingLog extends PartitionName {
  */
 export class ExpectedLogs {
   readonly #manifest: LogManifest;
-  readonly #logger: Logger;
   readonly #missing = new Map<string, MissingLog>();
 
-  constructor(manifest: LogManifest, logger: Logger) {
+  constructor(manifest: LogManifest) {
     this.#manifest = manifest;
-    this.#logger = logger;
   }
 
   /** Keyed by the name of the partition directory. */
   get missing(): ReadonlyMap<string, MissingLog> {
     return this.#missing;
+  }
+
+  /** False if a full disk may have prevented a missing log from being recorded. */
+  get areMissingSaved(): boolean {
+    return this.#missing.size === 0 || !this.#manifest.isDirty;
+  }
+
+  /** Records a log that was lost with another data directory. Durable when it resolves, unless the disk is full. */
+  addMissing({ topic, partition, topicId }: MissingLog): Promise<void> {
+    const name = nameOf({ topic, partition });
+    this.#missing.set(name, { topic, partition, topicId });
+    this.#manifest.set(name, { topicId });
+    return ignoreFullDisk(this.#manifest.save());
   }
 
   entryOf(name: string): ManifestEntry | undefined {
@@ -49,7 +59,6 @@ export class ExpectedLogs {
       const kind = classifyName(name);
       assert(kind.kind === 'partition', `${name} names a partition`);
       this.#missing.set(name, { topic: kind.topic, partition: kind.partition, topicId });
-      this.#logger.error({ partition: name, topicId }, 'the directory of a log is missing; the replica is damaged');
     }
     await this.update(opened.values());
   }

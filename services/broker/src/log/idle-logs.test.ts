@@ -10,7 +10,7 @@ async function start(world: LogWorld, paths = /\/topic-/): Promise<{ manager: Lo
   const calls: string[] = [];
   const disk = new Proxy(options.runtime.disk, {
     get:
-      (target, name: keyof Disk) =>
+      (target, name: Exclude<keyof Disk, 'locate' | 'threadsCount'>) =>
       (path: string, ...rest: unknown[]): unknown => {
         if (paths.test(path)) calls.push(`${name} ${path.split('/')[3] ?? '.'}`);
         return Reflect.apply(target[name], target, [path, ...rest]);

@@ -100,7 +100,7 @@ export class LeaderEpochs {
   assertReached(epoch: number, logEndOffset: number): void {
     if (this.latest <= epoch || this.epochOf(logEndOffset - 1) <= epoch) return;
     const cause =
-      'the coordinators were restored to an older state; restart this broker, several times if necessary, because each restart increases the epoch';
+      "the coordinators were restored to an older state; stop them and run 'naru coordinator recover' (docs/operations/recovery.md)";
     throw new StorageError(
       'failed',
       `${this.#directory} has records of leader epoch ${this.latest}, but the new leader epoch is ${epoch}: ${cause}`,

@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
 import { assert, type Disk, type DiskLock, type Random, randomUuid } from '@naru/runtime';
 import type { CleanerCheckpoint } from './compaction/cleaner.ts';
+import { Waves } from './concurrently.ts';
 import { ExpectedLogs } from './expected-logs.ts';
 import { type Checkpointed, OffsetCheckpoint } from './files/checkpoint-file.ts';
 import { takeCleanShutdown, writeCleanShutdown } from './files/clean-shutdown.ts';
@@ -46,6 +47,12 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
   readonly cleanShutdown: { readonly brokerEpoch: number } | undefined;
   readonly logs = new Set<PartitionLog>();
   readonly expected: ExpectedLogs;
+  /** The logs that are being created here, or are switching to this directory, by `keyOf`. */
+  readonly arriving = new Set<string>();
+  readonly creations = new Waves();
+  /** The names of the unfinished and of the possibly uncommitted copies that startup has found. See `LogMove`. */
+  readonly futures: string[] = [];
+  readonly incoming = new Set<string>();
 
   readonly #options: LogDirectoryOptions;
   readonly #lock: DiskLock;
@@ -83,7 +90,7 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
     this.cleanShutdown = opened.clean;
     this.#lock = opened.lock;
     this.#start = opened.manifest.start;
-    this.expected = new ExpectedLogs(opened.manifest, options.logger);
+    this.expected = new ExpectedLogs(opened.manifest);
     this.#recoveryPointFile = new OffsetCheckpoint(options.disk, `${options.path}/${recoveryPointFile}`);
     this.#highWatermarkFile = new OffsetCheckpoint(options.disk, `${options.path}/${highWatermarkFile}`);
     this.#logStartFile = new OffsetCheckpoint(options.disk, `${options.path}/${logStartFile}`);
@@ -141,6 +148,12 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       logger.error({ path: quarantined }, 'quarantined a partition, because the directory has lost its identity');
     }
     await claimDirectory(disk, path, identity);
+  }
+
+  get sizeBytes(): number {
+    let bytes = 0;
+    for (const log of this.logs) bytes += log.sizeBytes;
+    return bytes;
   }
 
   recoveryPointOf(topic: string, partition: number): number {
@@ -271,6 +284,21 @@ export class LogDirectory implements LogCheckpoints, CleanerCheckpoint {
       if (highWatermark !== undefined) this.#highWatermarks.set(name, highWatermark);
     }
     await this.#highWatermarkFile.write(() => entriesOf(this.#highWatermarks));
+  }
+
+  /** Copies the checkpoint entries of a log that has moved to this directory. `writeCheckpoints` stores them. */
+  takeCheckpoints(log: PartitionLog, source: LogDirectory): void {
+    const name = partitionDirectoryName(log.topic, log.partition);
+    this.#logStarts.set(name, log.logStartOffset);
+    this.#highWatermarks.set(name, source.highWatermarkOf(log.topic, log.partition));
+    if (source.cleanedTo(log) > 0) this.#cleanedTo.set(name, source.cleanedTo(log));
+  }
+
+  async writeCheckpoints(): Promise<void> {
+    await this.checkpointRecoveryPoints();
+    await this.checkpointHighWatermarks(() => undefined);
+    await this.#logStartFile.write(() => entriesOf(this.#logStarts));
+    await this.#cleanerFile.write(() => entriesOf(this.#cleanedTo));
   }
 
   /** Removes the checkpoint entries of a partition. They would make a new partition with the same name look damaged. */

@@ -12,6 +12,8 @@ export type StorageErrorCode =
   | 'damaged'
   /** The data directory belongs to another broker or cluster. */
   | 'foreign-directory'
+  /** Two entries of `log.dirs` are the same directory, or one contains the other. */
+  | 'duplicate-directory'
   /** A checkpoint or identity file has invalid content. */
   | 'unreadable';
 

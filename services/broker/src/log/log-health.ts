@@ -1,5 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { type Disk, isDiskError } from '@naru/runtime';
+import { currentPath } from './directories/movable-directory.ts';
 import { removeDamageMark, writeDamageMark } from './files/damage-mark.ts';
 import { StorageError } from './log-errors.ts';
 import type { LogDamage, LogState } from './log-types.ts';
@@ -70,7 +71,7 @@ export class LogHealth {
   appendFailed(cause: unknown): Error {
     if (isDiskError(cause, 'too-many-files')) return new StorageError('full', cause.message, { cause });
     if (!isDiskError(cause, 'full')) return this.failed(cause);
-    return new StorageError('full', `the disk is full: no space left in ${this.#options.directory}`, { cause });
+    return new StorageError('full', `the disk is full: no space left in ${this.#directory}`, { cause });
   }
 
   /**
@@ -81,7 +82,8 @@ export class LogHealth {
     if (!isDiskError(cause)) return cause as Error;
     if (this.#state.kind === 'failed') return this.#state.error;
     if (this.#state.kind === 'closed') return this.#closedError();
-    const { directory, logger, onFailure } = this.#options;
+    const { logger, onFailure } = this.#options;
+    const directory = this.#directory;
     if (cause.code === 'not-found') {
       const offset = baseOffsetOf(cause.path.slice(directory.length + 1)) ?? 0;
       this.noteDamage({ offset, file: cause.path, position: 0, reason: cause.message });
@@ -98,7 +100,11 @@ export class LogHealth {
     this.#state = { kind: 'closed' };
   }
 
+  get #directory(): string {
+    return currentPath(this.#options.disk, this.#options.directory);
+  }
+
   #closedError(): StorageError {
-    return new StorageError('closed', `${this.#options.directory} is closed`);
+    return new StorageError('closed', `${this.#directory} is closed`);
   }
 }

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Disk } from '@naru/runtime';
+import { type Disk, DiskError } from '@naru/runtime';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { correctTopicId, rewriteTopicId, writeNewTopicId } from './files/topic-identity.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -14,23 +14,20 @@ import { assertFreeSpace, ignoreShortage, isShortage, repeatableStepFailed } fro
  */
 export class LogLifecycle {
   readonly #registry: LogRegistry;
-  readonly #directories: readonly LogDirectory[];
   readonly #disk: Disk;
   readonly #logger: Logger;
+  readonly #placeholders = new WeakSet<PartitionLog>();
 
-  constructor(registry: LogRegistry, directories: readonly LogDirectory[], disk: Disk, logger: Logger) {
+  constructor(registry: LogRegistry, disk: Disk, logger: Logger) {
     this.#registry = registry;
-    this.#directories = directories;
     this.#disk = disk;
     this.#logger = logger;
   }
 
-  /** `sameName` is the log of an earlier topic with the same name, which is quarantined first (row 18). */
-  async create(wanted: NewLog, sameName: PartitionLog | undefined): Promise<PartitionLog> {
+  /** The logs of earlier topics with the same name are quarantined first (row 18). */
+  async create(wanted: NewLog, dataDirectory: LogDirectory): Promise<PartitionLog> {
     const name = partitionDirectoryName(wanted.topic, wanted.partition);
-    if (sameName !== undefined) await this.quarantine(sameName);
-    const lostIn = this.#directories.find(({ expected }) => expected.missing.has(name));
-    const dataDirectory = lostIn ?? this.#directoryForNewLog();
+    for (const sameName of this.#registry.findByName(wanted)) await this.quarantine(sameName);
     const path = `${dataDirectory.path}/${name}`;
     const isNew = (await this.#disk.stat(path)) === undefined;
     try {
@@ -61,11 +58,15 @@ export class LogLifecycle {
       return this.#registry.open(dataDirectory, wanted, { isNew: true, files });
     }
     await rewriteTopicId(this.#disk, path, wanted.topicId);
-    return this.#registry.open(dataDirectory, wanted, { isNew: !isMissing });
+    const log = await this.#registry.open(dataDirectory, wanted, { isNew: !isMissing });
+    if (isEmpty) this.#placeholders.add(log);
+    return log;
   }
 
-  #directoryForNewLog(): LogDirectory {
-    return this.#directories.reduce((best, directory) => (directory.logs.size < best.logs.size ? directory : best));
+  #directoryOf(log: PartitionLog): LogDirectory {
+    const directory = this.#registry.dataDirectoryOf(log);
+    if (directory === undefined) throw new DiskError('io', log.directory, `${log.directory} is offline`);
+    return directory;
   }
 
   /**
@@ -73,7 +74,7 @@ export class LogLifecycle {
    * name.
    */
   async correctTopicId(log: PartitionLog, wanted: NewLog): Promise<PartitionLog> {
-    const dataDirectory = this.#registry.dataDirectoryOf(log) as LogDirectory;
+    const dataDirectory = this.#directoryOf(log);
     const { directory, topicId: said } = log;
     this.#logger.warn({ directory, said, used: wanted.topicId }, 'corrected a corrupt topic id');
     await log.close();
@@ -84,14 +85,16 @@ export class LogLifecycle {
   }
 
   async quarantine(log: PartitionLog): Promise<void> {
-    await assertFreeSpace(this.#disk, (this.#registry.dataDirectoryOf(log) as LogDirectory).path);
+    await assertFreeSpace(this.#disk, this.#directoryOf(log).path);
+    // The placeholder of a lost log has nothing to analyze, and a lost disk would leave thousands of them.
+    if (this.#placeholders.has(log) && log.sizeBytes === 0) return this.#disk.remove(await this.detach(log, 'deleted'));
     const path = await this.detach(log, 'stray');
     this.#logger.warn({ path, topicId: log.topicId }, 'quarantined the log of a partition');
   }
 
   /** Closes the log and renames its directory. Returns the new path. The caller removes a `deleted` directory. */
   async detach(log: PartitionLog, as: 'deleted' | 'stray'): Promise<string> {
-    const dataDirectory = this.#registry.dataDirectoryOf(log) as LogDirectory;
+    const dataDirectory = this.#directoryOf(log);
     this.#registry.remove(log);
     // A failed log cannot be flushed, but its directory can still be renamed.
     if (as === 'deleted') await log.abandon();

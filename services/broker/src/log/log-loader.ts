@@ -3,6 +3,7 @@ import { forEachConcurrently } from './concurrently.ts';
 import { ignoreFullDisk } from './files/checkpoint-file.ts';
 import {
   classifyName,
+  incomingMarkFile,
   partitionDirectoryName,
   partitionMetadataFile,
   readTopicId,
@@ -37,16 +38,18 @@ export async function loadLogs(
     const listed = directory.expected.entryOf(name)?.topicId;
     if (listed === undefined && (await isUnfinishedCreation(disk, path, files))) return disk.remove(path);
     listings.set(name, files);
+    if (files.includes(incomingMarkFile)) directory.incoming.add(name);
     topicIds.set(name, await findTopicId(disk, path, files, listed, options.logger));
   });
   for (const name of names) {
     const kind = classifyName(name);
     if (kind.kind === 'deleted') await finishDeletion(disk, directory, name, names);
+    if (kind.kind === 'future') directory.futures.push(name);
     if (kind.kind !== 'partition' || !topicIds.has(name)) continue;
     const topicId = topicIds.get(name);
-    if (topicId === undefined || registry.get(topicId, kind.partition) !== undefined) {
+    if (topicId === undefined) {
       const path = await directory.rename(name, 'stray');
-      if (topicId === undefined) unidentified.push(name);
+      unidentified.push(name);
       options.logger.error({ path }, 'quarantined a partition directory without a usable topic id');
       continue;
     }

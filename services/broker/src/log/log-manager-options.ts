@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { Runtime } from '@naru/runtime';
 import type { CleanerSettings } from './compaction/cleaner.ts';
+import type { DirectoryGuard } from './directories/directory-guard.ts';
 import type { LogConfig } from './log-config.ts';
 import type { StorageError } from './log-errors.ts';
 import type { LogDamage } from './log-types.ts';
@@ -11,6 +12,14 @@ export interface LogManagerOptions {
   readonly logger: Logger;
   /** `log.dirs`, at least one. */
   readonly directories: readonly string[];
+  /** Required with more than one directory. */
+  readonly several?: SeveralDirectories | undefined;
+  /** Consulted at startup if a directory was added, lost or is offline. */
+  readonly cluster?: {
+    /** The directory id with which this broker last registered. */
+    registeredId(): Promise<string | undefined>;
+    assignedLogs(): Promise<readonly AssignedLog[]>;
+  };
   readonly brokerId: number;
   readonly clusterId: string;
   /** The configuration of logs that are opened before the configuration of their topic is known. */
@@ -34,17 +43,37 @@ export interface LogManagerOptions {
   readonly highWatermarkOf: (log: PartitionLog) => number | undefined;
   /** Whether all replicas of a log are in the ISR. By default, a log is assumed to be the only replica. */
   readonly isFullyReplicated?: (log: PartitionLog) => boolean;
-  /**
-   * Called when a log has failed, or a data directory if `log` is undefined. The broker must stop using the directory
-   * (row 56).
-   */
+  /** Called when the last usable data directory, or a log in it, has failed. The broker must stop (row 56). */
   readonly onFailure: (log: PartitionLog | undefined, error: StorageError) => void;
   readonly onDamage?: (log: PartitionLog, damage: LogDamage) => void;
 }
 
-export interface NewLog {
+export interface SeveralDirectories {
+  /** One for each directory. `runtime.disk` passes its calls through them. */
+  readonly guards: readonly DirectoryGuard[];
+  /** Whether the disk is full or does not respond. */
+  isImpaired(path: string): boolean;
+  isNearlyFull(path: string): boolean;
+  /** `cordoned.log.dirs`. */
+  isCordoned(path: string): boolean;
+  /** `replica.alter.log.dirs.io.max.bytes.per.second`. */
+  moveBytesPerSecond(): number;
+  /** Called when these replicas have gone offline. */
+  onOffline(logs: readonly LogName[]): void;
+}
+
+export interface LogName {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
+}
+
+export interface NewLog extends LogName {
   readonly config: LogConfig;
+}
+
+/** A replica of this broker whose partition has had a leader, and may therefore have records. */
+export interface AssignedLog extends LogName {
+  /** The broker epoch with which the replica is in the ISR or the ELR, or -1. */
+  readonly memberEpoch: number;
 }

@@ -1,13 +1,15 @@
 import { assert, isDiskError, type Timer } from '@naru/runtime';
 import { type CleanerCounts, LogCleaner } from './compaction/cleaner.ts';
-import { forEachConcurrently, Waves } from './concurrently.ts';
+import { forEachConcurrently } from './concurrently.ts';
+import { DataDirectories } from './directories/data-directories.ts';
+import { DirectoryStartup } from './directories/directory-startup.ts';
+import { LogMover } from './directories/log-mover.ts';
 import type { MissingLog } from './expected-logs.ts';
 import { partitionDirectoryName } from './files/partition-directory.ts';
 import { isCorruptCopy } from './files/topic-identity.ts';
-import { LogDirectory } from './log-directory.ts';
+import type { LogDirectory } from './log-directory.ts';
 import { StorageError } from './log-errors.ts';
 import { LogLifecycle, succeeds } from './log-lifecycle.ts';
-import { loadLogs } from './log-loader.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { keyOf, LogRegistry } from './log-registry.ts';
 import type { IntactPart } from './log-types.ts';
@@ -29,8 +31,10 @@ const noIntactPart: IntactPart = { endOffset: 0, leaderEpoch: -1, beyondRecovery
  * `…-stray` and never deleted (rows 18, 58).
  */
 export class LogManager {
+  readonly directories: DataDirectories;
+  readonly mover: LogMover;
   readonly #options: LogManagerOptions;
-  readonly #directories: readonly LogDirectory[];
+  readonly #startup: DirectoryStartup;
   readonly #registry: LogRegistry;
   readonly #lifecycle: LogLifecycle;
   /**
@@ -38,22 +42,32 @@ export class LogManager {
    * it. The promises never reject.
    */
   readonly #changes = new Map<string, Promise<unknown>>();
-  readonly #creations = new Waves();
   readonly #cleaner: LogCleaner | undefined;
   #timers: Timer[] = [];
   /** Set while a checkpoint that `#checkpointSoon` requested has not started yet. */
   #earlyTimer: Timer | undefined;
   /** The last write that `#earlyTimer` started. */
   #earlyCheckpoint: Promise<unknown> = Promise.resolve();
-  /** The position in the registry of the next log whose turn it is. See `idleChecksMax`. */
-  #nextIdleCheck = 0;
+  /** For each directory, the position of the next log whose turn it is. See `idleChecksMax`. */
+  readonly #nextIdleChecks = new Map<LogDirectory, number>();
+  #directoryId = '';
   #isClosed = false;
 
-  private constructor(options: LogManagerOptions, directories: readonly LogDirectory[]) {
+  private constructor(options: LogManagerOptions) {
     this.#options = options;
-    this.#directories = directories;
-    this.#registry = new LogRegistry(options, () => this.#checkpointSoon());
-    this.#lifecycle = new LogLifecycle(this.#registry, directories, options.runtime.disk, options.logger);
+    const registry: LogRegistry = new LogRegistry(
+      {
+        ...options,
+        onFailure: (log, error) => this.directories.failed(error, log && registry.dataDirectoryOf(log) && log),
+      },
+      () => this.#checkpointSoon(),
+    );
+    const directories = new DataDirectories(options, registry);
+    this.#registry = registry;
+    this.directories = directories;
+    this.#lifecycle = new LogLifecycle(registry, options.runtime.disk, options.logger);
+    this.#startup = new DirectoryStartup({ options, registry, directories, lifecycle: this.#lifecycle });
+    this.mover = new LogMover(options, registry, directories, (of, work) => this.#change(of, work));
     const { runtime, logger, highWatermarkOf, isFullyReplicated = () => true, cleaner: settings } = options;
     this.#cleaner =
       settings &&
@@ -71,44 +85,45 @@ export class LogManager {
   /** Opens the directories and recovers all their logs. Throws `StorageError`, `DiskError`. */
   static async open(options: LogManagerOptions): Promise<LogManager> {
     assert(options.directories.length > 0, 'a broker has a data directory');
-    const { disk, random } = options.runtime;
-    const directories: LogDirectory[] = [];
+    const manager = new LogManager(options);
     try {
-      for (const path of options.directories) {
-        const { logger, brokerId, clusterId } = options;
-        directories.push(await LogDirectory.open({ disk, random, logger, path, brokerId, clusterId }));
-      }
-      const manager = new LogManager(options, directories);
-      for (const directory of directories) await loadLogs(directory, manager.#registry, options);
+      manager.#directoryId = await manager.#startup.run();
+    } catch (error) {
+      await manager.abandon();
+      throw error;
+    }
+    for (const { topic, partition, topicId } of manager.missing) {
+      const name = partitionDirectoryName(topic, partition);
+      options.logger.error({ partition: name, topicId }, 'the directory of a log is missing; the replica is damaged');
+    }
+    // Each directory has its own schedule, so that a hung disk does not delay the others.
+    for (const directory of manager.directories.online) {
       manager.#schedule(
         () => options.checkpointIntervalMs,
-        () => manager.checkpoint(),
+        () => manager.#checkpoint(directory),
       );
       manager.#schedule(
         () => options.retentionIntervalMs,
-        () => manager.applyRetention(),
+        () => manager.applyRetention(directory.logs),
       );
-      const { cleaner } = options;
-      if (cleaner !== undefined)
-        manager.#schedule(
-          () => cleaner.backoffMs,
-          () => manager.compact(),
-        );
-      return manager;
-    } catch (error) {
-      for (const directory of directories) await directory.close(undefined);
-      throw error;
     }
+    const { cleaner } = options;
+    if (cleaner !== undefined)
+      manager.#schedule(
+        () => cleaner.backoffMs,
+        () => manager.compact(),
+      );
+    return manager;
   }
 
-  /** The id of the first directory, with which the broker registers. */
+  /** The id with which the broker registers. See `DirectorySet`. */
   get directoryId(): string {
-    return (this.#directories[0] as LogDirectory).directoryId;
+    return this.#directoryId;
   }
 
   /** The broker epoch of the last clean shutdown. Undefined when one of the directories was not closed cleanly. */
   get cleanShutdownEpoch(): number | undefined {
-    const epochs = this.#directories.map((directory) => directory.cleanShutdown?.brokerEpoch);
+    const epochs = this.directories.online.map((directory) => directory.cleanShutdown?.brokerEpoch);
     return epochs.every((epoch) => epoch === epochs[0]) ? epochs[0] : undefined;
   }
 
@@ -121,8 +136,8 @@ export class LogManager {
   }
 
   /**
-   * All damaged and missing logs by `topicId:partition`, with the end of their intact part. The broker publishes them
-   * in its registration.
+   * All damaged, missing and offline logs by `topicId:partition`, with the end of their intact part. The broker
+   * publishes them in its registration.
    */
   get damaged(): Map<string, IntactPart> {
     const damaged = new Map<string, IntactPart>();
@@ -138,6 +153,7 @@ export class LogManager {
     for (const { topicId, partition } of this.missing) {
       if (topicId !== undefined) damaged.set(keyOf(topicId, partition), noIntactPart);
     }
+    for (const key of this.directories.offlineLogs.keys()) damaged.set(key, { ...noIntactPart, isOffline: true });
     return damaged;
   }
 
@@ -146,15 +162,16 @@ export class LogManager {
    * 68).
    */
   get missing(): readonly MissingLog[] {
-    return this.#directories.flatMap((directory) => [...directory.expected.missing.values()]);
+    return this.directories.online.flatMap((directory) => [...directory.expected.missing.values()]);
   }
 
   /** Called when the metadata shows that this broker is not a replica of a missing log. */
   forgetMissing(missing: MissingLog): Promise<void> {
     const name = partitionDirectoryName(missing.topic, missing.partition);
     return this.#change(missing, async () => {
-      const directory = this.#directories.find(({ expected }) => expected.missing.get(name) === missing);
-      if (this.#registry.findByName(missing) === undefined) await directory?.forget(missing.topic, missing.partition);
+      const directory = this.directories.online.find(({ expected }) => expected.missing.get(name) === missing);
+      const isUsed = this.#registry.findByName(missing).some((log) => directory?.logs.has(log));
+      if (!isUsed) await directory?.forget(missing.topic, missing.partition);
       await directory?.expected.remove(name);
     });
   }
@@ -176,16 +193,16 @@ export class LogManager {
    */
   getOrCreate(wanted: NewLog): Promise<PartitionLog> {
     return this.#change(wanted, async () => {
+      if (this.directories.offlineLogs.has(keyOf(wanted.topicId, wanted.partition))) {
+        throw new StorageError('closed', `the data directory of ${wanted.topic}-${wanted.partition} is offline`);
+      }
       const existing = this.get(wanted.topicId, wanted.partition);
       if (existing !== undefined) {
         await this.#registry.dataDirectoryOf(existing)?.expected.confirm(existing);
         return existing;
       }
-      const sameName = this.#registry.findByName(wanted);
-      const isKnown = sameName !== undefined && isCorruptCopy(sameName.topicId, wanted.topicId);
-      const log = isKnown
-        ? await this.#lifecycle.correctTopicId(sameName, wanted)
-        : await this.#creations.run(() => this.#lifecycle.create(wanted, sameName));
+      const known = this.#registry.findByName(wanted).find(({ topicId }) => isCorruptCopy(topicId, wanted.topicId));
+      const log = await (known === undefined ? this.#create(wanted) : this.#lifecycle.correctTopicId(known, wanted));
       await this.#registry.dataDirectoryOf(log)?.expected.confirm(log);
       // Logs that were damaged at startup are reported with the registration instead.
       if (log.damage !== undefined) this.#options.onDamage?.(log, log.damage);
@@ -193,13 +210,34 @@ export class LogManager {
     });
   }
 
+  #create(wanted: NewLog): Promise<PartitionLog> {
+    const directory = this.directories.place(wanted);
+    const key = keyOf(wanted.topicId, wanted.partition);
+    directory.arriving.add(key);
+    return directory.creations.run(() =>
+      this.#lifecycle.create(wanted, directory).finally(() => directory.arriving.delete(key)),
+    );
+  }
+
   /**
    * Call this only after the deletion of the topic id or of this replica has been committed (row 58). The directory is
    * renamed before it is removed.
    */
-  delete(topicId: string, partition: number): Promise<void> {
+  async delete(topicId: string, partition: number): Promise<void> {
+    try {
+      await this.#delete(topicId, partition);
+    } catch (error) {
+      // A log in an offline directory is deleted when the directory returns.
+      const isFailure = error instanceof StorageError && error.code === 'failed' && this.#options.several !== undefined;
+      if (!isFailure || !this.directories.failed(error)) throw error;
+    }
+    this.directories.offlineLogs.delete(keyOf(topicId, partition));
+  }
+
+  #delete(topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
+      if (log !== undefined) await this.mover.cancel(log);
       if (log === undefined || this.get(topicId, partition) !== log) return;
       const directory = this.#registry.dataDirectoryOf(log) as LogDirectory;
       await this.#options.runtime.disk.remove(await this.#lifecycle.detach(log, 'deleted'));
@@ -213,15 +251,21 @@ export class LogManager {
   quarantine(topicId: string, partition: number): Promise<void> {
     const log = this.get(topicId, partition);
     return this.#change(log, async () => {
+      if (log !== undefined) await this.mover.cancel(log);
       if (log !== undefined && this.get(topicId, partition) === log) await this.#lifecycle.quarantine(log);
     });
   }
 
   /** Flushes all logs and writes recovery points and high watermarks. Failures are reported through `onFailure`. */
   async checkpoint(): Promise<void> {
-    const logs = [...this.#registry.logs];
-    const first = this.#nextIdleCheck < logs.length ? this.#nextIdleCheck : 0;
-    this.#nextIdleCheck = first + idleChecksMax;
+    await Promise.all(this.directories.online.map((directory) => this.#checkpoint(directory)));
+  }
+
+  async #checkpoint(directory: LogDirectory): Promise<void> {
+    const logs = [...directory.logs];
+    const next = this.#nextIdleChecks.get(directory) ?? 0;
+    const first = next < logs.length ? next : 0;
+    this.#nextIdleChecks.set(directory, first + idleChecksMax);
     for (const [i, log] of logs.entries()) {
       const hasTurn = i >= first && i < first + idleChecksMax;
       if (!hasTurn && log.isIdle) continue;
@@ -229,17 +273,16 @@ export class LogManager {
       await log.lifecycle.checkFiles().catch(() => {});
       if (log.state.kind === 'open' && log.flushedOffset < log.logEndOffset) await log.flush().catch(() => {});
     }
-    for (const directory of this.#directories) {
-      await this.#report(async () => {
-        await directory.checkpointRecoveryPoints();
-        await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
-      });
-    }
+    await this.#report(async () => {
+      await directory.checkpointRecoveryPoints();
+      await directory.checkpointHighWatermarks(this.#options.highWatermarkOf);
+      await this.#startup.saveSet(directory);
+    });
   }
 
-  async applyRetention(): Promise<void> {
+  async applyRetention(logs: Iterable<PartitionLog> = this.#registry.logs): Promise<void> {
     const { producerIdExpirationMs = producerIdExpirationDefaultMs, runtime } = this.#options;
-    for (const log of [...this.#registry.logs]) {
+    for (const log of [...logs]) {
       log.producers.expire(runtime.clock.wallMs(), producerIdExpirationMs);
       const highWatermark = this.#options.highWatermarkOf(log);
       if (highWatermark === undefined) continue;
@@ -258,7 +301,7 @@ export class LogManager {
    */
   async close(brokerEpoch: number): Promise<void> {
     await this.#stop();
-    for (const directory of this.#directories) {
+    await forEachConcurrently(this.directories.online, async (directory) => {
       const isFlushed = await succeeds(async () => {
         await forEachConcurrently(directory.logs, (log) => log.flush());
         await directory.checkpointRecoveryPoints();
@@ -269,14 +312,15 @@ export class LogManager {
       await forEachConcurrently(directory.logs, async (log) => {
         if (!(await succeeds(() => log.close()))) isClosed = false;
       });
+      if (this.directories.at(directory.path) === undefined) return;
       await directory.close(isFlushed && isIntact && isClosed ? { brokerEpoch } : undefined);
-    }
+    });
   }
 
   /** Closes the logs without flushing them, after a disk failure. */
   async abandon(): Promise<void> {
     await this.#stop();
-    for (const directory of this.#directories) {
+    for (const directory of this.directories.online) {
       for (const log of directory.logs) await log.abandon().catch(() => {});
       await directory.close(undefined);
     }
@@ -290,7 +334,9 @@ export class LogManager {
     if (this.#isClosed) return;
     this.#earlyTimer ??= this.#options.runtime.timers.after(earlyCheckpointDelayMs, () => {
       this.#earlyTimer = undefined;
-      const writes = this.#directories.map((directory) => this.#report(() => directory.checkpointRecoveryPoints()));
+      const writes = this.directories.online.map((directory) =>
+        this.#report(() => directory.checkpointRecoveryPoints()),
+      );
       this.#earlyCheckpoint = Promise.all(writes);
     });
   }
@@ -307,7 +353,9 @@ export class LogManager {
         // The next startup completes an interrupted creation or removal. Until then, further changes to the directory
         // are unsafe (row 56).
         if (!isDiskError(error)) throw error;
-        throw new StorageError('failed', `could not create or delete ${name}: ${error.message}`, { cause: error });
+        throw new StorageError('failed', `could not create, move or delete ${name}: ${error.message}`, {
+          cause: error,
+        });
       });
     });
     const settled = done.catch(() => {});
@@ -339,11 +387,9 @@ export class LogManager {
     } catch (error) {
       // The files are unchanged, and an older checkpoint is safe, so a full disk is not a failure.
       if (isShortage(error)) return;
-      // The log has reported its damage, and only that replica is affected.
-      if (error instanceof StorageError && error.code === 'damaged') return;
-      const failure =
-        error instanceof StorageError ? error : new StorageError('failed', String(error), { cause: error });
-      if (!this.#isClosed) this.#options.onFailure(undefined, failure);
+      // The log has reported its damage or was closed, and only that replica is affected.
+      if (error instanceof StorageError && (error.code === 'damaged' || error.code === 'closed')) return;
+      if (!this.#isClosed) this.directories.failed(error);
     }
   }
 
@@ -351,6 +397,7 @@ export class LogManager {
     this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();
     this.#earlyTimer?.cancel();
+    await this.mover.stop();
     await this.#cleaner?.stop();
     await this.#earlyCheckpoint;
     await Promise.all(this.#changes.values());

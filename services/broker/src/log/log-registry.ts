@@ -1,10 +1,14 @@
-import { type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
+import { MovableDirectory } from './directories/movable-directory.ts';
+import { incomingMarkFile, type PartitionName, partitionDirectoryName } from './files/partition-directory.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions, NewLog } from './log-manager-options.ts';
 import { TailBudget } from './log-tail.ts';
-import { PartitionLog } from './partition-log.ts';
+import { type LogCheckpoints, PartitionLog } from './partition-log.ts';
 
-type LogRegistryOptions = Pick<LogManagerOptions, 'runtime' | 'logger' | 'tailBytesMax' | 'onFailure' | 'onDamage'>;
+type LogRegistryOptions = Pick<
+  LogManagerOptions,
+  'runtime' | 'logger' | 'tailBytesMax' | 'onFailure' | 'onDamage' | 'several'
+>;
 
 /** The open logs of a broker. A log is in all of `#logs`, `#dataDirectoryOf` and `LogDirectory.logs`, or in none. */
 export class LogRegistry {
@@ -13,9 +17,15 @@ export class LogRegistry {
   readonly #tailBudget: TailBudget;
   /** Keyed by `keyOf`. */
   readonly #logs = new Map<string, PartitionLog>();
-  /** Keyed by the name of the partition directory. */
-  readonly #byName = new Map<string, PartitionLog>();
+  /** Keyed by the name of the partition directory. Each data directory can have a log with that name. */
+  readonly #byName = new Map<string, readonly PartitionLog[]>();
   readonly #dataDirectoryOf = new Map<PartitionLog, LogDirectory>();
+  /** Follows a log that moves to another data directory. */
+  readonly #checkpoints: LogCheckpoints = {
+    recoveryPointLowered: async (log, offset) => this.dataDirectoryOf(log)?.recoveryPointLowered(log, offset),
+    logStartMoved: async (log, offset) => this.dataDirectoryOf(log)?.logStartMoved(log, offset),
+    marksChanged: async (log) => this.dataDirectoryOf(log)?.marksChanged(log),
+  };
 
   constructor(options: LogRegistryOptions, onCheckpointDue: () => void) {
     this.#options = options;
@@ -31,8 +41,8 @@ export class LogRegistry {
     return this.#logs.get(keyOf(topicId, partition));
   }
 
-  findByName({ topic, partition }: PartitionName): PartitionLog | undefined {
-    return this.#byName.get(partitionDirectoryName(topic, partition));
+  findByName({ topic, partition }: PartitionName): readonly PartitionLog[] {
+    return this.#byName.get(partitionDirectoryName(topic, partition)) ?? [];
   }
 
   /** Returns undefined if the log is no longer registered. */
@@ -46,11 +56,12 @@ export class LogRegistry {
     wanted: NewLog,
     options: { readonly isNew: boolean; readonly files?: readonly string[] | undefined },
   ): Promise<PartitionLog> {
-    const { runtime, logger, onFailure, onDamage } = this.#options;
+    const { runtime, logger, onFailure, onDamage, several } = this.#options;
     const { topic, partition } = wanted;
     const name = partitionDirectoryName(topic, partition);
+    const directory = `${dataDirectory.path}/${name}`;
     const entry = dataDirectory.expected.entryOf(name);
-    // Until the log is open, the caller finds its damage in `log.damage`.
+    // Until the log is open, the caller finds its damage in `log.damage`, and a failure is thrown.
     let isOpen = false;
     const log: PartitionLog = await PartitionLog.open(
       {
@@ -58,11 +69,11 @@ export class LogRegistry {
         partition,
         topicId: wanted.topicId,
         config: wanted.config,
-        disk: runtime.disk,
+        disk: several === undefined ? runtime.disk : new MovableDirectory(runtime.disk, directory),
         clock: runtime.clock,
         timers: runtime.timers,
         logger: logger.child({ partition: name }),
-        directory: `${dataDirectory.path}/${name}`,
+        directory,
         recoveryPoint: options.isNew ? 0 : dataDirectory.recoveryPointOf(topic, partition),
         isRecoveryPointLost: !options.isNew && dataDirectory.areRecoveryPointsLost,
         isRecoveryPointUnchecked: !options.isNew && !dataDirectory.areRecoveryPointsChecked,
@@ -70,28 +81,38 @@ export class LogRegistry {
         isLogStartChecked: dataDirectory.areLogStartsChecked,
         listed: (entry?.topicId ?? wanted.topicId) === wanted.topicId ? entry : undefined,
         committedOffset: dataDirectory.committedOffsetOf(topic, partition),
-        wasCleanShutdown: dataDirectory.cleanShutdown !== undefined,
+        wasCleanShutdown: dataDirectory.cleanShutdown !== undefined && !options.files?.includes(incomingMarkFile),
         tailBudget: this.#tailBudget,
-        checkpoints: dataDirectory,
+        checkpoints: several === undefined ? dataDirectory : this.#checkpoints,
         onCheckpointDue: this.#onCheckpointDue,
-        onFailure: (error) => onFailure(log, error),
+        onFailure: (error) => isOpen && onFailure(log, error),
         onDamage: (damage) => isOpen && onDamage?.(log, damage),
       },
       options.files,
     );
     isOpen = true;
-    this.#logs.set(keyOf(wanted.topicId, partition), log);
-    this.#byName.set(name, log);
-    this.#dataDirectoryOf.set(log, dataDirectory);
-    dataDirectory.logs.add(log);
+    // The directory may have failed since the last call of the recovery.
+    several?.guards.find(({ path }) => path === dataDirectory.path)?.assertOnline();
+    this.add(log, dataDirectory);
     dataDirectory.compareLogStart(log);
     return log;
   }
 
+  /** Startup can find several copies of a log. `get` returns the copy that was added last. */
+  add(log: PartitionLog, dataDirectory: LogDirectory): void {
+    this.#logs.set(keyOf(log.topicId, log.partition), log);
+    this.#byName.set(partitionDirectoryName(log.topic, log.partition), this.findByName(log).concat(log));
+    this.#dataDirectoryOf.set(log, dataDirectory);
+    dataDirectory.logs.add(log);
+  }
+
   /** Unregisters the log without closing it. */
   remove(log: PartitionLog): void {
-    this.#logs.delete(keyOf(log.topicId, log.partition));
-    if (this.findByName(log) === log) this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
+    if (this.get(log.topicId, log.partition) === log) this.#logs.delete(keyOf(log.topicId, log.partition));
+    const name = partitionDirectoryName(log.topic, log.partition);
+    const others = this.findByName(log).filter((other) => other !== log);
+    if (others.length > 0) this.#byName.set(name, others);
+    else this.#byName.delete(name);
     this.#dataDirectoryOf.get(log)?.logs.delete(log);
     this.#dataDirectoryOf.delete(log);
   }

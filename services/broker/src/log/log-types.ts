@@ -66,6 +66,8 @@ export interface LogDamage {
 
 /** The intact part of a damaged log, as it is published to the cluster. */
 export interface IntactPart {
+  /** The data directory is offline, so nothing is known about the log. */
+  readonly isOffline?: boolean;
   readonly endOffset: number;
   /** Leader epoch of its last batch; -1 without batches. */
   readonly leaderEpoch: number;

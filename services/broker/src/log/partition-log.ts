@@ -1,4 +1,5 @@
-import { assert, type DiskError, type Timers } from '@naru/runtime';
+import { assert, type Disk, type DiskError, type Timers } from '@naru/runtime';
+import { currentPath } from './directories/movable-directory.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
 import { FollowerAppender } from './follower-appender.ts';
 import { GroupCommit } from './group-commit.ts';
@@ -68,7 +69,6 @@ export class PartitionLog {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  readonly directory: string;
   readonly leaderEpochs: LeaderEpochs;
   /** Serves `read_committed` consumers. */
   readonly committed: CommittedReader;
@@ -97,7 +97,6 @@ export class PartitionLog {
     this.topic = options.topic;
     this.topicId = options.topicId;
     this.partition = options.partition;
-    this.directory = options.directory;
     this.#config = options.config;
     this.leaderEpochs = recovered.epochs;
     this.#compactionMark = recovered.compactionMark;
@@ -190,6 +189,15 @@ export class PartitionLog {
     } catch (error) {
       throw repeatableStepFailed(`open ${options.directory}`, error);
     }
+  }
+
+  get disk(): Disk {
+    return this.#options.disk;
+  }
+
+  /** Changes when the log moves to another data directory. */
+  get directory(): string {
+    return currentPath(this.disk, this.#options.directory);
   }
 
   get config(): LogConfig {
@@ -322,6 +330,11 @@ export class PartitionLog {
    */
   flush(): Promise<void> {
     return this.#commit.flush();
+  }
+
+  /** Runs `work` while no sync, truncation or deletion of segments is in progress. */
+  betweenSyncs<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#commit.exclusive(work);
   }
 
   /** Reads synchronously from memory. Returns undefined if the caller must use `read` instead. */

@@ -25,6 +25,8 @@ export const supportedFeatures = {
   acl_ranges: 1,
   /** 1: carries out and throttles the moves in `/admin/rebalance`. */
   rebalance: 1,
+  /** 1: applies the impairment of one data directory only to the replicas in it. */
+  log_directories: 1,
 } as const satisfies FeatureLevels;
 
 export type Feature = keyof typeof supportedFeatures;

@@ -1,3 +1,4 @@
+import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import type { ZnodeFields } from './znode-fields.ts';
 
 /**
@@ -15,6 +16,8 @@ export type FaultStage = (typeof faultStages)[number];
 export interface Impairments {
   /** The disk is full, or a sync does not complete. */
   readonly disk: FaultStage | undefined;
+  /** The same faults of single data directories, with their replicas by `replicaKey`. */
+  readonly directories?: readonly { readonly stage: FaultStage; readonly replicas: ReadonlySet<string> }[];
   /** The brokers from which this broker receives no response, by broker id. */
   readonly links: ReadonlyMap<number, FaultStage>;
 }
@@ -26,6 +29,18 @@ export const isReported: StageTest = (stage) => stage !== undefined;
 export const isFailed: StageTest = (stage) => stage === 'failed';
 export const isFailedOrRecovering: StageTest = (stage) => stage === 'failed' || stage === 'recovering';
 
+/** The stage that matters most to the controller. */
+export function worstStage(stages: readonly (FaultStage | undefined)[]): FaultStage | undefined {
+  return (['failed', 'recovering', 'suspected'] as const).find((stage) => stages.includes(stage));
+}
+
+/** The impairments of a broker as they affect one of its replicas. */
+export function impairmentsOfReplica(impairments: Impairments | undefined, key: string): Impairments | undefined {
+  if (impairments?.directories === undefined) return impairments;
+  const stages = impairments.directories.filter(({ replicas }) => replicas.has(key)).map(({ stage }) => stage);
+  return { disk: worstStage([impairments.disk, ...stages]), links: impairments.links };
+}
+
 /** Whether these impairments prevent a broker from writing or fetching the records that `leaderId` appends. */
 export function cannotFollow(impairments: Impairments | undefined, leaderId: number, counts: StageTest): boolean {
   return impairments !== undefined && (counts(impairments.disk) || counts(impairments.links.get(leaderId)));
@@ -33,7 +48,14 @@ export function cannotFollow(impairments: Impairments | undefined, leaderId: num
 
 export function encodeImpairments(impairments: Impairments | undefined): unknown {
   if (impairments === undefined) return undefined;
-  return { disk: impairments.disk, links: [...impairments.links].map(([broker, stage]) => ({ broker, stage })) };
+  return {
+    disk: impairments.disk,
+    directories: impairments.directories?.map(({ stage, replicas }) => ({
+      stage,
+      replicas: encodeReplicaList(replicas),
+    })),
+    links: [...impairments.links].map(([broker, stage]) => ({ broker, stage })),
+  };
 }
 
 /** Reads the field `impairments` of a registration. */
@@ -42,6 +64,12 @@ export function decodeImpairments(registration: ZnodeFields): Impairments | unde
   const fields = registration.object('impairments');
   return {
     disk: fields.has('disk') ? stageOf(fields.text('disk')) : undefined,
+    ...(fields.has('directories') && {
+      directories: fields.objects('directories').map((each) => ({
+        stage: stageOf(each.text('stage')),
+        replicas: new Set(decodeReplicaList(each.object('replicas'))),
+      })),
+    }),
     links: new Map(fields.objects('links').map((link) => [link.integer('broker'), stageOf(link.text('stage'))])),
   };
 }

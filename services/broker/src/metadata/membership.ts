@@ -298,7 +298,7 @@ export class ClusterMembership {
     if (brokerEpoch > zxid) return;
     throw new ForeignClusterError(
       `the coordinators were restored to an older state: they are at zxid ${brokerEpoch}, and this broker has seen zxid ${zxid}; ` +
-        'restart the broker to continue from their state',
+        "stop them, run 'naru coordinator recover' (docs/operations/recovery.md), and restart the broker",
     );
   }
 

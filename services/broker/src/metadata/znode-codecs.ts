@@ -2,6 +2,7 @@ import { type Endpoint, formatEndpointUri, parseEndpointUri, securityProtocols }
 import { decodeFeatures, encodeFeatures, type FeatureLevels } from './features.ts';
 import { decodeImpairments, encodeImpairments, type Impairments } from './impairments.ts';
 import { decodeLogEnds, encodeLogEnds, type LogEnds } from './log-ends.ts';
+import { decodeReplicaList, encodeReplicaList } from './replica-list.ts';
 import { encodeJson, textLengthMax, ZnodeDecodeError, ZnodeFields } from './znode-fields.ts';
 
 /** `/brokers/ids/N`: the registration of a broker; exists as long as its session. */
@@ -9,7 +10,7 @@ export interface BrokerRegistration {
   /** Its advertised addresses, by listener. */
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | undefined;
-  /** Identifies the data directory rather than the machine. An emptied disk receives a new id. */
+  /** Identifies the data rather than the machine. A broker that has lost all its data directories receives a new id. */
   readonly directoryId: string;
   /** Damaged replicas on this broker, by `replicaKey`, with their intact parts (row 57). */
   readonly damaged: DamagedReplicas;
@@ -52,6 +53,8 @@ export interface DamagedReplica {
   readonly leaderEpoch: number;
   /** The damage may consist only of unsynced writes, in which case all acknowledged records precede it. */
   readonly beyondRecoveryPoint: boolean;
+  /** The data directory is offline, so the replica cannot lead even after an unclean election. */
+  readonly isOffline?: boolean;
 }
 
 const brokerVersion = 6;
@@ -70,6 +73,7 @@ export function replicaKey(topicId: string, partition: number): string {
 }
 
 export function encodeBroker(broker: BrokerRegistration): Uint8Array {
+  const offline = [...broker.damaged].filter(([, { isOffline }]) => isOffline).map(([key]) => key);
   const data = encodeJson({
     version: brokerVersion,
     endpoints: broker.endpoints.map(formatEndpointUri),
@@ -79,6 +83,8 @@ export function encodeBroker(broker: BrokerRegistration): Uint8Array {
     rack: broker.rack ?? null,
     directory_id: broker.directoryId,
     damaged: encodeDamaged(broker.damaged),
+    // Complete, unlike `damaged`, which also lists these replicas for the controllers of earlier releases.
+    offline: offline.length === 0 ? undefined : encodeReplicaList(offline),
     stopping: broker.stopping,
     maintenance: broker.inMaintenance || undefined,
     impairments: encodeImpairments(broker.impairments),
@@ -98,7 +104,7 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     endpoints: endpointsIn(fields),
     rack: fields.optionalText('rack'),
     directoryId: fields.text('directory_id'),
-    damaged: decodeDamaged(fields.object('damaged')),
+    damaged: new Map([...decodeDamaged(fields.object('damaged')), ...decodeOffline(fields)]),
     stopping: fields.flag('stopping'),
     inMaintenance: fields.flag('maintenance') || undefined,
     impairments: decodeImpairments(fields),
@@ -107,6 +113,12 @@ export function decodeBroker(path: string, data: Uint8Array): BrokerRegistration
     ...(fields.has('first_epoch') && { firstEpoch: fields.integer('first_epoch', 0, Number.MAX_SAFE_INTEGER) }),
     ...(fields.has('refusals') && { refusals: decodeRefusals(fields.object('refusals')) }),
   };
+}
+
+function decodeOffline(registration: ZnodeFields): DamagedReplicas {
+  const offline: DamagedReplica = { endOffset: 0, leaderEpoch: -1, beyondRecoveryPoint: false, isOffline: true };
+  const keys = registration.has('offline') ? decodeReplicaList(registration.object('offline')) : [];
+  return new Map(keys.map((key) => [key, offline]));
 }
 
 function decodeRefusals(fields: ZnodeFields): TruncationRefusals {

@@ -10,7 +10,7 @@ import { noLeader } from '../metadata/partition-state.ts';
 import { replicaKey } from '../metadata/znode-codecs.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TruncationGuard } from '../replication/truncation-guard.ts';
-import type { WatchedDisk } from './watched-disk.ts';
+import type { DataDisks } from './data-disks.ts';
 
 /**
  * Every state that can block a broker without an error, and every non-fatal problem. A fatal error is reported in the
@@ -23,6 +23,8 @@ const brokerConditions = {
   'stop-slow': { severity: 'error', over: 'this broker has stopped' },
   'disk-full': { severity: 'error', over: 'the disk has free space again' },
   'disk-hangs': { severity: 'error', over: 'the disk responds again' },
+  // A warning, so that the broker stays ready for the replicas in its other directories.
+  'directory-unusable': { severity: 'warning', over: 'all data directories are usable again' },
   impaired: { severity: 'warning', over: 'this broker replicates normally again' },
   'descriptors-exhausted': { severity: 'warning', over: 'there are free file descriptors again' },
   'leader-unreachable': { severity: 'warning', over: 'all leaders can be reached' },
@@ -80,12 +82,28 @@ export class BrokerHealth {
     this.conditions.watch('coordinators-unreachable', { trouble: () => reach.trouble });
   }
 
-  watchDisk(disk: WatchedDisk): void {
+  watchDisk(disks: DataDisks): void {
+    const joined = (texts: readonly (string | undefined)[]): string | undefined =>
+      texts.filter(Boolean).join('; ') || undefined;
+    const isAnyUsable = (): boolean => disks.online.some((disk) => !disk.isFull && disk.slowness === undefined);
     this.conditions.watch('disk-full', {
-      trouble: () => disk.fullness,
-      over: () => `the disk has free space again: ${disk.room}`,
+      trouble: () => (isAnyUsable() ? undefined : joined(disks.online.map((disk) => disk.fullness))),
+      over: () => `the disk has free space again: ${joined(disks.online.map((disk) => disk.room))}`,
     });
-    this.conditions.watch('disk-hangs', { trouble: () => disk.slowness });
+    this.conditions.watch('disk-hangs', {
+      trouble: () => (isAnyUsable() ? undefined : joined(disks.online.map((disk) => disk.slowness))),
+    });
+    this.conditions.watch('directory-unusable', {
+      trouble: () =>
+        joined([
+          ...disks.guards.map(
+            ({ path, failure }) =>
+              failure &&
+              `the data directory ${path} and its replicas are offline (${failure}); mount, repair or replace its disk, and restart the broker`,
+          ),
+          ...(isAnyUsable() ? disks.online.map((disk) => disk.fullness ?? disk.slowness) : []),
+        ]),
+    });
   }
 
   watchMembership(membership: ClusterMembership): void {
@@ -194,6 +212,8 @@ function causeOf(image: MetadataImage, topic: TopicImage, index: number): string
   const purpose = best[0] === undefined ? '' : `, to compare logs with broker ${best[0].brokerId}`;
   if (absent.length > 0) return `(waits for ${list('broker', absent)}${purpose})`;
   const key = replicaKey(topic.id, index);
+  const offline = replicas.filter((id) => brokers.get(id)?.damaged.get(key)?.isOffline);
+  if (offline.length > 0) return `(its data directory is offline on ${list('broker', offline)})`;
   const damaged = replicas.filter((id) => brokers.get(id)?.damaged.has(key));
   return damaged.length > 0
     ? `(the log is damaged on ${list('broker', damaged)})`

@@ -1,4 +1,4 @@
-import { Distribution } from '@naru/observability';
+import type { Distribution } from '@naru/observability';
 import { type Clock, type Disk, type DiskFile, isDiskError } from '@naru/runtime';
 
 /** With fewer free bytes than this, a disk counts as full: the next large batch would not fit. */
@@ -20,11 +20,10 @@ interface RunningSync {
 /** Wraps a disk and detects when it is full or does not respond. */
 export class WatchedDisk {
   readonly disk: Disk;
-  /** How long the syncs of files took, milliseconds. */
-  readonly syncMs = new Distribution();
+  readonly directory: string;
+  readonly #syncMs: Distribution;
   readonly #disk: Disk;
   readonly #clock: Clock;
-  readonly #directory: string;
   /** Syncs in progress, the oldest first. */
   readonly #syncs = new Set<RunningSync>();
   /** Multi-sync operations in progress, the oldest first. */
@@ -33,11 +32,13 @@ export class WatchedDisk {
   #isMeasuringSpace = false;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
   #freeBytes = Number.POSITIVE_INFINITY;
+  #totalBytes = Number.POSITIVE_INFINITY;
 
-  constructor(disk: Disk, clock: Clock, directory: string) {
+  constructor(disk: Disk, clock: Clock, directory: string, syncMs: Distribution) {
+    this.#syncMs = syncMs;
     this.#disk = disk;
     this.#clock = clock;
-    this.#directory = directory;
+    this.directory = directory;
     this.disk = {
       open: async (path, options) => new WatchedFile(this.#fileWatcher, await disk.open(path, options)),
       openNow: (path, options) =>
@@ -68,7 +69,7 @@ export class WatchedDisk {
   /** The reason why the disk is not writable, or undefined if it is writable. */
   get fullness(): string | undefined {
     return this.isFull
-      ? `the disk is full: ${this.room}; this broker stores no records until space is freed`
+      ? `the disk is full: ${this.room}; this broker stores no records there until space is freed`
       : undefined;
   }
 
@@ -77,15 +78,19 @@ export class WatchedDisk {
     return this.#freeBytes;
   }
 
+  get totalBytes(): number {
+    return this.#totalBytes;
+  }
+
   get room(): string {
-    return `${this.#directory} has ${this.#freeBytes} bytes free`;
+    return `${this.directory} has ${this.#freeBytes} bytes free`;
   }
 
   get slowness(): string | undefined {
     const nowMs = this.#clock.monotonicMs();
     const waitedMs = nowMs - Math.min(this.oldestSync?.startedMs ?? nowMs, this.oldestUpdate?.startedMs ?? nowMs);
     if (waitedMs < syncMsMax) return undefined;
-    return `the disk of ${this.#directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago, and this broker acknowledges no writes until the sync completes`;
+    return `the disk of ${this.directory} does not respond: a sync started ${Math.round(waitedMs / 1_000)} s ago, and this broker acknowledges no writes to it until the sync completes`;
   }
 
   get oldestSync(): RunningSync | undefined {
@@ -102,7 +107,7 @@ export class WatchedDisk {
 
   /** Only the duration of this sync matters. It protects no data, and a failed disk also fails the next write. */
   probe(): void {
-    if (this.#syncs.size === 0) this.disk.syncDirectory(this.#directory).catch(() => {});
+    if (this.#syncs.size === 0) this.disk.syncDirectory(this.directory).catch(() => {});
   }
 
   /**
@@ -111,16 +116,18 @@ export class WatchedDisk {
    */
   async #measureSpace(): Promise<void> {
     this.#isMeasuringSpace = true;
-    const freeBytes = await this.#disk.freeBytes(this.#directory).catch(() => this.#freeBytes);
+    const freeBytes = await this.#disk.freeBytes(this.directory).catch(() => this.#freeBytes);
     // Space was freed, which removes the cause of the earlier write failures.
     if (this.#freeBytes < fullBytes && freeBytes >= fullBytes) this.#refusedAtMs = Number.NEGATIVE_INFINITY;
+    const hasChanged = freeBytes !== this.#freeBytes;
     this.#freeBytes = freeBytes;
+    if (hasChanged) this.#totalBytes = await this.#disk.totalBytes(this.directory).catch(() => this.#totalBytes);
     this.#isMeasuringSpace = false;
   }
 
   readonly #fileWatcher: FileWatcher = {
     write: (write) => this.#detectFull(write),
-    sync: (sync, bytes) => this.#time(this.#syncs, sync, bytes, this.syncMs),
+    sync: (sync, bytes) => this.#time(this.#syncs, sync, bytes, this.#syncMs),
   };
 
   #time(running: Set<RunningSync>, sync: Promise<void>, bytes = 0, times?: Distribution): Promise<void> {

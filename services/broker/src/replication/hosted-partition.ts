@@ -43,7 +43,7 @@ export interface HostingEvents {
   stopFetching(partition: Partition): void;
   /** The log was found damaged, or was repaired. */
   damageChanged(): void;
-  /** The disk failed. The broker must stop (row 56). */
+  /** The disk failed. Its data directory must go offline (row 56). */
   storageFailed(hosted: HostedPartition, error: StorageError): void;
   /** The `closed` or `deleted` target was reached. */
   removed(hosted: HostedPartition): void;
@@ -91,6 +91,10 @@ export class HostedPartition {
     return this.#partition !== undefined && !isIntact(this.#partition);
   }
 
+  get #isOffline(): boolean {
+    return this.#options.store.isOffline?.(this.identity) ?? false;
+  }
+
   setTarget(target: Target): void {
     this.#target = target;
     this.#running ??= this.#run().finally(() => {
@@ -124,6 +128,10 @@ export class HostedPartition {
   }
 
   async #reach(target: Target): Promise<void> {
+    if (this.#isOffline && target.kind !== 'closed' && target.kind !== 'deleted') {
+      if (this.#partition !== undefined) await this.#detach(this.#partition);
+      return;
+    }
     switch (target.kind) {
       case 'closed':
       case 'deleted':
@@ -166,7 +174,8 @@ export class HostedPartition {
     if (!partition.isLeader || partition.leaderEpoch !== state.leaderEpoch) {
       this.#options.events.stopFetching(partition);
       if (partition.leaderEpoch >= state.leaderEpoch) return;
-      const isStillWanted = (): boolean => this.#target.kind === 'leader' && this.#target.self === self;
+      const isStillWanted = (): boolean =>
+        this.#target.kind === 'leader' && this.#target.self === self && !this.#isOffline;
       await partition.replica.lead({ self, replicas, state, version }, isStillWanted);
       if (!partition.isLeader) return;
       this.#options.events.led(partition);
@@ -242,7 +251,7 @@ export class HostedPartition {
   }
 
   async #close(target: Extract<Target, { kind: 'closed' | 'deleted' }>): Promise<void> {
-    const wasDamaged = this.isDamaged;
+    const wasDamaged = this.isDamaged || this.#isOffline;
     if (this.#partition !== undefined) await this.#detach(this.#partition);
     if (target.kind === 'deleted') await this.#options.store.delete(this.identity);
     if (wasDamaged) this.#options.events.damageChanged();
@@ -261,10 +270,19 @@ export class HostedPartition {
     if (this.#target.kind === 'follower') this.setTarget({ ...this.#target });
   }
 
+  /** A leader resigns immediately. The replica has no role until the broker restarts. */
+  logOffline(): void {
+    this.#partition?.replica.becomeIdle('storage-failed');
+    // The failure may have occurred during a fetch or a role change of this replica, which must end first.
+    void this.settled().then(() => {
+      if (this.#partition !== undefined) this.setTarget({ ...this.#target });
+    });
+  }
+
   #failed(error: unknown): void {
     if (!(error instanceof StorageError)) throw error;
     // A damaged log has reported itself through `logDamaged`, and the other replicas of this broker are not affected.
-    if (error.code === 'closed' || (error.code === 'damaged' && this.isDamaged)) return;
+    if (this.#isOffline || error.code === 'closed' || (error.code === 'damaged' && this.isDamaged)) return;
     if (error.code === 'full') {
       this.#waitForDiskSpace(error);
       return;

@@ -3,7 +3,8 @@ import { createSimulation } from '@naru/runtime/simulated';
 import { describe, expect, test } from 'vitest';
 import type { Impairments } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
-import { ImpairmentMonitor, type MonitoredDisk } from './impairment-monitor.ts';
+import type { MonitoredDisk } from './disk-faults.ts';
+import { ImpairmentMonitor } from './impairment-monitor.ts';
 
 const leader = {
   id: 2,
@@ -17,6 +18,7 @@ function monitored() {
   const world = {
     node,
     disk: {
+      directory: '/data',
       isFull: false,
       oldestSync: undefined,
       oldestUpdate: undefined,
@@ -39,7 +41,7 @@ function monitored() {
     interBrokerListener: 'INTERNAL',
     timers: node.runtime.timers,
     logger: silentLogger,
-    disk: world.disk,
+    disks: () => [world.disk],
     timeoutMs: 5_000,
     fetchWaitMaxMs: 500,
     brokers: () => world.brokers,

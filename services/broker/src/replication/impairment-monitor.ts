@@ -1,6 +1,7 @@
 import type { Logger } from '@naru/observability';
 import type { Address, Timer, Timers } from '@naru/runtime';
 import { addressOf } from '../metadata/endpoint.ts';
+import { brokersWithout } from '../metadata/features.ts';
 import {
   type FaultStage,
   type Impairments,
@@ -8,25 +9,11 @@ import {
   isFailedOrRecovering,
   isReported,
   type StageTest,
+  worstStage,
 } from '../metadata/impairments.ts';
 import type { BrokerImage } from '../metadata/metadata-image.ts';
 import { type FaultLimits, FaultTracker } from './core/fault-tracker.ts';
-
-/** Implemented by `WatchedDisk`. */
-export interface MonitoredDisk {
-  readonly isFull: boolean;
-  /**
-   * The oldest sync in progress, with the amount of data that it has to write. The object keeps its identity until the
-   * sync completes.
-   */
-  readonly oldestSync: { readonly bytes: number } | undefined;
-  /** The sync that has ended most recently. */
-  readonly lastSync: { readonly durationMs: number; readonly bytes: number };
-  /** Identifies the oldest operation in progress that consists of several syncs. */
-  readonly oldestUpdate: object | undefined;
-  /** Starts a sync unless one is in progress, so that a stall is noticed without writes. */
-  probe(): void;
-}
+import { DiskFaults, type MonitoredDisk, tickMs } from './disk-faults.ts';
 
 export interface ImpairmentMonitorOptions {
   readonly brokerId: number;
@@ -34,7 +21,10 @@ export interface ImpairmentMonitorOptions {
   readonly interBrokerListener: string;
   readonly timers: Timers;
   readonly logger: Logger;
-  readonly disk: MonitoredDisk;
+  /** The disks of the online data directories. */
+  readonly disks: () => readonly MonitoredDisk[];
+  /** The replicas in a data directory, by `replicaKey`. Undefined if the broker has one directory. */
+  readonly replicasIn?: ((directory: string) => readonly string[]) | undefined;
   /** `replica.handover.timeout.ms`. */
   readonly timeoutMs: number;
   /** `replica.fetch.wait.max.ms`: a healthy leader may be silent for this long. */
@@ -49,7 +39,6 @@ export interface ImpairmentMonitorOptions {
   readonly publish: (impairments: Impairments | undefined) => void;
 }
 
-const tickMs = 250;
 const probeIntervalMs = 500;
 /**
  * Fractions of `replica.handover.timeout.ms`. The recovery period must be longer than the time after which a fault is
@@ -57,11 +46,6 @@ const probeIntervalMs = 500;
  */
 const suspectedShare = 0.4;
 const recoveryShare = 0.6;
-/**
- * A sync gets additional time for its data at this rate, 20 MB/s. With `flush.before.ack=false`, one sync may have to
- * write a whole segment, and a working disk needs many seconds for that.
- */
-const slowDiskBytesPerMs = 20_000;
 
 interface Link {
   readonly fault: FaultTracker;
@@ -78,13 +62,10 @@ interface Link {
 export class ImpairmentMonitor {
   readonly #options: ImpairmentMonitorOptions;
   readonly #limits: FaultLimits;
-  readonly #full: FaultTracker;
-  readonly #stalled: FaultTracker;
-  readonly #fullAge = new Age();
-  readonly #syncAge = new Age();
-  readonly #updateAge = new Age();
+  #disks: readonly DiskFaults[];
   readonly #links = new Map<number, Link>();
   #publishedText = '';
+  #publishedReplicas = '';
   #sinceProbeMs = 0;
   #timer: Timer;
 
@@ -93,9 +74,9 @@ export class ImpairmentMonitor {
     this.#options = options;
     const suspectedMs = suspectedShare * timeoutMs;
     this.#limits = { suspectedMs, failedMs: timeoutMs, recoveryMs: recoveryShare * timeoutMs };
-    this.#stalled = new FaultTracker(this.#limits);
-    // A full disk needs no confirmation. The delay only gives other brokers time to report the same fault.
-    this.#full = new FaultTracker({ ...this.#limits, suspectedMs: tickMs, failedMs: suspectedMs });
+    // One of several disks rarely fills up on all brokers at once, so the wait for their reports is shorter.
+    const fullMs = options.replicasIn === undefined ? suspectedMs : suspectedMs / 2;
+    this.#disks = options.disks().map((disk) => new DiskFaults(disk, this.#limits, fullMs));
     this.#timer = options.timers.after(tickMs, this.#tick);
   }
 
@@ -116,29 +97,16 @@ export class ImpairmentMonitor {
 
   readonly #tick = (): void => {
     const brokers = this.#options.brokers();
-    this.#observeDisk();
+    const online = this.#options.disks();
+    this.#disks = this.#disks.filter(({ disk }) => online.includes(disk));
+    for (const faults of this.#disks) faults.observe();
     const activity = this.#options.takeFetchActivity();
     this.#observeLinks(brokers, activity);
-    this.#publishChange();
+    this.#publishChange(brokers);
     this.#sinceProbeMs = (this.#sinceProbeMs + tickMs) % probeIntervalMs;
     if (this.#sinceProbeMs === 0) this.#probe(brokers, activity);
     this.#timer = this.#options.timers.after(tickMs, this.#tick);
   };
-
-  /** A sync ages only while it is the oldest one, so a long queue that moves is not a stall. */
-  #observeDisk(): void {
-    const { disk } = this.#options;
-    this.#full.observe(this.#fullAge.tick(disk.isFull ? disk : undefined), tickMs);
-    const syncMs = this.#syncAge.tick(disk.oldestSync) - (disk.oldestSync?.bytes ?? 0) / slowDiskBytesPerMs;
-    // An update becomes suspected as early as a sync does, which starts the probes, but it is allowed to take as long
-    // as two syncs.
-    const updateMs = this.#updateAge.tick(disk.oldestUpdate);
-    // Each of several overlapping slow syncs is the oldest only briefly, so only a fast sync ends a stall.
-    const { durationMs, bytes } = disk.lastSync;
-    const lastMs = this.#stalled.stage === undefined ? 0 : durationMs - bytes / slowDiskBytesPerMs;
-    const suspicionMs = Math.min(Math.max(updateMs, lastMs), this.#limits.suspectedMs);
-    this.#stalled.observe(Math.max(syncMs, updateMs / 2, suspicionMs), tickMs);
-  }
 
   #observeLinks(brokers: ReadonlyMap<number, BrokerImage>, activity: ReadonlyMap<number, boolean>): void {
     for (const [brokerId, hasResponded] of activity) {
@@ -164,7 +132,9 @@ export class ImpairmentMonitor {
    * would not notice the fault.
    */
   #probe(brokers: ReadonlyMap<number, BrokerImage>, activity: ReadonlyMap<number, boolean>): void {
-    if ([...brokers.values()].some(({ impairments }) => impairments?.disk !== undefined)) this.#options.disk.probe();
+    if ([...brokers.values()].some(({ impairments }) => impairments?.disk ?? impairments?.directories)) {
+      for (const { disk } of this.#disks) disk.probe();
+    }
     for (const [brokerId, link] of this.#links) {
       const address = this.#addressOf(brokerId);
       if (address === undefined || link.isProbing || activity.has(brokerId)) continue;
@@ -181,16 +151,30 @@ export class ImpairmentMonitor {
     return broker && addressOf(broker, this.#options.interBrokerListener);
   }
 
-  #publishChange(): void {
+  #publishChange(brokers: ReadonlyMap<number, BrokerImage>): void {
     const text = this.#describe(isReported).join(', ');
-    if (text === this.#publishedText) return;
+    if (text === '' && this.#publishedText === '') return;
+    const disks = this.#diskImpairments(brokers);
+    const listed = disks.directories?.map(({ replicas }) => [...replicas].join()).join(' ') ?? 'all';
+    if (text === this.#publishedText && listed === this.#publishedReplicas) return;
     this.#publishedText = text;
+    this.#publishedReplicas = listed;
     this.#options.logger.info({ impairments: text || 'none' }, 'the impairments of this broker have changed');
-    const stages = [this.#full.stage, this.#stalled.stage];
-    const disk = (['failed', 'recovering', 'suspected'] as const).find((stage) => stages.includes(stage));
     const links = new Map<number, FaultStage>();
     for (const [brokerId, { fault }] of this.#links) if (fault.stage !== undefined) links.set(brokerId, fault.stage);
-    this.#options.publish(text === '' ? undefined : { disk, links });
+    this.#options.publish(text === '' ? undefined : { ...disks, links });
+  }
+
+  /** Earlier releases know only faults of a whole broker. */
+  #diskImpairments(brokers: ReadonlyMap<number, BrokerImage>): Omit<Impairments, 'links'> {
+    const { replicasIn } = this.#options;
+    const worst = worstStage(this.#disks.map(({ stage }) => stage));
+    if (worst === undefined || replicasIn === undefined || brokersWithout(brokers, 'log_directories').length > 0)
+      return { disk: worst };
+    const directories = this.#disks.flatMap(({ disk, stage }) =>
+      stage === undefined ? [] : [{ stage, replicas: new Set(replicasIn(disk.directory)) }],
+    );
+    return { disk: undefined, directories };
   }
 
   #describe(counts: StageTest): string[] {
@@ -198,8 +182,11 @@ export class ImpairmentMonitor {
     const add = ({ stage }: FaultTracker, cause: string): void => {
       if (counts(stage)) causes.push(stage === 'failed' ? cause : `${cause} (${stage})`);
     };
-    add(this.#full, 'the disk of this broker is full');
-    add(this.#stalled, 'the disk of this broker does not complete a sync');
+    for (const { disk, full, stalled } of this.#disks) {
+      const owner = this.#options.replicasIn === undefined ? 'this broker' : disk.directory;
+      add(full, `the disk of ${owner} is full`);
+      add(stalled, `the disk of ${owner} does not complete a sync`);
+    }
     for (const [brokerId, { fault }] of this.#links) {
       if (!counts(fault.stage)) continue;
       const address = this.#addressOf(brokerId);
@@ -207,17 +194,5 @@ export class ImpairmentMonitor {
       add(fault, `this broker gets no response from broker ${brokerId}${place}`);
     }
     return causes;
-  }
-}
-
-/** Measures how long consecutive ticks have observed the same object. */
-class Age {
-  #seen: object | undefined;
-  #ageMs = 0;
-
-  tick(current: object | undefined): number {
-    this.#ageMs = current !== undefined && current === this.#seen ? this.#ageMs + tickMs : 0;
-    this.#seen = current;
-    return this.#ageMs;
   }
 }

@@ -17,6 +17,8 @@ export interface LogStore {
    * quarantined (row 18).
    */
   open(identity: LogIdentity, config: LogConfig): Promise<PartitionLog>;
+  /** Whether the data directory of the log has failed. The log is then closed and cannot be opened. */
+  isOffline?(identity: LogIdentity): boolean;
   /** Closes the log and quarantines it for analysis, so that `open` creates an empty one (rows 57, 58). */
   quarantine(identity: LogIdentity): Promise<void>;
   /** Copies the records from `offset` on into a quarantined directory before they are truncated; returns its path. */

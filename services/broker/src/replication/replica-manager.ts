@@ -4,7 +4,7 @@ import type { Clock, Deadlines, Random, Timer, Timers, TurnEnd } from '@naru/run
 import type { LogConfig } from '../log/log-config.ts';
 import type { StorageError } from '../log/log-errors.ts';
 import { addressOf } from '../metadata/endpoint.ts';
-import { cannotFollow, isFailedOrRecovering } from '../metadata/impairments.ts';
+import { cannotFollow, impairmentsOfReplica, isFailedOrRecovering } from '../metadata/impairments.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { BrokerImage, ConfigOverrides, MetadataImage, TopicImage } from '../metadata/metadata-image.ts';
 import {
@@ -50,8 +50,8 @@ export interface ReplicaManagerOptions {
   readonly logConfigOf: (overrides: ConfigOverrides) => LogConfig;
   /** Called when `damaged` has changed. */
   readonly onDamagedChanged: () => void;
-  /** The disk failed. The broker must stop. */
-  readonly onStorageFailed: (error: StorageError) => void;
+  /** The disk of a replica failed. */
+  readonly onStorageFailed: (error: StorageError, replica: LogIdentity) => void;
 }
 
 /** The interval at which the lag of followers is checked, in milliseconds. */
@@ -146,6 +146,12 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
 
   logDamaged(topicId: string, partition: number): void {
     this.#byTopicId.get(topicId)?.get(partition)?.logDamaged();
+  }
+
+  /** Called when the data directory of these replicas has failed. */
+  logsOffline(logs: readonly LogIdentity[]): void {
+    for (const { topicId, partition } of logs) this.#byTopicId.get(topicId)?.get(partition)?.logOffline();
+    this.#options.onDamagedChanged();
   }
 
   // Finding a replica.
@@ -273,10 +279,10 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
    * Returns no followers while the ISR is below `min.insync.replicas`, because any replica that has caught up is then
    * better than none.
    */
-  #impairedFollowersOf({ topic: name, partition }: LogIdentity): readonly BrokerImage[] {
+  #impairedFollowersOf({ topic: name, topicId, partition }: LogIdentity): readonly BrokerImage[] {
     const { brokerId, logConfigOf } = this.#options;
     const impaired = this.#impaired.filter(({ impairments }) =>
-      cannotFollow(impairments, brokerId, isFailedOrRecovering),
+      cannotFollow(impairmentsOfReplica(impairments, replicaKey(topicId, partition)), brokerId, isFailedOrRecovering),
     );
     const topic = this.#image?.topics.get(name);
     const image = topic?.partitions[partition];
@@ -405,7 +411,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
       }
     },
     damageChanged: () => this.#options.onDamagedChanged(),
-    storageFailed: (_, error) => this.#options.onStorageFailed(error),
+    storageFailed: ({ identity }, error) => this.#options.onStorageFailed(error, identity),
     removed: ({ identity }) => {
       const partitions = this.#byTopicId.get(identity.topicId);
       partitions?.delete(identity.partition);

@@ -60,6 +60,8 @@ const changes: { readonly [Name in Exclude<keyof ClientCalls, Unaudited>]: Chang
       errorCode: each.errorCode,
     }));
   },
+  alterReplicaLogDirs: ({ replicas }, { results }) =>
+    results.map(({ topic, partition, errorCode }, i) => ({ topic, partition, path: replicas[i]?.path, errorCode })),
   deleteRecords: (_, { partitions }) =>
     partitions.map(({ topic, partition, lowWatermark: before, errorCode }) => ({
       topic,

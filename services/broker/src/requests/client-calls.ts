@@ -7,6 +7,7 @@ import {
   describeAclsRule,
 } from './admin/acls.ts';
 import { alterConfigs, alterConfigsRule } from './admin/alter-configs.ts';
+import { alterReplicaLogDirs, alterReplicaLogDirsRule } from './admin/alter-replica-log-dirs.ts';
 import {
   alterClientQuotas,
   alterClientQuotasRule,
@@ -84,6 +85,7 @@ export function clientCalls(deps: RequestDependencies) {
     describeRebalance: check(describeRebalanceRule, () => describeRebalance(admin)),
     deleteRecords: check(deleteRecordsRule, (request) => deleteRecords(logs, request)),
     describeLogDirs: check(describeLogDirsRule, (request) => describeLogDirs(logs, request)),
+    alterReplicaLogDirs: check(alterReplicaLogDirsRule, (request) => alterReplicaLogDirs(logs, request)),
     describeProducers: check(describeProducersRule, (request) => describeProducers(logs.replicas, request)),
     readReplica: check(readReplicaRule, (request) => readReplica(logs.replicas, request)),
     electLeaders: check(electLeadersRule, (request) => electLeaders(admin, request)),

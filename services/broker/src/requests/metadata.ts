@@ -5,6 +5,7 @@ import { addressOf } from '../metadata/endpoint.ts';
 import { isAlive, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { type Member, noLeader } from '../metadata/partition-state.ts';
+import { replicaKey } from '../metadata/znode-codecs.ts';
 import { eachItem, mapAwaitable, type Rule } from './authorization/acl-rule.ts';
 import { need } from './authorization/required-acls.ts';
 
@@ -97,7 +98,10 @@ function describePartition(
     leaderEpoch: state?.leaderEpoch ?? -1,
     replicas: [...replicas],
     isr: ids(state?.isr),
-    offlineReplicas: replicas.filter((brokerId) => !image.brokers.has(brokerId)),
+    offlineReplicas: replicas.filter((brokerId) => {
+      const damaged = image.brokers.get(brokerId)?.damaged;
+      return damaged === undefined || (damaged.size > 0 && damaged.get(replicaKey(topic.id, partition))?.isOffline);
+    }),
     elr: ids(state?.elr),
     lastKnownElr: [],
     addingReplicas: [...adding],

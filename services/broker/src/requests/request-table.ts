@@ -70,6 +70,7 @@ export function requestTable({ produce, fetch, calls }: ServedRequests): Request
       entry(brokerMethods.listPartitionReassignments, calls.listPartitionReassignments, largeCost),
       entry(brokerMethods.deleteRecords, calls.deleteRecords, largeCost),
       entry(brokerMethods.describeLogDirs, calls.describeLogDirs, largeCost),
+      entry(brokerMethods.alterReplicaLogDirs, calls.alterReplicaLogDirs, largeCost),
       entry(brokerMethods.describeProducers, calls.describeProducers, largeCost),
       entry(brokerMethods.readReplica, calls.readReplica, readReplicaBytesMax),
       entry(brokerMethods.electLeaders, calls.electLeaders, largeCost),

@@ -11,7 +11,7 @@ export function openAuditLog(
   const { runtime, config, logger, parts } = context;
   const given = config['audit.log.file'];
   if (!given && !isSecured(config)) return undefined;
-  const path = given || join(config['node.dir'] ?? config['log.dirs'], 'audit.log');
+  const path = given || join(config.nodeDirectory, 'audit.log');
   const audit = new AuditLog({ path, ...runtime, logger });
   parts.started('audit log', () => audit.close());
   return audit;
@@ -19,5 +19,5 @@ export function openAuditLog(
 
 /** On a secured broker, changes over the HTTP port need the token in the node's directory. */
 export function changePolicyOf({ config, audit }: Pick<BrokerContext, 'config' | 'audit'>): ChangePolicy {
-  return { tokenDirectory: isSecured(config) ? (config['node.dir'] ?? config['log.dirs']) : undefined, audit };
+  return { tokenDirectory: isSecured(config) ? config.nodeDirectory : undefined, audit };
 }

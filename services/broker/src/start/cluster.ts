@@ -1,7 +1,10 @@
-import { CoordinatorReach, openSession, type SessionOptions } from '@naru/coordinator-client';
+import { CoordinatorReach, type CoordinatorSession, openSession, type SessionOptions } from '@naru/coordinator-client';
+import { isDiskError } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
+import { StorageError } from '../log/log-errors.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
+import { isCoordinatorError } from '../metadata/coordinator-errors.ts';
 import type { Endpoint } from '../metadata/endpoint.ts';
 import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
@@ -18,7 +21,7 @@ export function coordinatorSessions({ config, health }: BrokerContext): SessionO
   return { servers: config['coordinator.connect'], timeoutMs: config['session.timeout.ms'], reach, transport };
 }
 
-/** The id that is stored in the data directory. If the directory is new or damaged, it comes from the coordinators. */
+/** The id that is stored in the data directories. If one is new, damaged or different, it comes from the coordinators. */
 export async function clusterIdOf(context: BrokerContext, sessions: SessionOptions): Promise<string> {
   const clusterId = await findClusterId(context, sessions);
   const wanted = context.config['cluster.id'];
@@ -31,18 +34,38 @@ export async function clusterIdOf(context: BrokerContext, sessions: SessionOptio
   return clusterId;
 }
 
-async function findClusterId(
-  { runtime, coordinatorRuntime, config, logger }: BrokerContext,
-  sessions: SessionOptions,
-): Promise<string> {
-  const stored = await storedClusterId(runtime.disk, config['log.dirs'], logger);
-  if (stored !== undefined) return stored;
-  const session = await openSession(coordinatorRuntime, sessions, logger);
-  try {
+async function findClusterId(context: BrokerContext, sessions: SessionOptions): Promise<string> {
+  const { runtime, config, logger } = context;
+  const reads = config.dataDirectories.map((path) =>
+    storedClusterId(runtime.disk, path, logger).catch((error: unknown) => {
+      const hasFailed = isDiskError(error) || (error instanceof StorageError && error.code === 'failed');
+      if (!hasFailed || config.dataDirectories.length === 1) throw error;
+      return undefined;
+    }),
+  );
+  const [stored, ...others] = new Set(await Promise.all(reads));
+  if (stored !== undefined && others.length === 0) return stored;
+  return withSession(context, sessions, async (session) => {
     await ensureTree(session);
-    return await ensureClusterId(session, runtime.random, config['cluster.id']);
-  } finally {
-    await session.close();
+    return ensureClusterId(session, runtime.random, config['cluster.id']);
+  });
+}
+
+/** Runs repeatable work in a temporary session, before the broker has registered. */
+export async function withSession<Result>(
+  { coordinatorRuntime, logger }: BrokerContext,
+  sessions: SessionOptions,
+  work: (session: CoordinatorSession) => Promise<Result>,
+): Promise<Result> {
+  for (;;) {
+    const session = await openSession(coordinatorRuntime, sessions, logger);
+    try {
+      return await work(session);
+    } catch (error) {
+      if (!isCoordinatorError(error, 'connection-loss', 'session-expired')) throw error;
+    } finally {
+      await session.close();
+    }
   }
 }
 

@@ -52,7 +52,7 @@ export class CoordinatorLink {
     this.#context = context;
     this.#options = options;
     const delayMs = config['metadata.backup.delay.ms'];
-    const directories = delayMs < 0 ? [] : [config['log.dirs']];
+    const directories = delayMs < 0 ? [] : config.dataDirectories;
     this.#backup = new MetadataBackup({ ...options, runtime, directories, delayMs, known: this.#known, logger });
   }
 

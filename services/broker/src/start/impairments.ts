@@ -1,6 +1,8 @@
 import { peerMethods, type Rpc, type RpcChannel, RpcError } from '@naru/rpc';
 import type { Address } from '@naru/runtime';
-import type { WatchedDisk } from '../observability/watched-disk.ts';
+import type { LogManager } from '../log/log-manager.ts';
+import { replicaKey } from '../metadata/znode-codecs.ts';
+import type { DataDisks } from '../observability/data-disks.ts';
 import { ImpairmentMonitor } from '../replication/impairment-monitor.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerContext } from './broker-context.ts';
@@ -9,7 +11,8 @@ import type { Cluster } from './cluster.ts';
 const probeTimeoutMs = 2_000;
 
 interface Watched {
-  readonly disk: WatchedDisk;
+  readonly disk: DataDisks;
+  readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly rpc: Rpc;
 }
@@ -18,14 +21,15 @@ interface Watched {
 export function reportImpairments(
   { runtime, config, logger, health, parts }: BrokerContext,
   { membership, publisher }: Cluster,
-  { disk, replicas, rpc }: Watched,
+  { disk, logs, replicas, rpc }: Watched,
 ): void {
   const monitor = new ImpairmentMonitor({
     brokerId: config['broker.id'],
     interBrokerListener: config.listening.interBroker,
     timers: runtime.timers,
     logger,
-    disk,
+    disks: () => disk.online,
+    replicasIn: disk.all.length === 1 ? undefined : (path) => replicasIn(logs, path),
     timeoutMs: config['replica.handover.timeout.ms'],
     fetchWaitMaxMs: config['replica.fetch.wait.max.ms'],
     brokers: () => (membership.self === undefined ? new Map() : publisher.image.brokers),
@@ -39,6 +43,11 @@ export function reportImpairments(
   });
   health.conditions.watch('impaired', { trouble: () => monitor.trouble });
   parts.started('impairment monitor', () => monitor.close());
+}
+
+function replicasIn({ directories }: LogManager, path: string): readonly string[] {
+  const { logs = [], arriving = [] } = directories.at(path) ?? {};
+  return [...[...logs].map(({ topicId, partition }) => replicaKey(topicId, partition)), ...arriving];
 }
 
 /**

@@ -10,12 +10,13 @@ import { PeerChannels } from '../replication/peer-channels.ts';
 import { ReplicaManager } from '../replication/replica-manager.ts';
 import { ReplicationThrottle } from '../replication/replication-throttle.ts';
 import { TruncationGuard } from '../replication/truncation-guard.ts';
-import { type BrokerContext, failStorage } from './broker-context.ts';
+import type { BrokerContext } from './broker-context.ts';
 import type { Cluster } from './cluster.ts';
 import { storeOf } from './storage.ts';
 
 export interface Replication {
   readonly replicas: ReplicaManager;
+  readonly logs: LogManager;
   readonly leaders: LeaderConfirmation;
   readonly peers: PeerChannels;
   readonly deadlines: Deadlines;
@@ -60,7 +61,7 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
     },
     logConfigOf: logConfigReader(() => dynamic.topicDefaults, logger),
     onDamagedChanged: () => reportDamaged(context, cluster, logs),
-    onStorageFailed: (error) => failStorage(context, error),
+    onStorageFailed: (error, replica) => logs.directories.failed(error, replica),
   });
   late.replicas = replicas;
   health.watchReplicas(replicas, publisher);
@@ -72,7 +73,8 @@ export function replicate(context: BrokerContext, cluster: Cluster, logs: LogMan
   });
   parts.started('leadership', () => replicas.setSelf(undefined));
   followCluster(context, cluster, replicas);
-  return { replicas, deadlines, turnEnd, ...connectBrokers(context, cluster, rpc, turnEnd) };
+  membership.subscribe({ onJoined: () => void logs.mover.resume() });
+  return { replicas, logs, deadlines, turnEnd, ...connectBrokers(context, cluster, rpc, turnEnd) };
 }
 
 function guardTruncations(

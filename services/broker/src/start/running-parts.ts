@@ -1,6 +1,7 @@
 /** The order in which the parts of a broker go into service. They stop in the reverse order. */
 const startOrder = [
   'conditions',
+  'disks',
   'audit log',
   'HTTP port',
   'certificates',

@@ -13,7 +13,7 @@ export function startScrubber(context: BrokerContext, logs: LogManager): Scrubbe
   const scrubber = new Scrubber({
     runtime,
     logger,
-    directory: config['log.dirs'],
+    directory: logs.directories.online[0]?.path ?? config.nodeDirectory,
     logs: () => logs.logs,
     settings: {
       get isEnabled() {

@@ -1,23 +1,60 @@
+import type { SessionOptions } from '@naru/coordinator-client';
 import type { Runtime } from '@naru/runtime';
+import { normalizedDirectory } from '../config/data-directories.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import type { CleanerSettings } from '../log/compaction/cleaner.ts';
 import { quarantineSegments } from '../log/files/quarantined-segments.ts';
 import { LogManager } from '../log/log-manager.ts';
+import type { SeveralDirectories } from '../log/log-manager-options.ts';
+import { keyOf } from '../log/log-registry.ts';
 import { topicById } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
+import { readRegisteredDirectory, readStoredReplicas } from '../metadata/stored-replicas.ts';
+import { DataDisks } from '../observability/data-disks.ts';
 import type { LogStore } from '../replication/log-store.ts';
 import { type BrokerContext, failStorage } from './broker-context.ts';
+import { withSession } from './cluster.ts';
 import { startScrubber } from './scrubbing.ts';
 
-/** Opens and recovers the logs in the data directory. */
-export async function openStorage(context: BrokerContext, clusterId: string): Promise<LogManager> {
+/** A directory with less free space receives new replicas only if there is no better directory. */
+const freeShareMin = 0.1;
+
+export function watchDisks({
+  runtime,
+  config,
+  health,
+  parts,
+}: Pick<BrokerContext, 'runtime' | 'config' | 'health' | 'parts'>): DataDisks {
+  // A hung disk must not use up the time in which the other directories can be closed cleanly.
+  const timeoutMs = (): number =>
+    Math.max(
+      config['replica.handover.timeout.ms'],
+      health.phase === 'stopping' ? 0 : config['log.dir.failure.timeout.ms'],
+    );
+  const disks = new DataDisks(runtime, config.dataDirectories, timeoutMs);
+  parts.started('disks', () => disks.close());
+  return disks;
+}
+
+/** Opens and recovers the logs in the data directories. */
+export async function openStorage(
+  context: BrokerContext,
+  disks: DataDisks,
+  { clusterId, sessions }: { readonly clusterId: string; readonly sessions: SessionOptions },
+): Promise<LogManager> {
   const { runtime, logger, config, dynamic, health, parts, late } = context;
   health.phase = 'recovery';
   health.begin('start-slow', `recovering the logs in ${config['log.dirs']}`);
   const logs = await LogManager.open({
     runtime,
     logger,
-    directories: [config['log.dirs']],
+    directories: config.dataDirectories,
+    several: disks.guards.length === 0 ? undefined : severalDirectories(context, disks),
+    cluster: {
+      registeredId: () =>
+        withSession(context, sessions, (session) => readRegisteredDirectory(session, config['broker.id'])),
+      assignedLogs: () => withSession(context, sessions, (session) => readStoredReplicas(session, config['broker.id'])),
+    },
     brokerId: config['broker.id'],
     clusterId,
     defaultConfig: config.topicDefaults,
@@ -45,6 +82,21 @@ export async function openStorage(context: BrokerContext, clusterId: string): Pr
   return logs;
 }
 
+function severalDirectories({ dynamic, late }: BrokerContext, disks: DataDisks): SeveralDirectories {
+  return {
+    guards: disks.guards,
+    isImpaired: (path) => disks.of(path)?.isFull || disks.of(path)?.slowness !== undefined,
+    isNearlyFull: (path) => {
+      const { freeBytes = 0, totalBytes = 0 } = disks.of(path) ?? {};
+      return freeBytes < freeShareMin * totalBytes;
+    },
+    isCordoned: (path) =>
+      dynamic.get('cordoned.log.dirs').some((each) => each === '*' || normalizedDirectory(each) === path),
+    moveBytesPerSecond: () => dynamic.get('replica.alter.log.dirs.io.max.bytes.per.second'),
+    onOffline: (logs) => late.replicas?.logsOffline(logs),
+  };
+}
+
 /** Each pass of the log cleaner reads the current values. */
 function cleanerSettings(dynamic: DynamicConfig): CleanerSettings {
   return {
@@ -68,6 +120,7 @@ export function storeOf(logs: LogManager, runtime: Pick<Runtime, 'disk' | 'rando
       log.updateConfig(config);
       return log;
     },
+    isOffline: ({ topicId, partition }) => logs.directories.offlineLogs.has(keyOf(topicId, partition)),
     quarantine: ({ topicId, partition }) => logs.quarantine(topicId, partition),
     quarantineEnd: (log, offset) => quarantineSegments(runtime, log, offset),
     delete: ({ topicId, partition }) => logs.delete(topicId, partition),
@@ -90,7 +143,8 @@ export function deleteRemovedLogs(
     const replicas = topicById(image, topicId)?.partitions[partition]?.replicas;
     return image.deletedTopicIds.has(topicId) || (replicas !== undefined && !replicas.includes(config['broker.id']));
   };
-  for (const { topicId, partition, topic, damage } of [...logs.logs]) {
+  const offline = [...logs.directories.offlineLogs.values()].map((log) => ({ ...log, damage: 'offline' }));
+  for (const { topicId, partition, topic, damage } of [...logs.logs, ...offline]) {
     if (!isRemoved(topicId, partition)) continue;
     // The registration lists the damaged log. If the entry remained, a later replica on this broker could never join
     // the ISR.

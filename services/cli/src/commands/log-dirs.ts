@@ -50,8 +50,8 @@ function listed(text: string | undefined): string[] {
 function shown({ path, error, replicas }: LogDirDescription, topics: ReadonlySet<string>) {
   const wanted = replicas.filter(({ topic }) => topics.size === 0 || topics.has(topic));
   return {
-    partitions: wanted.map(({ topic, partition, sizeBytes, offsetLag }) => {
-      return { partition: `${topic}-${partition}`, size: sizeBytes, offsetLag, isFuture: false };
+    partitions: wanted.map(({ topic, partition, sizeBytes, offsetLag, isFuture = false }) => {
+      return { partition: `${topic}-${partition}`, size: sizeBytes, offsetLag, isFuture };
     }),
     error: error?.message ?? null,
     logDir: path,

@@ -47,7 +47,7 @@ const actions = ['info', 'format', 'random-uuid'] as const;
 
 export const command: Command<typeof flags> = {
   name: 'storage',
-  summary: "Prints or prepares a broker's data directory. A broker also formats a new directory by itself.",
+  summary: "Prints or prepares a broker's data directories. A broker also formats a new directory by itself.",
   usage: `kafka-storage.sh ${actions.join('|')} [-c <file>] [flags]`,
   flags,
   actions,
@@ -60,14 +60,16 @@ export const command: Command<typeof flags> = {
     if (values.config === undefined) throw new UsageError(`${action} needs --config`);
     const { readBrokerConfig } = await import('@naru/broker');
     const given = { file: readPropertiesFile(values.config), overrides: {} };
-    const directory = readBrokerConfig(given, hostSources)['log.dirs'];
-    const identity = join(directory, 'meta.properties');
-    if (action === 'info') return info(directory, identity);
-    if (existsSync(identity) && !values['ignore-formatted']) {
-      throw new CommandError(`Log directory ${directory} is already formatted. Use --ignore-formatted to continue.`);
+    const { dataDirectories } = readBrokerConfig(given, hostSources);
+    if (action === 'info') return Math.max(...dataDirectories.map(info));
+    const used = dataDirectories.find((directory) => existsSync(join(directory, 'meta.properties')));
+    if (used !== undefined && !values['ignore-formatted']) {
+      throw new CommandError(`Log directory ${used} is already formatted. Use --ignore-formatted to continue.`);
     }
-    mkdirSync(directory, { recursive: true });
-    print(`Log directory ${directory} is ready. A broker formats a new directory when it starts.`);
+    for (const directory of dataDirectories) {
+      mkdirSync(directory, { recursive: true });
+      print(`Log directory ${directory} is ready. A broker formats a new directory when it starts.`);
+    }
     if (values['add-scram'].length === 0) return 0;
     const users = values['add-scram'].flatMap((user) => ['--add-scram', user]);
     throw new Redirection(['add-user', '--config', values.config, ...users]);
@@ -80,7 +82,8 @@ function uuid(): string {
   return id.startsWith('-') ? uuid() : id;
 }
 
-function info(directory: string, identity: string): number {
+function info(directory: string): number {
+  const identity = join(directory, 'meta.properties');
   if (!existsSync(identity)) {
     const problem = existsSync(directory) ? 'is not formatted' : 'does not exist';
     throw new CommandError(`${directory} ${problem}; the broker formats it when it starts`);

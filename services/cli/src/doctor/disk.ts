@@ -7,18 +7,24 @@ import { measureSync } from './sync-time.ts';
 const freeShareMin = 0.1;
 const syncMsMax = 20;
 
+interface DiskUse {
+  readonly node: NodeFile;
+  readonly directory: string;
+}
+
 /**
  * Checks each disk once. The disks are checked sequentially, because concurrent measurements would slow each other
  * down.
  */
 export async function examineDisks(nodes: readonly NodeFile[]): Promise<readonly Examination[]> {
   const results: Examination[] = [];
-  const disks = new Map<number, NodeFile[]>();
-  for (const node of nodes) {
+  const disks = new Map<number, DiskUse[]>();
+  const uses = nodes.flatMap((node) => node.dataDirectories.map((directory) => ({ node, directory })));
+  for (const { node, directory } of uses) {
     try {
-      await access(node.dataDirectory, constants.W_OK);
-      const { dev } = await stat(node.dataDirectory);
-      disks.set(dev, [...(disks.get(dev) ?? []), node]);
+      await access(directory, constants.W_OK);
+      const { dev } = await stat(directory);
+      disks.set(dev, [...(disks.get(dev) ?? []), { node, directory }]);
     } catch (error) {
       results.push({ seen: [], findings: [], notChecked: [`the disk of ${node.name}: ${(error as Error).message}`] });
     }
@@ -27,9 +33,11 @@ export async function examineDisks(nodes: readonly NodeFile[]): Promise<readonly
   return results;
 }
 
-async function examineDisk(sharing: readonly NodeFile[]): Promise<Examination> {
-  const names = listed(sharing.map(({ name }) => name));
-  const directory = (sharing[0] as NodeFile).dataDirectory;
+async function examineDisk(sharing: readonly DiskUse[]): Promise<Examination> {
+  const names = listed(
+    sharing.map(({ node, directory }) => (node.dataDirectories.length > 1 ? `${node.name} (${directory})` : node.name)),
+  );
+  const { directory } = sharing[0] as DiskUse;
   const { bavail, blocks } = await statfs(directory);
   const share = bavail / blocks;
   const percent = `${(100 * share).toFixed(share < freeShareMin ? 1 : 0)} % free`;

@@ -10,8 +10,8 @@ import type { TlsUse } from './certificates.ts';
 export interface NodeFile {
   readonly name: string;
   readonly kind: 'broker' | 'coordinator';
-  /** The directory with the records of a broker or the log of a coordinator. */
-  readonly dataDirectory: string;
+  /** The directories with the records of a broker or the log of a coordinator. */
+  readonly dataDirectories: readonly string[];
   /** The directory that contains `node.pid`. */
   readonly nodeDirectory: string;
   /** `max.connections` of a broker. */
@@ -33,7 +33,7 @@ export function readNodeFile(path: string): NodeFile {
     return {
       name,
       kind: 'coordinator',
-      dataDirectory: directory,
+      dataDirectories: [directory],
       nodeDirectory: directory,
       connectionsMax: 0,
       members,
@@ -41,7 +41,6 @@ export function readNodeFile(path: string): NodeFile {
     };
   }
   const config = parseBrokerConfig(values);
-  const dataDirectory = config['log.dirs'];
   const listeners = [...config.listenerTls].map(([name, values]) => {
     return {
       values,
@@ -51,8 +50,8 @@ export function readNodeFile(path: string): NodeFile {
   return {
     name: `broker ${config['broker.id']}`,
     kind: 'broker',
-    dataDirectory,
-    nodeDirectory: config['node.dir'] ?? dataDirectory,
+    dataDirectories: config.dataDirectories,
+    nodeDirectory: config.nodeDirectory,
     connectionsMax: config['max.connections'],
     members: 0,
     tls: [...listeners, ...(config['coordinator.security.protocol'] === 'SSL' ? [{ values: config }] : [])],

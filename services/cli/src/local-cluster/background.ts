@@ -41,7 +41,7 @@ export async function startInBackground(argv: readonly string[]): Promise<number
     ? { ...hostSources, environment: Object.fromEntries(others) }
     : hostSources;
   const config = readBrokerConfig({ file: properties, overrides: keyValues('override', values.override) }, sources);
-  return detach('broker', config['broker.id'], config['node.dir'] ?? config['log.dirs'], argv);
+  return detach('broker', config['broker.id'], config.nodeDirectory, argv);
 }
 
 /** Runs `zookeeper-server-start.sh -daemon FILE`. `argv` starts a coordinator with `settings` in the foreground. */

@@ -47,7 +47,15 @@ import type {
 } from './group-results.ts';
 import { KafkaJsAdmin } from './kafkajs-admin.ts';
 import { LogAdmin } from './log-admin.ts';
-import type { DeletedRecords, LogDirDescription, RecordsToDelete, ReplicaBatches, ReplicaRead } from './log-results.ts';
+import type {
+  DeletedRecords,
+  LogDirDescription,
+  RecordsToDelete,
+  ReplicaBatches,
+  ReplicaLogDir,
+  ReplicaLogDirResult,
+  ReplicaRead,
+} from './log-results.ts';
 import type { Outcomes } from './outcomes.ts';
 import { PlacementAdmin } from './placement-admin.ts';
 import type {
@@ -394,6 +402,17 @@ export class Admin {
     options: AdminCallOptions = {},
   ): Promise<ReadonlyMap<number, readonly LogDirDescription[]>> {
     return this.#calls.run('describeLogDirs', options, (limit) => this.#logs.describeDirs(brokerIds, limit));
+  }
+
+  /**
+   * Starts moving replicas to other log directories of their brokers (KIP-113), with outcomes in the order of the
+   * replicas. `describeLogDirs` lists each copy with `isFuture` until it is complete.
+   */
+  alterReplicaLogDirs(
+    replicas: readonly ReplicaLogDir[],
+    options: AdminCallOptions = {},
+  ): Outcomes<ReplicaLogDirResult> {
+    return this.#calls.change('alterReplicaLogDirs', options, (limit) => this.#logs.alterDirs(replicas, limit));
   }
 
   /**

@@ -1,4 +1,6 @@
+import { errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import { toBroker } from '../cluster/broker-calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { KafkaError } from '../errors.ts';
@@ -7,7 +9,15 @@ import { isCount, isListOf, isObject, isText, mustBe } from '../usage.ts';
 import { checkRecordsToDelete } from './admin-usage.ts';
 import type { TimeLimit } from './call-runner.ts';
 import { liveBrokerIds } from './cluster-admin.ts';
-import type { DeletedRecords, LogDirDescription, RecordsToDelete, ReplicaBatches, ReplicaRead } from './log-results.ts';
+import type {
+  DeletedRecords,
+  LogDirDescription,
+  RecordsToDelete,
+  ReplicaBatches,
+  ReplicaLogDir,
+  ReplicaLogDirResult,
+  ReplicaRead,
+} from './log-results.ts';
 
 const replicaBytesMax = 1_048_576;
 
@@ -41,12 +51,56 @@ export class LogAdmin {
   async #dirsOf(brokerId: number, deadlineMs: number): Promise<LogDirDescription[]> {
     const method = brokerMethods.describeLogDirs;
     const response = await this.#cluster.calls.send(toBroker(brokerId), method, { partitions: [] }, { deadlineMs });
-    return response.directories.map(({ path, errorCode, replicas, totalBytes, usableBytes }) => ({
-      path,
-      error: errorCode === 0 ? undefined : errorFromCode(errorCode, '', { broker: brokerId }),
-      replicas,
-      // A broker that does not know the size of its disk reports neither value.
-      ...(totalBytes > 0 ? { totalBytes, usableBytes } : {}),
+    return response.directories.map(
+      ({ path, errorCode, errorMessage = '', replicas, totalBytes, usableBytes, isCordoned }) => ({
+        path,
+        error: errorCode === 0 ? undefined : errorFromCode(errorCode, errorMessage, { broker: brokerId }),
+        replicas: replicas.map(({ isFuture, ...replica }) => (isFuture ? { ...replica, isFuture } : replica)),
+        ...(isCordoned && { isCordoned }),
+        // A broker that does not know the size of its disk reports neither value.
+        ...(totalBytes > 0 ? { totalBytes, usableBytes } : {}),
+      }),
+    );
+  }
+
+  /** Sends one request to each broker, so that a broker that is down fails only its own replicas. */
+  async alterDirs(replicas: readonly ReplicaLogDir[], limit: TimeLimit): Promise<ReplicaLogDirResult[]> {
+    const isReplica = (one: ReplicaLogDir): boolean =>
+      isObject(one) && isText(one.topic) && isCount(one.partition) && isCount(one.brokerId) && isText(one.path);
+    mustBe(
+      Array.isArray(replicas) && replicas.every(isReplica),
+      "alterReplicaLogDirs takes a list of replicas: alterReplicaLogDirs([{ topic: 't', partition: 0, brokerId: 1, path: '/data/b' }])",
+    );
+    const live = await liveBrokerIds(this.#cluster, limit);
+    const errors = new Map<ReplicaLogDir, KafkaError>();
+    const requests = [...groupBy(replicas, ({ brokerId }) => brokerId)].map(async ([broker, own]) => {
+      try {
+        if (!live.includes(broker))
+          throw errorFromCode(errorCodes.BROKER_NOT_AVAILABLE, `the running brokers are ${live.join(', ')}`, {
+            broker,
+          });
+        const options = { deadlineMs: limit.deadlineMs() };
+        const { results } = await this.#cluster.calls.send(
+          toBroker(broker),
+          brokerMethods.alterReplicaLogDirs,
+          { replicas: own },
+          options,
+        );
+        for (const [i, { topic, partition, errorCode, errorMessage }] of results.entries()) {
+          if (errorCode !== 0)
+            errors.set(own[i] as ReplicaLogDir, errorFromCode(errorCode, errorMessage, { topic, partition, broker }));
+        }
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error;
+        for (const replica of own) errors.set(replica, error);
+      }
+    });
+    await Promise.all(requests);
+    return replicas.map((one) => ({
+      topic: one.topic,
+      partition: one.partition,
+      brokerId: one.brokerId,
+      error: errors.get(one),
     }));
   }
 

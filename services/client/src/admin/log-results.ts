@@ -18,12 +18,15 @@ export interface DeletedRecords extends TopicPartition {
 /** A log directory of a broker, and the replicas in it. */
 export interface LogDirDescription {
   readonly path: string;
+  /** Set if the directory is offline. */
   readonly error: KafkaError | undefined;
   readonly replicas: readonly LogDirReplica[];
   /** Size of the disk in bytes; undefined when the broker does not know it. */
   readonly totalBytes?: number | undefined;
   /** Free space in bytes; undefined when the broker does not know it. */
   readonly usableBytes?: number | undefined;
+  /** True if the broker lists the directory in `cordoned.log.dirs`. */
+  readonly isCordoned?: boolean | undefined;
 }
 
 /** A replica in a log directory. */
@@ -32,6 +35,24 @@ export interface LogDirReplica extends TopicPartition {
   readonly sizeBytes: number;
   /** The number of records by which the replica's log end offset lags the high watermark. */
   readonly offsetLag: number;
+  /** True for the unfinished copy of a replica that is moving to this directory. */
+  readonly isFuture?: boolean | undefined;
+}
+
+/** A replica, and the log directory of its broker to which it moves. */
+export interface ReplicaLogDir extends TopicPartition {
+  /** The broker that has the replica. */
+  readonly brokerId: number;
+  /** An entry of the broker's `log.dirs`. The current directory of the replica cancels its move. */
+  readonly path: string;
+}
+
+/** The result of a request to move one replica. */
+export interface ReplicaLogDirResult extends TopicPartition {
+  /** The broker that was asked. */
+  readonly brokerId: number;
+  /** Undefined if the move has started, or the replica is already in the directory. */
+  readonly error: KafkaError | undefined;
 }
 
 /** The replica and the range that `readReplica` reads. */

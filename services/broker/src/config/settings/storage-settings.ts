@@ -4,8 +4,32 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 
 export const storageSettings = {
-  'node.dir': { type: 'string', doc: 'Directory for the files node.pid and node.log. Defaults to log.dirs.' },
-  'log.dirs': { type: 'string', default: 'data', doc: 'Data directory.' },
+  'node.dir': {
+    type: 'string',
+    doc: 'Directory for the files node.pid and node.log. Defaults to the first writable directory of log.dirs.',
+  },
+  'log.dirs': {
+    type: 'string',
+    default: 'data',
+    doc: 'Data directories, separated by commas. Use one directory for each disk.',
+  },
+  'cordoned.log.dirs': {
+    type: 'list',
+    default: [],
+    doc: 'Data directories that receive no new replicas while another directory of the broker works.',
+  },
+  'log.dir.failure.timeout.ms': {
+    type: 'long',
+    default: 30_000,
+    min: 1,
+    doc: 'How long one of several data directories may hang before it goes offline, in milliseconds. Values below replica.handover.timeout.ms are raised to it.',
+  },
+  'replica.alter.log.dirs.io.max.bytes.per.second': {
+    type: 'long',
+    default: 64 * mebibyte,
+    min: 0,
+    doc: 'Maximum rate at which replicas are copied between the data directories of the broker, in bytes per second.',
+  },
   'log.memory.bytes': {
     type: 'long',
     default: 32 * mebibyte,

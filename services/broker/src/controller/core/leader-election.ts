@@ -1,4 +1,5 @@
 import { supports } from '../../metadata/features.ts';
+import { impairmentsOfReplica } from '../../metadata/impairments.ts';
 import {
   isAlive,
   type MetadataImage,
@@ -156,7 +157,10 @@ function candidateOf(view: ClusterView, topic: TopicImage, partition: number, im
     unclean: settings.uncleanLeaderElection,
     health: undefined,
   };
-  const impairmentsOf = (brokerId: number) => view.image.brokers.get(brokerId)?.impairments;
+  const impairmentsOf = (brokerId: number) => {
+    const impairments = view.image.brokers.get(brokerId)?.impairments;
+    return impairments && impairmentsOfReplica(impairments, replicaKey(topic.id, partition));
+  };
   if (!image.replicas.some(impairmentsOf)) return candidate;
   const available = image.replicas.filter(
     (id) => view.image.brokers.has(id) && !view.stopping.has(id) && !isDamaged(candidate, id),
@@ -173,7 +177,9 @@ function isUsable(candidate: Candidate, member: Member): boolean {
 function mayLead(candidate: Candidate, { recoverTo }: PartitionState, leader: Member): boolean {
   if (isUsable(candidate, leader)) return true;
   const damage = damageOf(candidate, leader.brokerId);
-  return isAlive(candidate.view.image, leader) && damage !== undefined && damage.endOffset === recoverTo;
+  return (
+    isAlive(candidate.view.image, leader) && damage !== undefined && !damage.isOffline && damage.endOffset === recoverTo
+  );
 }
 
 function damageOf({ view, topic, partition }: Candidate, brokerId: number): DamagedReplica | undefined {
@@ -262,7 +268,7 @@ function liveReplicas(candidate: Candidate): readonly Member[] {
   const settled = [...replicas.filter((id) => !adding.includes(id)), ...adding];
   const live = settled.flatMap((brokerId) => memberOf(image, brokerId) ?? []);
   const intact = live.filter((member) => !isDamaged(candidate, member.brokerId));
-  return intact.length > 0 ? intact : live;
+  return intact.length > 0 ? intact : live.filter((member) => !damageOf(candidate, member.brokerId)?.isOffline);
 }
 
 /**

@@ -138,6 +138,12 @@ export async function confirmDirectoryId(
   return marked ?? said;
 }
 
+/** Whether the directory still has this id. Usually costs one `stat`. */
+export async function hasDirectoryId(disk: Disk, directory: string, directoryId: string): Promise<boolean> {
+  if ((await disk.stat(`${directory}/${directoryId}${markSuffix}`)) !== undefined) return true;
+  return (await readIntactIdentity(disk, directory))?.directoryId === directoryId;
+}
+
 function markedIn(names: readonly string[]): string | undefined {
   const mark = names.find((name) => name.endsWith(markSuffix) && idPattern.test(name.slice(0, -markSuffix.length)));
   return mark?.slice(0, -markSuffix.length);
@@ -145,16 +151,17 @@ function markedIn(names: readonly string[]): string | undefined {
 
 /** Rejects a directory of another broker or cluster, because serving its logs would mix two histories. */
 export function assertOwn(directory: string, found: DirectoryIdentity, brokerId: number, clusterId: string): void {
+  const fix = "specify another directory in 'log.dirs', or mount the right disk";
   if (found.clusterId !== clusterId) {
     throw new StorageError(
       'foreign-directory',
-      `${directory} belongs to cluster ${found.clusterId}, this is ${clusterId}`,
+      `${directory} belongs to cluster ${found.clusterId}, this is ${clusterId}; ${fix}`,
     );
   }
   if (found.brokerId !== brokerId) {
     throw new StorageError(
       'foreign-directory',
-      `${directory} belongs to broker ${found.brokerId}, this is broker ${brokerId}`,
+      `${directory} belongs to broker ${found.brokerId}, this is broker ${brokerId}; ${fix}`,
     );
   }
 }

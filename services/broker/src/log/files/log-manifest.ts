@@ -61,6 +61,10 @@ export class LogManifest {
     return this.#entries;
   }
 
+  get isDirty(): boolean {
+    return this.#isDirty;
+  }
+
   /** Must be called before the first write. The entries of another directory are discarded. */
   setOwner(owner: DirectoryIdentity): void {
     if (this.found?.owner.directoryId !== owner.directoryId) this.#entries.clear();

@@ -2,6 +2,8 @@ import type { Disk } from '@naru/runtime';
 import { readIfExists } from './checkpoint-file.ts';
 
 export const partitionMetadataFile = 'partition.metadata';
+/** Marks the target of a move between data directories until the original is gone. */
+export const incomingMarkFile = 'incoming';
 
 /**
  * The suffix of deleted partitions. A directory is renamed before it is removed, so that a crash cannot leave half a
@@ -28,12 +30,14 @@ export type DirectoryKind =
   | ({ readonly kind: 'partition' } & PartitionName)
   | { readonly kind: 'deleted' }
   | { readonly kind: 'stray' }
+  | { readonly kind: 'future' }
   | { readonly kind: 'other' };
 
 /** Parses a name in a data directory. */
 export function classifyName(name: string): DirectoryKind {
   if (/\.[0-9a-f]{32}-delete$/.test(name)) return { kind: 'deleted' };
   if (/\.[0-9a-f]{32}-stray$/.test(name)) return { kind: 'stray' };
+  if (/\.[0-9a-f]{32}-future$/.test(name)) return { kind: 'future' };
   const match = /^([a-zA-Z0-9._-]{1,249})-(\d{1,10})$/.exec(name);
   if (match === null) return { kind: 'other' };
   return { kind: 'partition', topic: match[1] as string, partition: Number(match[2]) };
@@ -48,6 +52,11 @@ export function deletedName(name: string, uniqueId: string): string {
 
 export function strayName(name: string, uniqueId: string): string {
   return withSuffix(name, uniqueId, straySuffix);
+}
+
+/** The name of an unfinished copy from another data directory, as in Kafka. */
+export function futureName(name: string, uniqueId: string): string {
+  return withSuffix(name, uniqueId, '-future');
 }
 
 function withSuffix(name: string, uniqueId: string, suffix: string): string {

@@ -11,6 +11,11 @@ export class ReadBuffer {
   read(file: DiskFile, position: number, length: number): Promise<Uint8Array> {
     const available = Math.max(0, Math.min(length, file.size - position));
     if (available > this.#bytes.length) this.#bytes = Buffer.allocUnsafeSlow(available);
-    return file.read(position, available, this.#bytes);
+    const reading = file.read(position, available, this.#bytes);
+    // A read that was abandoned on a hung disk may still write to the buffer.
+    reading.catch(() => {
+      this.#bytes = new Uint8Array(0);
+    });
+    return reading;
   }
 }

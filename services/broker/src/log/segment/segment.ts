@@ -9,6 +9,7 @@ import {
   readInt64,
 } from '@naru/record';
 import { assert, type Disk, DiskError, type DiskFile } from '@naru/runtime';
+import { currentPath } from '../directories/movable-directory.ts';
 import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
 import { type BadBatch, discontinuity, scanBatches } from './batch-scan.ts';
 import type { CompactionMark } from './compaction-mark.ts';
@@ -124,7 +125,7 @@ export class Segment {
   }
 
   path(suffix: string): string {
-    return `${this.place.directory}/${segmentName(this.baseOffset)}${suffix}`;
+    return currentPath(this.place.disk, `${this.place.directory}/${segmentName(this.baseOffset)}${suffix}`);
   }
 
   /** Size of the complete batches. */

@@ -2,10 +2,9 @@ import type { Metrics } from '@naru/observability';
 import type { RequestBudget } from '../../listeners/limits/request-budget.ts';
 import type { ListenerSet } from '../../listeners/listener-set.ts';
 import type { CleanerCounts } from '../../log/compaction/cleaner.ts';
-import type { LogManager } from '../../log/log-manager.ts';
 import type { HostedPartition } from '../../replication/hosted-partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
-import type { WatchedDisk } from '../watched-disk.ts';
+import type { DataDisks } from '../data-disks.ts';
 import { isAtMinInSync, isUnderReplicated, type PartitionSources } from './partition-metrics.ts';
 
 /** Counts of this broker's replicas. */
@@ -63,12 +62,7 @@ export function registerReplicaMetrics(metrics: Metrics, { replicas, publisher }
 }
 
 /** Metrics of the write path to the disk. */
-export function registerDiskMetrics(
-  metrics: Metrics,
-  disk: WatchedDisk,
-  logs: LogManager,
-  replicas: ReplicaManager,
-): void {
+export function registerDiskMetrics(metrics: Metrics, disk: DataDisks, replicas: ReplicaManager): void {
   metrics.distribution('naru_disk_sync_seconds', 'Duration of a sync of a log file', 1_000, disk.syncMs);
   metrics.distribution(
     'kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs',
@@ -91,11 +85,6 @@ export function registerDiskMetrics(
         if (partition !== undefined) total += partition.log.logEndOffset - partition.log.flushedOffset;
       return total;
     },
-  );
-  metrics.gauge(
-    'kafka.log:type=LogManager,name=OfflineLogDirectoryCount',
-    'Log directories that have failed. The broker then stops, so that other brokers lead its partitions',
-    () => Number([...logs.logs].some(({ state }) => state.kind === 'failed')),
   );
 }
 

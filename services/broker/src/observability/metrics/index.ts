@@ -11,7 +11,7 @@ import type { Replication } from '../../start/replication.ts';
 import type { ClientResources } from '../../start/requests.ts';
 import type { Transactions } from '../../start/transactions.ts';
 import type { BrokerHealth } from '../broker-conditions.ts';
-import type { WatchedDisk } from '../watched-disk.ts';
+import type { DataDisks } from '../data-disks.ts';
 import {
   registerCleanerMetrics,
   registerConnectionMetrics,
@@ -19,6 +19,7 @@ import {
   registerReplicaMetrics,
 } from './broker-metrics.ts';
 import { registerClusterMetrics } from './cluster-metrics.ts';
+import { registerDirectoryMetrics } from './directory-metrics.ts';
 import { EndOffsets } from './end-offsets.ts';
 import { registerGroupMetrics } from './group-metrics.ts';
 import { registerPartitionMetrics } from './partition-metrics.ts';
@@ -36,7 +37,7 @@ export interface MeasuredParts {
   readonly transactions: Transactions;
   readonly rpc: Rpc;
   readonly logs: LogManager;
-  readonly disk: WatchedDisk;
+  readonly disk: DataDisks;
   readonly listeners: ListenerSet;
   readonly front: ClientResources;
 }
@@ -60,7 +61,8 @@ export function registerMetrics(context: BrokerContext, parts: MeasuredParts): v
   const isController = (): boolean => controller.term !== undefined;
   const sources = { replicas, publisher, isController };
   registerReplicaMetrics(metrics, sources);
-  registerDiskMetrics(metrics, parts.disk, parts.logs, replicas);
+  registerDiskMetrics(metrics, parts.disk, replicas);
+  registerDirectoryMetrics(metrics, parts.disk, parts.logs);
   registerCleanerMetrics(metrics, parts.logs.cleanerCounts);
   registerConnectionMetrics(metrics, parts.listeners, parts.front.budget);
   registerQuotaMetrics(metrics, parts.front.quotas);

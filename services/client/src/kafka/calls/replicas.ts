@@ -1,6 +1,7 @@
 // Elections, reassignments, log directories and the brokers that hold replicas.
 import { apis, errorCodes } from '@naru/kafka-protocol';
 import { type broker, brokerMethods } from '@naru/rpc';
+import { groupBy } from '@naru/runtime';
 import { errorFromCode } from '../../errors-from-wire.ts';
 import { flattened, nested, partitionNumbers } from '../by-topic.ts';
 import { keepingController } from './lookups.ts';
@@ -61,12 +62,24 @@ const describeLogDirs = translate(brokerMethods.describeLogDirs, async ({ partit
     (directory): broker.LogDir => ({
       ...directory,
       path: directory.logDir,
-      replicas: flattened(directory.topics).map(({ topic, partition, partitionSize, offsetLag }) => {
-        return { topic, partition, sizeBytes: partitionSize, offsetLag };
+      replicas: flattened(directory.topics).map(({ topic, partition, partitionSize, offsetLag, isFutureKey }) => {
+        return { topic, partition, sizeBytes: partitionSize, offsetLag, isFuture: isFutureKey };
       }),
     }),
   );
   return { directories };
+});
+
+const alterReplicaLogDirs = translate(brokerMethods.alterReplicaLogDirs, async ({ replicas }, { connection }) => {
+  const dirs = [...groupBy(replicas, ({ path }) => path)].map(([path, list]) => ({
+    path,
+    topics: partitionNumbers(list),
+  }));
+  const response = await connection.call(apis.alterReplicaLogDirs, { dirs });
+  const results = response.results.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode, errorMessage: '' })),
+  );
+  return { results: inPartitionOrderOf(replicas, results) };
 });
 
 const unregisterBroker = translate(brokerMethods.unregisterBroker, async ({ brokerId }, context) =>
@@ -78,5 +91,6 @@ export const replicaCalls: readonly Translation[] = [
   reassign,
   listReassignments,
   describeLogDirs,
+  alterReplicaLogDirs,
   unregisterBroker,
 ];

@@ -12,7 +12,8 @@ type Request = RequestOf<typeof apis.describeLogDirs>;
 type Response = ResponseOf<typeof apis.describeLogDirs>;
 
 async function sizes(volume: Volume): Promise<unknown> {
-  const logs = { replicas: { hosted: [] }, logDirectory: '/data', volume };
+  const directories = { paths: ['/data'], at: () => ({}), isCordoned: () => false, guardOf: () => undefined };
+  const logs = { replicas: { hosted: [] }, storage: { directories, mover: { moves: [] } }, volume };
   const deps = { authorizer: everythingAllowed, logs } as unknown as RequestDependencies;
   const { serve } = describeLogDirsApi({ ...deps, calls: clientCalls(deps) } as KafkaDependencies);
   const { results } = await new Promise<Response>((resolve) => {

@@ -1,17 +1,16 @@
 import { apis, errorCodes, type RequestOf, type ResponseOf } from '@naru/kafka-protocol';
 import type { broker } from '@naru/rpc';
 import { groupBy } from '@naru/runtime';
+import { alterReplicaLogDirsRule } from '../../admin/alter-replica-log-dirs.ts';
 import { deleteRecordsRule } from '../../admin/delete-records.ts';
 import { describeLogDirsRule } from '../../admin/describe-log-dirs.ts';
 import { describeProducersRule } from '../../admin/describe-producers.ts';
 import { clusterRefusal } from '../../authorization/access.ts';
-import { need } from '../../authorization/required-acls.ts';
 import { type KafkaApi, type KafkaCaller, simpleApi } from '../kafka-api.ts';
 import type { KafkaDependencies } from '../kafka-dependencies.ts';
 import { unexpected } from '../unexpected-error.ts';
 
 const costBytes = 65_536;
-const alterCluster = [need('alter', 'cluster')];
 
 /** DeleteRecords 0–2. */
 export function deleteRecordsApi(deps: KafkaDependencies): KafkaApi {
@@ -72,45 +71,37 @@ function wireDirectory({
   replicas,
   totalBytes,
   usableBytes,
+  isCordoned = false,
 }: broker.LogDir): ResponseOf<typeof apis.describeLogDirs>['results'][number] {
   const byTopic = groupBy(replicas, ({ topic }) => topic);
   return {
     errorCode,
     logDir: path,
+    isCordoned,
     totalBytes,
     usableBytes,
     topics: [...byTopic].map(([name, list]) => ({
       name,
-      partitions: list.map(({ partition, sizeBytes, offsetLag }) => {
-        return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: false };
+      partitions: list.map(({ partition, sizeBytes, offsetLag, isFuture = false }) => {
+        return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: isFuture };
       }),
     })),
   };
 }
 
-/**
- * AlterReplicaLogDirs 1–2. A broker has only one log directory, so any other directory is rejected with
- * LOG_DIR_NOT_FOUND. The request succeeds for a replica that is already in the requested directory.
- */
+/** AlterReplicaLogDirs 1–2. */
 export function alterReplicaLogDirsApi(deps: KafkaDependencies): KafkaApi {
-  const options = { versions: [1, 2], needs: alterCluster, onError: unexpected(deps.logger) } as const;
-  return simpleApi(apis.alterReplicaLogDirs, options, ({ dirs }, _, caller) => {
-    const refusal = clusterRefusal(deps, alterCluster, caller);
-    const codeIn = (path: string, topic: string, partition: number): number => {
-      if (refusal !== undefined) return errorCodes[refusal.error];
-      if (path !== deps.logs.logDirectory) return errorCodes.LOG_DIR_NOT_FOUND;
-      const isHere = deps.replicas.find(topic, '', partition).kind === 'partition';
-      return isHere ? errorCodes.NONE : errorCodes.REPLICA_NOT_AVAILABLE;
-    };
+  const options = { versions: [1, 2], needs: alterReplicaLogDirsRule.needs, onError: unexpected(deps.logger) } as const;
+  return simpleApi(apis.alterReplicaLogDirs, options, async ({ dirs }, _, caller) => {
+    const replicas = dirs.flatMap(({ path, topics }) =>
+      topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition, path }))),
+    );
+    const { results } = await deps.calls.alterReplicaLogDirs({ replicas }, caller);
     return {
-      results: dirs.flatMap(({ path, topics }) =>
-        topics.map(({ name, partitions }) => ({
-          topicName: name,
-          partitions: partitions.map((partition) => {
-            return { partitionIndex: partition, errorCode: codeIn(path, name, partition) };
-          }),
-        })),
-      ),
+      results: [...groupBy(results, ({ topic }) => topic)].map(([topicName, list]) => ({
+        topicName,
+        partitions: list.map(({ partition, errorCode }) => ({ partitionIndex: partition, errorCode })),
+      })),
     };
   });
 }

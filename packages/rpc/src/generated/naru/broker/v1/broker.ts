@@ -615,6 +615,9 @@ export interface LogDir {
   /** Capacity of the disk, or -1 if unknown. Release 0.1.0 omits both fields. */
   totalBytes: number;
   usableBytes: number;
+  /** The reason why the directory is offline. */
+  errorMessage?: string | undefined;
+  isCordoned?: boolean | undefined;
 }
 
 export interface LogDirReplica {
@@ -624,6 +627,31 @@ export interface LogDirReplica {
   sizeBytes: number;
   /** Distance of the log end offset from the high watermark. */
   offsetLag: number;
+  /** The unfinished copy of a replica that is moving to this directory. Its lag is an estimate. */
+  isFuture?: boolean | undefined;
+}
+
+export interface AlterReplicaLogDirsRequest {
+  replicas: ReplicaLogDir[];
+}
+
+export interface ReplicaLogDir {
+  topic: string;
+  partition: number;
+  /** An entry of the broker's log.dirs. The current directory of the replica cancels its move. */
+  path: string;
+}
+
+export interface AlterReplicaLogDirsResponse {
+  /** In the order of the request. */
+  results: ReplicaLogDirResult[];
+}
+
+export interface ReplicaLogDirResult {
+  topic: string;
+  partition: number;
+  errorCode: number;
+  errorMessage: string;
 }
 
 export interface DescribeProducersRequest {
@@ -6202,7 +6230,15 @@ export const DescribeLogDirsResponse: MessageFns<DescribeLogDirsResponse> = {
 };
 
 function createBaseLogDir(): LogDir {
-  return { path: "", errorCode: 0, replicas: [], totalBytes: 0, usableBytes: 0 };
+  return {
+    path: "",
+    errorCode: 0,
+    replicas: [],
+    totalBytes: 0,
+    usableBytes: 0,
+    errorMessage: undefined,
+    isCordoned: undefined,
+  };
 }
 
 export const LogDir: MessageFns<LogDir> = {
@@ -6221,6 +6257,12 @@ export const LogDir: MessageFns<LogDir> = {
     }
     if (message.usableBytes !== 0) {
       writer.uint32(40).int64(message.usableBytes);
+    }
+    if (message.errorMessage !== undefined) {
+      writer.uint32(50).string(message.errorMessage);
+    }
+    if (message.isCordoned !== undefined) {
+      writer.uint32(56).bool(message.isCordoned);
     }
     return writer;
   },
@@ -6278,6 +6320,22 @@ export const LogDir: MessageFns<LogDir> = {
             message.usableBytes = longToNumber(reader.int64());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isCordoned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6292,7 +6350,7 @@ export const LogDir: MessageFns<LogDir> = {
 };
 
 function createBaseLogDirReplica(): LogDirReplica {
-  return { topic: "", partition: 0, sizeBytes: 0, offsetLag: 0 };
+  return { topic: "", partition: 0, sizeBytes: 0, offsetLag: 0, isFuture: undefined };
 }
 
 export const LogDirReplica: MessageFns<LogDirReplica> = {
@@ -6308,6 +6366,9 @@ export const LogDirReplica: MessageFns<LogDirReplica> = {
     }
     if (message.offsetLag !== 0) {
       writer.uint32(32).int64(message.offsetLag);
+    }
+    if (message.isFuture !== undefined) {
+      writer.uint32(40).bool(message.isFuture);
     }
     return writer;
   },
@@ -6355,6 +6416,253 @@ export const LogDirReplica: MessageFns<LogDirReplica> = {
             }
 
             message.offsetLag = longToNumber(reader.int64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isFuture = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAlterReplicaLogDirsRequest(): AlterReplicaLogDirsRequest {
+  return { replicas: [] };
+}
+
+export const AlterReplicaLogDirsRequest: MessageFns<AlterReplicaLogDirsRequest> = {
+  encode(message: AlterReplicaLogDirsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.replicas) {
+      ReplicaLogDir.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AlterReplicaLogDirsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAlterReplicaLogDirsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.replicas.push(ReplicaLogDir.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaLogDir(): ReplicaLogDir {
+  return { topic: "", partition: 0, path: "" };
+}
+
+export const ReplicaLogDir: MessageFns<ReplicaLogDir> = {
+  encode(message: ReplicaLogDir, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topic !== "") {
+      writer.uint32(10).string(message.topic);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.path !== "") {
+      writer.uint32(26).string(message.path);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaLogDir {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaLogDir();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAlterReplicaLogDirsResponse(): AlterReplicaLogDirsResponse {
+  return { results: [] };
+}
+
+export const AlterReplicaLogDirsResponse: MessageFns<AlterReplicaLogDirsResponse> = {
+  encode(message: AlterReplicaLogDirsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.results) {
+      ReplicaLogDirResult.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AlterReplicaLogDirsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAlterReplicaLogDirsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.results.push(ReplicaLogDirResult.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplicaLogDirResult(): ReplicaLogDirResult {
+  return { topic: "", partition: 0, errorCode: 0, errorMessage: "" };
+}
+
+export const ReplicaLogDirResult: MessageFns<ReplicaLogDirResult> = {
+  encode(message: ReplicaLogDirResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.topic !== "") {
+      writer.uint32(10).string(message.topic);
+    }
+    if (message.partition !== 0) {
+      writer.uint32(16).int32(message.partition);
+    }
+    if (message.errorCode !== 0) {
+      writer.uint32(24).int32(message.errorCode);
+    }
+    if (message.errorMessage !== "") {
+      writer.uint32(34).string(message.errorMessage);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplicaLogDirResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplicaLogDirResult();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.topic = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.partition = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.errorCode = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.errorMessage = reader.string();
             continue;
           }
         }
@@ -7864,6 +8172,15 @@ export const BrokerDefinition = {
       requestType: DescribeLogDirsRequest as typeof DescribeLogDirsRequest,
       requestStream: false,
       responseType: DescribeLogDirsResponse as typeof DescribeLogDirsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Starts moving replicas between the log directories of this broker (KIP-113). */
+    alterReplicaLogDirs: {
+      name: "AlterReplicaLogDirs",
+      requestType: AlterReplicaLogDirsRequest as typeof AlterReplicaLogDirsRequest,
+      requestStream: false,
+      responseType: AlterReplicaLogDirsResponse as typeof AlterReplicaLogDirsResponse,
       responseStream: false,
       options: {},
     },

@@ -1,0 +1,193 @@
+import { parseBrokerConfig } from '@naru/broker';
+import { errorCodes } from '@naru/kafka-protocol';
+import type { DiskImage } from '@naru/runtime/simulated';
+import { describe, expect, test } from 'vitest';
+import { DisksStage, topic } from './disks-stage.ts';
+
+/** The directory `from` of an image, at the path `to`. */
+function subtree(image: DiskImage, from: string, to: string): DiskImage {
+  return new Map(
+    [...image].flatMap(([path, entry]) => (path.startsWith(`${from}/`) ? [[to + path.slice(from.length), entry]] : [])),
+  );
+}
+
+describe('a fault of one directory', () => {
+  test.each([
+    ['fail', 2_000, true],
+    ['unmount', 2_000, true],
+    ['fill', 2_000, false],
+    ['hang', 6_000, false],
+  ] as const)('%s: only its leaders move, within %d ms', async (fault, limitMs, isOffline) => {
+    const stage = await DisksStage.start();
+    const { cluster } = stage;
+    const producer = stage.produce(0);
+    stage.disk.volume('/a')[fault]();
+    await stage.until(() => cluster.leaderOf(topic, 0) === 2, limitMs);
+    await cluster.sim.complete(producer.stop());
+    await stage.write(0);
+    await stage.write(1);
+    expect([cluster.isrOf(topic, 0), cluster.isrOf(topic, 1), cluster.leaderOf(topic, 1)]).toEqual([
+      [2, 3],
+      [1, 2, 3],
+      1,
+    ]);
+    await stage.until(() =>
+      cluster.broker(1).conditions.some(({ name, text }) => name === 'directory-unusable' && text.includes('/a')),
+    );
+    expect(cluster.broker(1).conditions.filter(({ severity }) => severity === 'error')).toEqual([]);
+    expect((await stage.describe()).map(({ error }) => error?.code)).toEqual([
+      isOffline ? errorCodes.KAFKA_STORAGE_ERROR : undefined,
+      undefined,
+    ]);
+    await cluster.createTopic('later', 2, 3);
+    await stage.until(() => stage.directoryOf(0, 'later') === '/b' && stage.directoryOf(1, 'later') === '/b');
+    if (fault === 'unmount') expect(subtree(stage.disk.image(), '/a', '').size).toBe(0);
+    stage.disk.volume('/a').heal();
+    if (isOffline) await stage.restart();
+    await stage.expectWhole();
+    expect(stage.copiesOf(0)).toEqual(['/a/events-0']);
+  });
+
+  test.each(['fail', 'unmount', 'hang'] as const)(
+    '%s at startup: a single replica waits for its directory',
+    async (fault) => {
+      const stage = await DisksStage.start({ brokers: 1, config: { 'unclean.leader.election.enable': true } });
+      await stage.restart(() => stage.disk.volume('/a')[fault]());
+      await stage.write(1);
+      expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
+      const [described] = await stage.cluster.sim.complete(stage.client.admin().describeTopics([topic]).orThrow());
+      expect(described?.partitions.map(({ offlineReplicas }) => offlineReplicas)).toEqual([[1], []]);
+      await stage.restart(() => stage.disk.volume('/a').heal());
+      await stage.expectWhole();
+    },
+  );
+
+  test('a broker starts with a full directory', async () => {
+    const stage = await DisksStage.start();
+    await stage.restart(() => stage.disk.volume('/a').fill());
+    await stage.write(0);
+    stage.disk.volume('/a').heal();
+    await stage.expectWhole();
+  });
+
+  test('a hung directory does not prevent the clean shutdown of another', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    stage.disk.volume('/a').hang();
+    await stage.cluster.sim.complete(stage.cluster.closeBroker(1), 20_000);
+    expect([...stage.disk.files().keys()].filter((path) => path.endsWith('cleanshutdown'))).toEqual([
+      '/b/.kafka_cleanshutdown',
+    ]);
+  });
+
+  test('the broker stops when its last directory fails', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    for (const path of ['/a', '/b']) stage.disk.volume(path).fail();
+    await stage.until(() => stage.cluster.failures.length > 0);
+    await expect(stage.restart()).rejects.toThrow(/\/a is offline.*\/b is offline/);
+  });
+
+  test('a topic that was recreated while its directory was offline keeps only its new log', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    stage.disk.volume('/a').fail();
+    await stage.cluster.sim.complete(stage.client.admin().deleteTopics([topic]).orThrow());
+    await stage.cluster.createTopic(topic, 2, 1);
+    await stage.write(0);
+    await stage.until(() => stage.cluster.broker(1).publisher.image.brokers.get(1)?.damaged.size === 0);
+    await stage.restart(() => stage.disk.volume('/a').heal());
+    expect(stage.copiesOf(0)).toEqual(['/b/events-0']);
+  });
+});
+
+describe('a changed set of directories', () => {
+  test('the replicas of a replaced disk are fetched again', async () => {
+    const stage = await DisksStage.start();
+    await stage.restart(() => stage.disk.volume('/a').replace());
+    await stage.expectWhole();
+    expect(stage.copiesOf(0)).toEqual(['/a/events-0']);
+  });
+
+  test.each(['/b', '/c,/b'])(
+    'with %s, a single replica of /a is not elected empty, and returns with /a',
+    async (without) => {
+      const stage = await DisksStage.start({ brokers: 1 });
+      for (let start = 0; start < 2; start++) {
+        await stage.restartWith(without);
+        await stage.write(1);
+        expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
+      }
+      await stage.restartWith(`${without},/a`);
+      await stage.expectWhole();
+      expect(stage.copiesOf(0)).toEqual(['/a/events-0']);
+    },
+  );
+
+  test('an old disk is not trusted after its replica has continued on another disk', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    await stage.restartWith('/c,/b');
+    await stage.cluster.sim.complete(stage.client.admin().electLeaders('unclean', [{ topic, partition: 0 }]));
+    await stage.write(0, 3);
+    for (let start = 0; start < 2; start++) {
+      await stage.restartWith('/a,/b');
+      await stage.write(1);
+      expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
+    }
+  });
+
+  test('the only directory can be exchanged by adding one, moving the replicas and removing it', async () => {
+    const stage = await DisksStage.start({ brokers: 1, config: { 'log.dirs': '/a' } });
+    stage.config['cordoned.log.dirs'] = '/a';
+    await stage.restartWith('/b,/a');
+    await stage.cluster.createTopic('later', 4, 1);
+    for (const partition of [0, 1]) await stage.move(partition, '/b');
+    await stage.cluster.sim.runFor(500);
+    expect((await stage.describe())[1]).toMatchObject({ path: '/a', isCordoned: true, replicas: [] });
+    expect(await stage.move(0, '/a')).toBe(errorCodes.INVALID_REPLICA_ASSIGNMENT);
+    await stage.restartWith('/b');
+    await stage.expectWhole();
+  });
+
+  test('swapped mount points change only the paths', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    await stage.restart(() => stage.disk.volume('/a').swapWith(stage.disk.volume('/b')));
+    await stage.expectWhole();
+    expect([stage.copiesOf(0), stage.copiesOf(1)]).toEqual([['/b/events-0'], ['/a/events-1']]);
+  });
+
+  test('a copy from before a move is quarantined', async () => {
+    const stage = await DisksStage.start({ brokers: 1 });
+    const old = subtree(stage.disk.image(), '/a', '/a');
+    await stage.move(0, '/b');
+    await stage.until(() => stage.directoryOf(0) === '/b');
+    await stage.write(0);
+    await stage.restart(() => stage.disk.restore(new Map([...old, ...subtree(stage.disk.image(), '/b', '/b')])));
+    await stage.expectWhole();
+    expect(stage.copiesOf(0)).toEqual(['/a/events-0.ID-stray', '/b/events-0']);
+  });
+
+  test('foreign and copied directories are refused before anything changes', async () => {
+    const stage = await DisksStage.start({ brokers: 2 });
+    const otherCluster = await DisksStage.start({ brokers: 1, seed: 2 });
+    await stage.cluster.sim.complete(stage.cluster.closeBroker(1));
+    const own = stage.disk.image();
+    for (const [image, message] of [
+      [stage.cluster.node('b2').disk.image(), '/c belongs to broker 2'],
+      [otherCluster.disk.image(), '/c belongs to cluster'],
+      [own, '/c and /a are copies'],
+    ] as const) {
+      stage.cluster.crashBroker(1);
+      stage.disk.restore(new Map([...own, ...subtree(image, '/a', '/c')]));
+      const before = stage.disk.image();
+      await expect(stage.restartWith('/d,/c,/a,/b')).rejects.toThrow(message);
+      expect(stage.disk.image()).toEqual(before);
+    }
+  });
+
+  test.each([
+    ['/a,/b,/a/', 'lists /a twice'],
+    ['a, ./b/../a', 'lists a twice'],
+    ['/a/b,/a', '/a/b, which is inside /a'],
+    [' , ', 'at least one directory'],
+  ])('log.dirs=%s is refused', (directories, message) => {
+    expect(() => parseBrokerConfig({ 'broker.id': 1, 'log.dirs': directories })).toThrow(message);
+  });
+});
