@@ -56,7 +56,7 @@ describe('a fault of one directory', () => {
       await stage.write(1);
       expect(stage.cluster.leaderOf(topic, 0)).toBeUndefined();
       const [described] = await stage.cluster.sim.complete(stage.client.admin().describeTopics([topic]).orThrow());
-      expect(described?.partitions.map(({ offlineReplicas }) => offlineReplicas)).toEqual([[1], []]);
+      expect(described).toMatchObject({ partitions: [{ offlineReplicas: [1] }, { offlineReplicas: [] }] });
       await stage.restart(() => stage.disk.volume('/a').heal());
       await stage.expectWhole();
     },

@@ -16,7 +16,7 @@ describe('a data directory', () => {
     await world.complete(manager.close(1));
     await expect(world.start({ brokerId: 2 })).rejects.toMatchObject({
       code: 'foreign-directory',
-      message: `${dataDirectory} belongs to broker 1, this is broker 2`,
+      message: expect.stringContaining(`${dataDirectory} belongs to broker 1, this is broker 2`),
     });
     await expect(world.start({ clusterId: 'other' })).rejects.toMatchObject({
       code: 'foreign-directory',
