@@ -153,7 +153,7 @@ test('groups with their lag; offsets are reset only while nobody reads', async (
   const path = `group?id=${encodeURIComponent(id)}`;
   expect(await get<GroupDetail>(path)).toMatchObject({ state: 'Stable', lag: 0, members: [{ partitions: 3 }] });
   const reset = { group: id, topic: 'orders', to: 'earliest' };
-  expect(await post('group-offsets', reset)).toEqual([409, expect.stringContaining('has 1 members: stop them first')]);
+  expect(await post('group-offsets', reset)).toEqual([409, expect.stringContaining('has 1 member: stop')]);
   await consumer.close();
   expect(await post('group-offsets', reset)).toEqual([200, '{"partitions":3}']);
   expect(await get<GroupDetail>(path)).toMatchObject({ state: 'Empty', lag: 300 });

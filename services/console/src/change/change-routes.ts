@@ -7,6 +7,7 @@ import { Fields } from '../fields.ts';
 import { TicketStore } from '../ticket-store.ts';
 import { createAcls, deleteAcls } from './acl-changes.ts';
 import { deleteGroup, resetOffsets } from './group-changes.ts';
+import { cancelReassignments, drain, rebalance } from './placement-changes.ts';
 import type { Plan, Planner } from './plan.ts';
 import { addPartitions, alterTopic, createTopic, deleteRecords, deleteTopic } from './topic-changes.ts';
 import { abortHangingTransaction, abortTransaction } from './transaction-changes.ts';
@@ -24,7 +25,7 @@ interface Pending {
 
 /** A route for the preview of each kind of change, and one route that applies a preview. */
 export function changeRoutes({ runtime }: BrokerView, hanging: HangingTransactions): ApiRoute[] {
-  const planners: Partial<Record<ChangeKind, Planner>> = {
+  const planners: Record<ChangeKind, Planner> = {
     'create-topic': createTopic,
     'alter-topic': alterTopic,
     'add-partitions': addPartitions,
@@ -37,6 +38,9 @@ export function changeRoutes({ runtime }: BrokerView, hanging: HangingTransactio
     'set-user': setUser,
     'delete-user': deleteUser,
     'set-quota': setQuota,
+    rebalance,
+    drain,
+    'cancel-reassignments': cancelReassignments,
     'abort-transaction': abortTransaction,
     'abort-hanging-transaction': abortHangingTransaction(hanging),
   };

@@ -20,6 +20,9 @@ export interface Plan extends Pick<Preview, 'summary' | 'columns' | 'rows'> {
 /** Checks the input and the user's permissions, and changes nothing. */
 export type Planner = (input: Fields, request: ApiRequest) => Promise<Plan>;
 
+/** A change of many partitions takes longer than the console's other requests. */
+export const patiently = { timeoutMs: 30_000 } as const;
+
 export function counted(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }

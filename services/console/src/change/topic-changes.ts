@@ -6,12 +6,10 @@ import { groupsOfTopic } from '../cluster/groups.ts';
 import { settingsOf } from '../cluster/settings.ts';
 import { topicNamed } from '../cluster/topics.ts';
 import type { Fields } from '../fields.ts';
-import { counted, type Planner } from './plan.ts';
+import { counted, type Planner, patiently } from './plan.ts';
 import { resolvePositions } from './positions.ts';
 
 const validateOnly = { validateOnly: true };
-/** Creating or deleting many partitions takes longer than the console's other requests. */
-const patiently = { timeoutMs: 30_000 };
 const stateTopics = ['__consumer_offsets', '__transaction_state'];
 
 /** The permission is checked first, so that the response does not reveal whether the topic exists. */

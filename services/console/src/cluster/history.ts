@@ -42,13 +42,14 @@ export function lagHistory(history: ActivityHistory, group: string, offsets: rea
 
 /**
  * The slope is the median of the slopes between all pairs of recent samples (Theil-Sen), which a single burst does not
- * distort. Samples before the peak are omitted once the lag has been falling for three samples.
+ * distort. Once three samples in a row have moved in one direction, the samples before that turn are omitted.
  */
 export function trendOf(lags: readonly number[], intervalMs: number, lag: number): LagTrend | undefined {
   const recent = [...lags.slice(-trendSamples).entries()].filter(([, value]) => !Number.isNaN(value));
   if (recent.length < 2) return undefined;
-  const peak = recent.findLastIndex(([, value], i) => value >= (recent[i - 1]?.[1] ?? 0));
-  const points = recent.length - peak > 3 ? recent.slice(peak) : recent;
+  const steps = recent.map(([, value], i) => Math.sign(value - (recent[i - 1]?.[1] ?? Number.NaN)));
+  const turn = steps.findLastIndex((step) => step !== steps.at(-1));
+  const points = recent.length - turn > 3 ? recent.slice(turn) : recent;
   const slopes = points.flatMap(([x, y], i) => points.slice(0, i).map(([x0, y0]) => (y - y0) / (x - x0)));
   const agreement = Math.abs(sum(slopes.map(Math.sign))) / slopes.length;
   // A lag that only fluctuates rises between about half of the pairs.

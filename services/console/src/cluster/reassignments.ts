@@ -1,3 +1,4 @@
+import { type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
 import type { ApiRequest } from '../api-route.ts';
 import type { Reassignments } from '../api-types.ts';
 import type { BrokerView, PartitionImage } from '../broker-view.ts';
@@ -28,5 +29,23 @@ export async function reassignmentsOf(request: ApiRequest): Promise<Reassignment
     totalBytes: moves.reduce((sum, { totalBytes }) => sum + totalBytes, 0),
     moves: moves.slice(0, movesMax),
   };
-  return current;
+  const progress = await progressOf(request);
+  if (progress === undefined) return current;
+  const { description, state, movesDone, movesTotal, remainingMs = null, obstacles, drainedBrokers } = progress;
+  const job = { description, state, movesDone, movesTotal, remainingMs, obstacles, drainedBrokers };
+  if (!isInProgress(progress)) return { ...current, job };
+  const total = movesTotal - movesDone - progress.movesSkipped;
+  return { ...current, job, total, copiedBytes: progress.bytesDone, totalBytes: progress.bytesTotal };
+}
+
+/** A controller of an earlier release has no rebalances. */
+export function progressOf({ access }: ApiRequest): Promise<RebalanceProgress | undefined> {
+  return access.admin.rebalancer.progress().catch((error: unknown) => {
+    if (error instanceof UnsupportedVersionError) return undefined;
+    throw error;
+  });
+}
+
+export function isInProgress({ state }: RebalanceProgress): boolean {
+  return state === 'running' || state === 'cancelling';
 }

@@ -21,6 +21,7 @@ export class ActivitySampler {
   /** The values of the counters in the previous sample, by their owner. */
   readonly #counted = new WeakMap<object, readonly number[]>();
   #sampledMs: number;
+  #state = '';
   #last: { readonly interval: number; readonly sample: activity.SampleActivityResponse } | undefined;
 
   constructor(sources: ActivitySources) {
@@ -56,8 +57,11 @@ export class ActivitySampler {
       leaders++;
       endSum += partition.highWatermark;
     }
-    // A commit advances a partition of the offsets topic, so the sum covers the offsets of groups as well.
-    const version = [publisher.image.zxid, groups.shards.length, leaders, endSum].join();
+    // A commit advances a partition of the offsets topic, so the sum covers the offsets of groups as well. The
+    // coordinator may apply a commit slightly later, so the positions are read once more after the last change.
+    const state = [publisher.image.zxid, groups.shards.length, leaders, endSum].join();
+    const version = `${this.#state} ${state}`;
+    this.#state = state;
     const known = this.#last?.sample.positions;
     const topics = Array.from(replicas.traffic.topics, (of) => ({ topic: of.topic, rates: trafficOf(of) }));
     return {

@@ -52,16 +52,25 @@ export class ClusterHistory {
   }
 
   /** Adds the samples of the brokers that responded. If the clock was set back, the earlier samples move with it. */
-  record(timeMs: number, samples: ReadonlyMap<number, activity.SampleActivityResponse>, lags: Lags): void {
+  record(
+    timeMs: number,
+    samples: ReadonlyMap<number, activity.SampleActivityResponse>,
+    lags: Lags,
+    isPartial = false,
+  ): void {
     const missed = this.#samples === 0 ? 0 : Math.max(0, Math.round((timeMs - this.#lastMs) / this.intervalMs) - 1);
     if (missed > 0) for (const table of [this.#brokers, this.#topics, this.#lags]) table.skip(missed);
     const topics = new Map<string, readonly number[]>();
     for (const { topic, rates } of [...samples.values()].flatMap((sample) => sample.topics)) {
       topics.set(topic, topics.get(topic)?.map((rate, i) => rate + (rates[i] ?? 0)) ?? rates);
     }
-    this.#brokers.append(new Map(Array.from(samples, ([id, { totals }]) => [String(id), totals])), Number.NaN);
-    this.#topics.append(topics, 0);
-    this.#lags.append(lags, Number.NaN);
+    this.#brokers.append(
+      new Map(Array.from(samples, ([id, { totals }]) => [String(id), totals])),
+      Number.NaN,
+      isPartial,
+    );
+    this.#topics.append(topics, 0, isPartial);
+    this.#lags.append(lags, Number.NaN, isPartial);
     this.#lastMs = timeMs;
     this.#samples = Math.min(samplesMax, this.#samples + missed + 1);
   }

@@ -49,7 +49,8 @@ export class HistoryCollector {
     const { clock, timers, history, logger } = this.#options;
     await step.catch((err: unknown) => logger.error({ err }, 'unexpected error while collecting the history'));
     if (this.#isClosed) return;
-    const nextMs = (Math.round(clock.wallMs() / history.intervalMs) + 1) * history.intervalMs;
+    // The margin prevents a second sample in one interval after a timer that fired early.
+    const nextMs = Math.ceil(clock.wallMs() / history.intervalMs + 0.1) * history.intervalMs;
     this.#timer = timers.after(nextMs - clock.wallMs(), () => void this.#run(this.#collect(nextMs)));
   }
 
@@ -77,7 +78,7 @@ export class HistoryCollector {
     await Promise.all(requests);
     for (const id of this.#positions.keys()) if (!samples.has(id) && this.#positions.delete(id)) this.#lags = undefined;
     this.#lags ??= lagsOf([...this.#positions.values()]);
-    history.record(timeMs, samples, this.#lags);
+    history.record(timeMs, samples, this.#lags, samples.size < requests.length);
   }
 
   /** Returns undefined if the broker does not respond, or runs an earlier release. */

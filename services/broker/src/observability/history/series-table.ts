@@ -29,9 +29,12 @@ export class SeriesTable {
     return this.#rows.keys();
   }
 
-  /** Adds a sample and discards the oldest. Rows that the sample omits get the value `otherwise`. */
-  append(sample: ReadonlyMap<string, readonly number[]>, otherwise: number): void {
-    let isComplete = true;
+  /**
+   * Adds a sample and discards the oldest. Rows that the sample omits get the value `otherwise`. If the sample is
+   * partial, the values of all omitted names are unknown.
+   */
+  append(sample: ReadonlyMap<string, readonly number[]>, otherwise: number, isPartial = false): void {
+    let isComplete = !isPartial;
     const idle = [...this.#rows].filter(([name, { idleSamples }]) => {
       return idleSamples >= replaceableAfter && !isActive(sample.get(name));
     });
@@ -47,7 +50,7 @@ export class SeriesTable {
     }
     for (const [name, row] of this.#rows) {
       const values = sample.get(name);
-      this.#shift(row.values, 1, otherwise);
+      this.#shift(row.values, 1, isPartial ? Number.NaN : otherwise);
       if (values !== undefined) row.values.set(values.slice(0, this.#columns), row.values.length - this.#columns);
       row.idleSamples = isActive(values) ? 0 : row.idleSamples + 1;
       if (row.idleSamples >= samplesMax) this.#rows.delete(name);

@@ -123,7 +123,7 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
     if (message.totals.length !== 0) {
       writer.uint32(10).fork();
       for (const v of message.totals) {
-        writer.float(v);
+        writer.double(v);
       }
       writer.join();
     }
@@ -150,8 +150,8 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag === 13) {
-              message.totals.push(reader.float());
+            if (tag === 9) {
+              message.totals.push(reader.double());
 
               continue;
             }
@@ -159,7 +159,7 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
             if (tag === 10) {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
-                message.totals.push(reader.float());
+                message.totals.push(reader.double());
               }
 
               continue;
@@ -208,7 +208,7 @@ export const TopicActivity: MessageFns<TopicActivity> = {
     if (message.rates.length !== 0) {
       writer.uint32(18).fork();
       for (const v of message.rates) {
-        writer.float(v);
+        writer.double(v);
       }
       writer.join();
     }
@@ -237,8 +237,8 @@ export const TopicActivity: MessageFns<TopicActivity> = {
             continue;
           }
           case 2: {
-            if (tag === 21) {
-              message.rates.push(reader.float());
+            if (tag === 17) {
+              message.rates.push(reader.double());
 
               continue;
             }
@@ -246,7 +246,7 @@ export const TopicActivity: MessageFns<TopicActivity> = {
             if (tag === 18) {
               const end2 = reader.uint32() + reader.pos;
               while (reader.pos < end2) {
-                message.rates.push(reader.float());
+                message.rates.push(reader.double());
               }
 
               continue;
