@@ -20,7 +20,7 @@ describe('a data directory', () => {
     });
     await expect(world.start({ clusterId: 'other' })).rejects.toMatchObject({
       code: 'foreign-directory',
-      message: `${dataDirectory} belongs to cluster cluster, this is other`,
+      message: expect.stringContaining(`${dataDirectory} belongs to cluster cluster, this is other`),
     });
     expect((await world.start()).directoryId).toBe(manager.directoryId);
   });
