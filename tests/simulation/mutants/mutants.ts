@@ -1,5 +1,6 @@
 import { UsageError } from '../../harness/command-line.ts';
 import { coordinatorMutants } from './coordinator-mutants.ts';
+import { directoryMutants } from './directory-mutants.ts';
 import { electionMutants } from './election-mutants.ts';
 import { handoverMutants } from './handover-mutants.ts';
 import { lostFileMutants } from './lost-file-mutants.ts';
@@ -380,6 +381,7 @@ export const mutants: readonly Mutant[] = [
   ...readMutants,
   ...requestMutants,
   ...scrubMutants,
+  ...directoryMutants,
   ...resourceMutants,
   ...electionMutants,
 ];

@@ -46,6 +46,7 @@ const probeIntervalMs = 500;
  */
 const suspectedShare = 0.4;
 const recoveryShare = 0.6;
+const fullDirectoryShare = 0.15;
 
 interface Link {
   readonly fault: FaultTracker;
@@ -75,7 +76,7 @@ export class ImpairmentMonitor {
     const suspectedMs = suspectedShare * timeoutMs;
     this.#limits = { suspectedMs, failedMs: timeoutMs, recoveryMs: recoveryShare * timeoutMs };
     // One of several disks rarely fills up on all brokers at once, so the wait for their reports is shorter.
-    const fullMs = options.replicasIn === undefined ? suspectedMs : suspectedMs / 2;
+    const fullMs = options.replicasIn === undefined ? suspectedMs : fullDirectoryShare * timeoutMs;
     this.#disks = options.disks().map((disk) => new DiskFaults(disk, this.#limits, fullMs));
     this.#timer = options.timers.after(tickMs, this.#tick);
   }

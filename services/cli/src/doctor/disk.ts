@@ -34,9 +34,11 @@ export async function examineDisks(nodes: readonly NodeFile[]): Promise<readonly
 }
 
 async function examineDisk(sharing: readonly DiskUse[]): Promise<Examination> {
-  const names = listed(
-    sharing.map(({ node, directory }) => (node.dataDirectories.length > 1 ? `${node.name} (${directory})` : node.name)),
-  );
+  const isOnlyDisk = (node: NodeFile): boolean =>
+    sharing.filter((use) => use.node === node).length === node.dataDirectories.length;
+  const names = listed([
+    ...new Set(sharing.map(({ node, directory }) => (isOnlyDisk(node) ? node.name : `${node.name} (${directory})`))),
+  ]);
   const { directory } = sharing[0] as DiskUse;
   const { bavail, blocks } = await statfs(directory);
   const share = bavail / blocks;
