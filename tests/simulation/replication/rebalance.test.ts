@@ -112,6 +112,7 @@ test('a drained broker stays empty until a rebalance includes it', async () => {
 
 test('a dead broker can be drained, and unregistering it frees its id', async () => {
   const { cluster, sim, run, admin, rebalancer, start, finish } = await started(6);
+  await expect(run(admin.unregisterBroker(2))).rejects.toThrow(/replicas of events-0, events-1.*naru drain 2/);
   cluster.crashBroker(2);
   await sim.runFor(4_000);
   await start(drain, Infinity);

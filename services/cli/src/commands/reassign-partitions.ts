@@ -4,9 +4,16 @@ import { type Command, CommandError } from '../command.ts';
 import { bootstrapFlags, describeTopics, withClient } from '../connection.ts';
 import { type FlagValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { partitionName, partitionNames, sortedPartitions } from '../partitions.ts';
+import { cancelMoves, neededMoves, requestMoves, startMoves, verifyMoves } from '../reassign/directories.ts';
 import { list, verify } from '../reassign/progress.ts';
 import { formatPlacements, type Placement, readReassignment, readTopics } from '../reassign/reassignment-file.ts';
-import { clearThrottles, throttleMoves, throttleOf } from '../reassign/throttle.ts';
+import {
+  clearDirectoryThrottles,
+  clearThrottles,
+  throttleDirectories,
+  throttleMoves,
+  throttleOf,
+} from '../reassign/throttle.ts';
 
 const flags = {
   ...bootstrapFlags,
@@ -48,7 +55,7 @@ const flags = {
   'replica-alter-log-dirs-throttle': {
     kind: 'value',
     value: 'bytes/s',
-    doc: 'No effect: a broker has one log directory',
+    doc: 'With --execute: maximum rate at which each broker copies replicas between its log directories; -1: no limit',
   },
   'bootstrap-controller': {
     kind: 'value',
@@ -63,7 +70,7 @@ const actions = ['generate', 'execute', 'verify', 'cancel', 'list'] as const;
 
 export const command: Command<typeof flags> = {
   name: 'reassign-partitions',
-  summary: 'Moves partitions to other brokers.',
+  summary: 'Moves partitions to other brokers or log directories.',
   usage:
     'kafka-reassign-partitions.sh --bootstrap-server <host:port> --generate|--execute|--verify|--cancel|--list [flags]',
   flags,
@@ -84,13 +91,10 @@ function actionOf(values: Values): (typeof actions)[number] {
   if (given.length !== 1 || action === undefined) {
     throw new UsageError('Command must include exactly one action: --generate, --execute, --verify, --cancel, --list');
   }
-  if (throttleOf(values.throttle) !== undefined && action !== 'execute') {
-    process.stderr.write('--throttle has no effect without --execute\n');
-  }
-  const directoryThrottle = values['replica-alter-log-dirs-throttle'];
-  if (directoryThrottle !== undefined) {
-    wholeNumber('replica-alter-log-dirs-throttle', directoryThrottle, -1);
-    process.stderr.write('--replica-alter-log-dirs-throttle has no effect: a broker has one log directory\n');
+  for (const flag of ['throttle', 'replica-alter-log-dirs-throttle'] as const) {
+    if (throttleOf(flag, values[flag]) !== undefined && action !== 'execute') {
+      process.stderr.write(`--${flag} has no effect without --execute\n`);
+    }
   }
   return action;
 }
@@ -155,12 +159,18 @@ async function execute(admin: Admin, values: Values): Promise<number> {
     `Current partition replica assignment\n\n${formatPlacements(current)}\n\n` +
       'Save this to use as the --reassignment-json-file option during rollback\n',
   );
-  await checkDirectories(admin, wanted);
-  const bytesPerSecond = throttleOf(values.throttle);
+  const moves = await neededMoves(admin, wanted);
+  const directoryRate = throttleOf('replica-alter-log-dirs-throttle', values['replica-alter-log-dirs-throttle']);
+  if (directoryRate !== undefined) await throttleDirectories(admin, wanted, directoryRate);
+  // A broker that knows the directory of a new replica in advance does not have to copy the replica twice.
+  const created = moves.filter((move) => move.current === undefined);
+  await requestMoves(admin, created);
+  const bytesPerSecond = throttleOf('throttle', values.throttle);
   if (bytesPerSecond !== undefined) await throttleMoves(admin, current, wanted, bytesPerSecond);
   const allowReplicationFactorChange = !values['disallow-replication-factor-change'];
   throwFailures('reassigning', await admin.alterPartitionReassignments(wanted, { allowReplicationFactorChange }));
   process.stdout.write(`Successfully started partition ${plural(wanted)} for ${partitionNames(wanted, ',')}\n`);
+  await startMoves(admin, moves, Number(values.timeout));
   return 0;
 }
 
@@ -177,34 +187,19 @@ async function currentPlacements(admin: Admin, wanted: readonly Placement[]): Pr
   });
 }
 
-/**
- * Checks `log_dirs`. A broker has one directory, which the file may name: Kafka's tool does so in the assignment that
- * it prints for a rollback.
- */
-async function checkDirectories(admin: Admin, wanted: readonly Placement[]): Promise<void> {
-  const named = wanted.flatMap(({ replicas, directories = [], ...partition }) =>
-    directories.map((path, i) => ({ name: partitionName(partition), broker: replicas[i] as number, path })),
-  );
-  const chosen = named.filter(({ path }) => path !== 'any');
-  if (chosen.length === 0) return;
-  const described = await admin.describeLogDirs([...new Set(chosen.map(({ broker }) => broker))]);
-  for (const { name, broker, path } of chosen) {
-    const known = described.get(broker)?.map((directory) => directory.path) ?? [];
-    if (known.includes(path)) continue;
-    const allowed = known.map((each) => `'${each}' or `).join('');
-    throw new CommandError(`broker ${broker} has no directory '${path}': "log_dirs" of ${name} can be ${allowed}"any"`);
-  }
-}
-
 async function verifyAll(admin: Admin, values: Values): Promise<number> {
   const wanted = placementsIn(values);
   const isDone = await verify(admin, wanted);
+  const areDirectoriesDone = await verifyMoves(admin, wanted);
   if (isDone && !values['preserve-throttles']) await clearThrottles(admin, topicsOf(wanted));
+  if (areDirectoriesDone && !values['preserve-throttles']) await clearDirectoryThrottles(admin, wanted);
   return 0;
 }
 
 async function cancel(admin: Admin, values: Values): Promise<number> {
-  const ongoing = await admin.listPartitionReassignments(placementsIn(values));
+  const wanted = placementsIn(values);
+  if ((await cancelMoves(admin, wanted)) && !values['preserve-throttles']) await clearDirectoryThrottles(admin, wanted);
+  const ongoing = await admin.listPartitionReassignments(wanted);
   if (ongoing.length === 0) {
     process.stdout.write('None of the specified partition reassignments are active.\n');
     return 0;

@@ -115,7 +115,7 @@ function replication(topics: readonly TopicView[], brokers: number): readonly Fi
       severity: brokers > 1 ? 'warning' : 'note',
       what: `${countText(single.length, 'topic')} a single replica: ${listed(single)}`,
       why: 'their partitions cannot be used while that broker is down, and are lost with its disk.',
-      remedy: 'add replicas with kafka-reassign-partitions.sh; default.replication.factor=3 applies to new topics.',
+      remedy: 'run naru topics --alter --replication-factor 3; default.replication.factor=3 applies to new topics.',
     });
   }
   if (tight.length > 0) {

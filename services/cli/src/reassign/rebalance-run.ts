@@ -14,6 +14,8 @@ import { movesText, planText, progressText, resultText, throttleText } from './r
 
 /** The time between two lines of progress if the output is not a terminal. */
 const logIntervalMs = 5_000;
+const stalledMs = 60_000;
+const stalled = 'No progress for a minute. If producers write faster than the throttle, raise it with --throttle.';
 const interruptedStatus = 130;
 const howToContinue = "Repeat the command to follow it, or stop it with 'naru rebalance --cancel'.";
 
@@ -104,11 +106,16 @@ async function follow(rebalancer: Rebalancer, started: RebalanceProgress, values
 /** Redraws one line at a terminal, and otherwise adds a line every few seconds. */
 class ProgressDisplay {
   #nextLineMs = 0;
+  #lastChange = { done: -1, atMs: 0 };
   #warnings: readonly string[] = [];
 
   show(progress: RebalanceProgress): void {
     if (!isInProgress(progress)) return;
-    this.warn(progress.obstacles);
+    const { obstacles, throttle } = progress;
+    const done = progress.bytesDone + progress.movesDone;
+    if (done > this.#lastChange.done || obstacles.length > 0) this.#lastChange = { done, atMs: performance.now() };
+    const isStalled = throttle !== undefined && performance.now() - this.#lastChange.atMs > stalledMs;
+    this.warn(isStalled ? [stalled] : obstacles);
     const { stdout } = process;
     if (stdout.isTTY) stdout.write(`\r${progressText(progress).slice(0, (stdout.columns || 120) - 1)}\x1b[K`);
     else if (performance.now() >= this.#nextLineMs) {

@@ -1,10 +1,12 @@
 import process from 'node:process';
 import type { Admin, ConfigAlteration } from '@naru/client';
-import { wholeNumber } from '../flags.ts';
+import { remark, wholeNumber } from '../flags.ts';
 import { partitionName } from '../partitions.ts';
+import { directoryMoves } from './directories.ts';
 import type { Placement } from './reassignment-file.ts';
 
 const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
+const directoryRate = 'replica.alter.log.dirs.io.max.bytes.per.second';
 const lists = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
 
 /** The reassignment of a partition from the current brokers to others. */
@@ -15,9 +17,9 @@ interface Move {
   readonly to: readonly number[];
 }
 
-/** The rate of `--throttle`, bytes per second; undefined for no limit. */
-export function throttleOf(text: string | undefined): number | undefined {
-  const rate = text === undefined ? -1 : wholeNumber('throttle', text, -1);
+/** The rate of a throttle flag in bytes per second; undefined for no limit. */
+export function throttleOf(flag: string, text: string | undefined): number | undefined {
+  const rate = text === undefined ? -1 : wholeNumber(flag, text, -1);
   return rate < 0 ? undefined : rate;
 }
 
@@ -89,4 +91,28 @@ export async function clearThrottles(admin: Admin, topics: readonly string[]): P
   process.stdout.write(
     `\nClearing broker-level throttles on brokers ${brokers.join(',')}\nClearing topic-level throttles on topics ${names.join(',')}\n`,
   );
+}
+
+/** Limits the rate of moves between the log directories of the brokers for which the file names a directory. */
+export async function throttleDirectories(admin: Admin, wanted: readonly Placement[], rate: number): Promise<void> {
+  const brokers = new Set(directoryMoves(wanted).map(({ brokerId }) => brokerId));
+  if (brokers.size === 0) return remark('--replica-alter-log-dirs-throttle has no effect: the file names no directory');
+  await admin.incrementalAlterConfigs(brokerAlterations(brokers, { set: { [directoryRate]: rate } })).orThrow();
+  process.stdout.write(`The replica-alter-dir throttle limit was set to ${rate} B/s\n`);
+}
+
+/** Removes that limit from those of the brokers that no longer move any replica. */
+export async function clearDirectoryThrottles(admin: Admin, wanted: readonly Placement[]): Promise<void> {
+  const named = new Set(directoryMoves(wanted).map(({ brokerId }) => brokerId));
+  if (named.size === 0) return;
+  const idle = [...(await admin.describeLogDirs())].flatMap(([id, directories]) =>
+    named.has(id) && !directories.some(({ replicas }) => replicas.some(({ isFuture }) => isFuture)) ? id : [],
+  );
+  const described = await admin.describeConfigs(idle.map((id) => ({ type: 'broker', name: String(id) })));
+  const throttled = described
+    .filter(({ entries }) => entries.some(({ name, source }) => name === directoryRate && source === 'dynamic-broker'))
+    .map(({ resource }) => Number(resource.name));
+  if (throttled.length === 0) return;
+  await admin.incrementalAlterConfigs(brokerAlterations(throttled, { remove: [directoryRate] })).orThrow();
+  process.stdout.write(`Clearing log directory throttles on brokers ${throttled.join(',')}\n`);
 }

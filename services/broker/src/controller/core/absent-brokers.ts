@@ -51,7 +51,8 @@ export function planUnregistration(
 ): { readonly ok: true; readonly multis: readonly (readonly WriteOperation[])[] } | Refusal {
   const { brokers, directories, absences } = image;
   if (brokers.has(brokerId)) {
-    return refuse('INVALID_REQUEST', `Broker ${brokerId} is running; stop it before you unregister it.`);
+    const running = `Broker ${brokerId} is running; stop it before you unregister it.`;
+    return refuse('INVALID_REQUEST', `${running}${drainAdvice(image, brokerId)}`);
   }
   const absence = absences.get(brokerId);
   if (!directories.has(brokerId)) {
@@ -61,6 +62,18 @@ export function planUnregistration(
   if (absence?.unregistered && forgotten.length === 0) return { ok: true, multis: [] };
   const write = absenceWrite(brokerId, absence, { sinceMs: absence?.sinceMs ?? nowMs, unregistered: true });
   return { ok: true, multis: [[controllerCheck(guard), write, ...forgotten]] };
+}
+
+const namesShownMax = 20;
+
+function drainAdvice({ topics }: MetadataImage, brokerId: number): string {
+  const names = [...topics.values()].flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ replicas }, index) => (replicas.includes(brokerId) ? `${name}-${index}` : [])),
+  );
+  if (names.length === 0) return '';
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more partitions` : '';
+  const shown = `${names.slice(0, namesShownMax).join(', ')}${more}`;
+  return ` It still has replicas of ${shown}; move them first with 'naru drain ${brokerId}'.`;
 }
 
 function absenceWrite(brokerId: number, before: BrokerAbsence | undefined, after: BrokerAbsence): WriteOperation {

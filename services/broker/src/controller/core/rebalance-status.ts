@@ -1,6 +1,8 @@
+import { impairmentsOfReplica, isFailed } from '../../metadata/impairments.ts';
 import { type MetadataImage, type PartitionImage, type TopicImage, topicById } from '../../metadata/metadata-image.ts';
 import { noLeader } from '../../metadata/partition-state.ts';
 import type { Move, MoveCounts, Rebalance } from '../../metadata/rebalance.ts';
+import { replicaKey } from '../../metadata/znode-codecs.ts';
 import { isMoving, targetOf } from './reassignment.ts';
 
 /** A move of a rebalance, with its progress according to the assignment of its partition. */
@@ -59,8 +61,14 @@ export function receiversOf({ from, to }: Move): readonly number[] {
 export function obstacleOf({ brokers }: MetadataImage, move: TrackedMove): string | undefined {
   const { topic, partition, image, phase, to } = move;
   const receivers = receiversOf(move);
-  const offline = receivers.find((id) => !brokers.has(id));
-  if (offline !== undefined) return `Broker ${offline} is offline and cannot receive replicas.`;
+  const key = replicaKey(topic.id, partition);
+  for (const id of receivers) {
+    const broker = brokers.get(id);
+    if (broker === undefined) return `Broker ${id} is offline and cannot receive replicas.`;
+    if (broker.damaged.get(key)?.isOffline || isFailed(impairmentsOfReplica(broker.impairments, key)?.disk)) {
+      return `A log directory of broker ${id} is full or has failed.`;
+    }
+  }
   if (image.state === undefined || image.state.leader === noLeader) return `${topic.name}-${partition} has no leader.`;
   if (phase !== 'active') return undefined;
   const { isr } = image.state;
