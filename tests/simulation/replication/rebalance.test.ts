@@ -47,7 +47,7 @@ test('a rebalance copies at its throttle, reports the time left, and ends with t
   const endMs = clock.monotonicMs();
   expect(result).toMatchObject({ state: 'completed', movesDone: plan.moves.length, bytesDone: plan.bytesToMove });
   expect(Math.abs((1_000 * plan.bytesToMove) / (endMs - startMs) / throttle - 1)).toBeLessThan(0.1);
-  for (const [atMs, { remainingMs, active }] of seen.slice(0, -1)) {
+  for (const [atMs, { remainingMs, active }] of seen.filter(([, each]) => each.bytesDone < each.bytesTotal)) {
     expect(Math.abs(atMs + (remainingMs as number) - endMs)).toBeLessThan(2_000);
     expect(active.length).toBeLessThanOrEqual(2);
   }

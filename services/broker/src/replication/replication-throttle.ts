@@ -7,7 +7,7 @@ const pauseMsMin = 2;
 const pauseMsMax = 1_000;
 /** Unused time counts for this long, so that slow fetches and the gaps between moves do not lower the average rate. */
 const creditMsMax = 200;
-/** A fetch asks for the bytes of this time. In-sync replicas share its stream, and would wait behind a large response. */
+/** A fetch asks for the bytes of this time. In-sync replicas share its stream, and wait behind its response. */
 const fetchMs = 4;
 const fetchBytesMin = 16_384;
 
