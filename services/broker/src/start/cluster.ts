@@ -21,7 +21,7 @@ export function coordinatorSessions({ config, health }: BrokerContext): SessionO
   return { servers: config['coordinator.connect'], timeoutMs: config['session.timeout.ms'], reach, transport };
 }
 
-/** The id that is stored in the data directories. If one is new, damaged or different, it comes from the coordinators. */
+/** The id in the data directories. If one is new, damaged or different, it comes from the coordinators. */
 export async function clusterIdOf(context: BrokerContext, sessions: SessionOptions): Promise<string> {
   const clusterId = await findClusterId(context, sessions);
   const wanted = context.config['cluster.id'];

@@ -48,7 +48,7 @@ export class CoordinatorLink {
   #missing = '';
 
   constructor(context: BrokerContext, options: CoordinatorLinkOptions) {
-    const { coordinatorRuntime: runtime, config, logger } = context;
+    const { runtime, config, logger } = context;
     this.#context = context;
     this.#options = options;
     const delayMs = config['metadata.backup.delay.ms'];

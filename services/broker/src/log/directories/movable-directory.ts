@@ -50,8 +50,8 @@ export class MovableDirectory implements Disk {
   }
 
   /**
-   * Switches to an identical copy, during a pause. Files that `isCopied` excludes, and files without a name, stay open in
-   * the old directory. If the call throws, nothing has changed.
+   * Switches to an identical copy, during a pause. Files that `isCopied` excludes, and files without a name, stay open
+   * in the old directory. If the call throws, nothing has changed.
    */
   redirect(path: string, isCopied: (name: string) => boolean): void {
     const unused = new Map<MovableFile, DiskFile>();

@@ -64,6 +64,10 @@ export function registerDirectoryMetrics(metrics: Metrics, disks: DataDisks, { d
       },
     ],
   });
+  registerMoveMetrics(metrics, mover);
+}
+
+function registerMoveMetrics(metrics: Metrics, mover: LogManager['mover']): void {
   const { counts } = mover;
   metrics.gauge('naru_log_dir_moves', 'Unfinished moves between data directories', () => mover.moves.length);
   metrics.total(
