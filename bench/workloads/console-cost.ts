@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { setDefaultCACertificates } from 'node:tls';
 import { Client } from '@naru/client';
-import { ApiClient } from '../../tests/console/api-client.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { atMost, type Figure } from '../report.ts';
 import { costOf } from '../usage.ts';
@@ -25,8 +25,8 @@ const views = {
 };
 
 /**
- * Measures what an open console costs a secured broker with 10,000 partitions. One event loop limits the throughput of a
- * broker, so the share of a core that the console uses is the most that it can take from that throughput. Comparing
+ * Measures what an open console costs a secured broker with 10,000 partitions. One event loop limits a
+ * broker, so the share of a core that the console uses is the most that it can take from the throughput. Comparing
  * two loads instead could not resolve 2 %.
  */
 export async function benchConsoleCost(scale: number): Promise<Figure[]> {
@@ -57,15 +57,32 @@ export async function benchConsoleCost(scale: number): Promise<Figure[]> {
       aim: atMost(0.1),
     },
   ];
-  const api = await new ApiClient(url, { ca }).signIn({ user: 'admin', password });
-  // Rapid refreshes find the sizes cached, so their cost is added. It counts twice, because the broker is also the client.
+  setDefaultCACertificates([ca]);
+  const get = await signIn(`${url}/console/api/`, password);
+  // Rapid refreshes find the sizes cached, so their cost is added: twice, as the broker is also the client.
   const sizesShare = (2 * (await cpuSecondsFor(() => client.admin().describeLogDirs([1])))) / sizesSeconds;
   for (const [view, paths] of Object.entries(views)) {
-    const share = (await cpuSecondsFor(() => Promise.all(paths.map((path) => api.get(path))))) / refreshSeconds;
+    const share = (await cpuSecondsFor(() => Promise.all(paths.map(get)))) / refreshSeconds;
     const name = `console: open view '${view}', of a broker's time`;
     figures.push({ name, value: (share + sizesShare) * 100, unit: '%', aim: atMost(2) });
   }
   return figures;
+}
+
+/** Returns a function that reads a route in the new session. */
+async function signIn(api: string, password: string): Promise<(path: string) => Promise<void>> {
+  const body = JSON.stringify({ user: 'admin', password });
+  const session = await fetch(`${api}session`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  });
+  const headers = { cookie: session.headers.getSetCookie().join() };
+  return async (path) => {
+    const response = await fetch(api + path, { headers });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${path}: ${text}`);
+  };
 }
 
 async function populate(client: Client, count: number): Promise<void> {

@@ -46,7 +46,17 @@ export const layers: Readonly<Record<string, Layer>> = {
   // `isIP` of net and the compression of zlib are pure. The token file exists only with a real HTTP port.
   'packages/http': {
     packages: ['runtime', 'observability', 'config'],
-    node: ['node:http', 'node:https', 'node:net', 'node:stream', 'node:zlib', 'node:crypto', 'node:fs', 'node:os'],
+    node: [
+      'node:http',
+      'node:https',
+      'node:net',
+      'node:tls',
+      'node:stream',
+      'node:zlib',
+      'node:crypto',
+      'node:fs',
+      'node:os',
+    ],
   },
   'packages/raft': { packages: ['runtime'] },
   'packages/coordinator-client': { packages: ['runtime', 'rpc', 'observability'] },
@@ -292,6 +302,8 @@ export const ambientCalls =
 /** The edges. */
 export const ambientAllowed = [
   'packages/runtime/',
+  // The timeout of a real socket. The simulation has no HTTP.
+  'packages/http/src/optional-tls.ts',
   'packages/rpc/src/http2/',
   'packages/rpc/src/wire/',
   'services/cli/',

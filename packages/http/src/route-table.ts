@@ -48,7 +48,7 @@ export interface Route {
    * be open to other machines for metrics collection.
    */
   readonly isLocal?: boolean;
-  /** The server neither authenticates nor audits. Set this for health checks, and for routes that do both themselves. */
+  /** The server neither authenticates nor audits. Set this for health checks and for routes that do both. */
   readonly isPublic?: boolean;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
 }

@@ -1,5 +1,4 @@
 import { type Admin, Client, type Producer } from '@naru/client';
-import { HttpError } from '@naru/http';
 import type { Runtime, Timer } from '@naru/runtime';
 import type { ClientCredentials } from './security/console-security.ts';
 

@@ -32,7 +32,7 @@ export const trustMutants: readonly Mutant[] = [
   {
     name: 'change-a-secured-node-without-its-token',
     file: 'packages/http/src/http-server.ts',
-    line: 'if (isChange) this.#guard.authenticate(asked);',
+    line: 'if (isChange && !route.isPublic) this.#guard.authenticate(asked);',
     wrong: '',
     guard: 'changes over HTTP need authentication',
     test: tests.changes,

@@ -39,6 +39,8 @@ export async function lookupOffsets(
   queries: readonly OffsetQuery[],
   options: LookupOptions,
 ): Promise<FoundOffset[]> {
+  // Otherwise each unknown topic would wait for a metadata refresh of its own.
+  for (const { topic } of queries) cluster.metadata.track(topic);
   // A response names the partition but not the requested timestamp, so a request must contain each partition only once.
   const groups = groupBy(queries, (query) => query.timestamp);
   const found = new Map<number, Map<string, FoundOffset>>();

@@ -57,8 +57,13 @@ export class HangingTransactions {
   }
 
   async find({ access }: ApiRequest, partitions: readonly TopicPartition[]): Promise<readonly OpenTransaction[]> {
-    const describe = async () => openTransactions(await access.admin.describeProducers(partitions));
-    const open = partitions.length === 0 ? [] : await describe();
+    // Producers are described with a request for each partition, so only partitions with unstable records are queried.
+    const queries = partitions.map((partition) => ({ ...partition, spec: 'latest' as const }));
+    const ends = await access.admin.listOffsets(queries);
+    const stable = await access.admin.listOffsets(queries, { isolationLevel: 'read_committed' });
+    const blocked = partitions.filter((_, i) => (stable[i]?.offset ?? 0n) < (ends[i]?.offset ?? 0n));
+    const describe = async () => openTransactions(await access.admin.describeProducers(blocked));
+    const open = blocked.length === 0 ? [] : await describe();
     if (open.length === 0) return [];
     const states = this.#broker.cluster.topics.get('__transaction_state');
     if (states !== undefined && countHealth(this.#broker, states).offline > 0) {
