@@ -3,6 +3,7 @@ import { type ConsoleCluster, passwords, type UserName } from './console-cluster
 
 /** A machine that is busy with other tests is slow. */
 export const patience = { timeout: 40_000 };
+export const markup = '<img src=x onerror=alert(1)>';
 export const phone = { viewport: { width: 360, height: 740 }, colorScheme: 'dark' } as const;
 
 /** One user's browser tab with the console. */
@@ -69,7 +70,7 @@ export class ConsoleTab implements AsyncDisposable {
     try {
       await this.page.locator(within, { hasText: text }).first().waitFor();
     } catch (cause) {
-      throw new Error(`${within} lacks ${text}. The page shows:\n${await this.page.innerText('body')}`, { cause });
+      throw new Error(`${within} lacks ${text}. The page shows:\n${await this.page.textContent('body')}`, { cause });
     }
   }
 

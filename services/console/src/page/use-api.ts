@@ -17,7 +17,10 @@ export const freshness = new Store<{ readonly timeMs?: number; readonly isStale:
 const reloads = new Store(0);
 
 /** Reloads all visible data, for example after a change. */
-export const reload = (): void => reloads.set(reloads.value + 1);
+export const reload = (): void => reloads.set(Date.now());
+
+/** A change needs a moment to reach all brokers, so data is refreshed more often just after one. */
+const settling = { durationMs: 2_000, refreshMs: 500 };
 
 /** Loads a route and refreshes it while the page is visible. A null path loads nothing, and `refreshMs` 0 loads once. */
 export function useApi<Data>(path: string | null, parameters: Parameters = {}, refreshMs = 5_000): Resource<Data> {
@@ -46,7 +49,8 @@ export function useApi<Data>(path: string | null, parameters: Parameters = {}, r
         setState((last) => ({ ...(!isFinal && last.path === path && last), path, error: error as Error }));
         freshness.set({ ...freshness.value, isStale: !(error instanceof RejectedError) });
       }
-      if (refreshMs > 0) timer = setTimeout(() => whenVisible(load, signal), refreshMs);
+      const delayMs = Date.now() - reloads.value < settling.durationMs ? settling.refreshMs : refreshMs;
+      if (refreshMs > 0) timer = setTimeout(() => whenVisible(load, signal), delayMs);
     };
     void load();
     reloads.listeners.add(load);

@@ -96,7 +96,7 @@ function optionsOf(
         size: 64,
         space: 28,
         grid: { stroke: style.borderTopColor, width: 1 },
-        values: (_plot, ticks) => ticks.map(format),
+        values: (_plot, ticks) => ticks.map((tick) => format(tick).replace('.0 ', ' ')),
       },
     ],
     series: [

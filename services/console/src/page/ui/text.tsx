@@ -28,7 +28,7 @@ export function Text({ value }: { readonly value: string }): VNode {
 export function Name({ value }: { readonly value: string }): VNode {
   return (
     <bdi class="name">
-      {value.split(/(?<=[a-z\d][._/,])/).map((part) => (
+      {value.split(/(?<=[a-zA-Z][._/]|,)/).map((part) => (
         <>
           <Text value={part} />
           <wbr />

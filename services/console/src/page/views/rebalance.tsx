@@ -17,8 +17,10 @@ import {
 import { useApi, useMay } from '../use-api.ts';
 import { Change } from './change.tsx';
 
+const refreshMs = 1_500;
+
 export function Rebalance(): VNode {
-  const progress = useApi<Reassignments>('reassignments', {}, 1_500);
+  const progress = useApi<Reassignments>('reassignments', {}, refreshMs);
   const { job, total = 0 } = progress.data ?? {};
   const mayAlter = useMay()('alter') && progress.data !== undefined;
   const isActive = total > 0 || job?.state === 'running' || job?.state === 'cancelling';
@@ -129,7 +131,7 @@ function Distribution({
   readonly drained: readonly number[];
   readonly mayDrain: boolean;
 }): VNode {
-  const overview = useApi<Overview>('overview');
+  const overview = useApi<Overview>('overview', {}, refreshMs);
   const disks = useApi<Nodes>('nodes').data?.disks;
   const rows = (overview.data?.brokers ?? []).map((broker) => ({
     ...broker,

@@ -25,6 +25,7 @@ export function Settings({ path, editable = false }: SettingsProps): VNode {
   const columns: (Column<Setting> | false)[] = [
     {
       title: 'Setting',
+      sort: ({ name }) => name,
       cell: ({ name, documentation }) => (
         <>
           <span class="mono">
@@ -73,7 +74,9 @@ function Value({ name, value, source, isDefault, inherited }: Setting): VNode {
       ) : (
         <small>{value === null ? 'hidden or not set' : 'empty'}</small>
       )}{' '}
-      {format && amount >= 10_000 && <small>{amount >= Number.MAX_SAFE_INTEGER ? 'unlimited' : format(amount)}</small>}
+      {format && amount >= 10_000 && (
+        <small>({amount >= Number.MAX_SAFE_INTEGER ? 'unlimited' : format(amount)})</small>
+      )}
       {!isDefault && (
         <small class="below">
           {sources[source] ?? source}
