@@ -77,7 +77,7 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
     await admin.visit('/topics');
     await change(admin, 'Create topic', { Name: 'fresh', Partitions: '2', Settings: 'retention.ms = 3600000\n' });
     await admin.row('fresh').getByRole('link').click();
-    await change(admin, 'Add partitions', { 'New number of partitions': '3' }, 'fresh');
+    await change(admin, 'Add partitions', { 'New number of partitions': '3' });
     await admin.see('Partitions3');
     await cluster
       .client()
@@ -111,17 +111,17 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
     expect(await api.get('topics?search=draft')).toMatchObject({ total: 0 });
   });
 
-  test('a preview that is out of date is replaced and must be confirmed again', async () => {
+  test('a preview that is out of date is replaced and must be applied again', async () => {
     await create('contested', 1);
     await admin.visit('/topics/contested');
     await preview(admin, 'Add partitions', { 'New number of partitions': '4' });
     await admin.see('Apply', 'dialog');
     await api.change('add-partitions', { topic: 'contested', partitions: 2 });
     await expect.poll(() => api.get('topics/contested'), patience).toMatchObject({ total: 2 });
-    await apply(admin, 'contested');
+    await apply(admin);
     await admin.see('out of date', 'dialog');
     expect(await api.get('topics/contested')).toMatchObject({ total: 2 });
-    await apply(admin, 'contested');
+    await apply(admin);
     await admin.see('Partitions4');
   });
 
@@ -207,7 +207,7 @@ describe.skipIf(chromium === undefined)('changes in Chromium', () => {
     await change(admin, 'Drain broker 2', {});
     await admin.see(/completed100 %.*Broker 2 +drained/);
     await change(admin, 'Plan a rebalance', { 'Use drained broker 2 again': true });
-    await admin.see('Rebalancecompleted');
+    await admin.see('Rebalance of the clustercompleted');
     await admin.button('Drain broker 2').waitFor();
   });
 });

@@ -75,7 +75,7 @@ describe.skipIf(chromium === undefined)('the views in Chromium', () => {
     await Promise.all([admin.visit(path), reader.visit(path)]);
     await Promise.all([admin.see(all), reader.see(some)]);
     expect([...(await admin.flaws()), ...(await reader.flaws())]).toEqual([]);
-    expect(await reader.page.textContent('body')).not.toMatch(/secret|topic-11|ACLs/);
+    expect(await reader.page.textContent('body')).not.toMatch(/secret|topic-11|Security/);
     const offered = await reader.page.locator('main [aria-haspopup]').allTextContents();
     expect(offered.filter((label) => label !== 'Reset offsets')).toEqual([]);
   });

@@ -19,7 +19,7 @@ export function Dialog({ title, children }: Children & { readonly title: string 
   useLayoutEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
     element.current?.showModal();
-    element.current?.querySelector<HTMLElement>('input, select, textarea')?.focus();
+    element.current?.querySelector<HTMLElement>('input:not([hidden]), select, textarea')?.focus();
     return () =>
       queueMicrotask(() =>
         (opener?.isConnected ? opener : document.querySelector('main'))?.focus({ preventScroll: true }),

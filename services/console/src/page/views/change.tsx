@@ -50,7 +50,7 @@ function Steps<Kind extends ChangeKind>({ kind, input, next, children }: ChangeP
   }, []);
   useLayoutEffect(() => {
     // The focus never moves to Apply, so that a repeated Enter key cannot skip the preview.
-    const field = element.current?.querySelector<HTMLElement>(':is(input, select):not([hidden] *)');
+    const field = element.current?.querySelector<HTMLElement>(':is(input, select):not([hidden], [hidden] *)');
     (field ?? element.current)?.focus();
   }, [planned]);
   return (

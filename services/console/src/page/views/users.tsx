@@ -25,7 +25,9 @@ const changes: Column<ScramUser> = {
         label="Change password"
         input={(form) => ({ user, password: passwordIn(form) })}
       >
-        <PasswordFields />
+        {/* Without the name, a password manager would offer to replace the password of the signed-in user. */}
+<input hidden readOnly aria-label="Name" autocomplete="username" value={user} />
+<PasswordFields />
       </Change>
       <Change kind="delete-user" title={`Delete ${user}`} label="Delete" look="danger" input={() => ({ user })} />
     </>
@@ -45,7 +47,7 @@ export function Users(): VNode {
       input={(form) => ({ user: textIn(form, 'user').trim(), password: passwordIn(form) })}
     >
       <Field label="Name">
-        <input name="user" required autocapitalize="off" />
+        <input name="user" autocomplete="username" required autocapitalize="off" />
       </Field>
       <PasswordFields />
     </Change>
