@@ -119,7 +119,7 @@ test('kafka-configs shows, sets and removes quotas of clients', async () => {
   expect(await configs('--entity-type', 'users', '--entity-type', 'clients', '--describe')).toBe('');
 });
 
-test('kafka-topics names the tools that change settings and replicas of an existing topic', async () => {
+test('kafka-topics explains how to change the settings and replicas of an existing topic', async () => {
   const topics = (...argv: string[]): Promise<Output> =>
     cluster.run('kafka-topics.sh', ['--alter', '--topic', 't', ...argv]);
   const hint = '(naru topics --help shows the flags)';

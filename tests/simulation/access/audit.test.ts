@@ -89,6 +89,12 @@ const elsewhere: readonly (readonly [
     { errorCode: 0, partitions: [{ topic, partition: 0, errorCode: 0 }] },
     { topic, partition: 0, unclean: true },
   ],
+  [
+    'alterReplicaLogDirs',
+    { replicas: [{ topic, partition: 0, path: '/b' }] },
+    { results: [{ topic, partition: 0, errorCode: 0 }] },
+    { topic, partition: 0, path: '/b' },
+  ],
   ['alterRebalance', { id: 'a', cancel: true }, { errorCode: 0 }, { id: 'a', cancel: true }],
   ['unregisterBroker', { brokerId: 3 }, { errorCode: 0 }, { broker: 3 }],
 ];
