@@ -28,9 +28,15 @@ export async function benchConsole(scale = 1): Promise<Figure[]> {
   }
   await using cluster = await startLocalCluster({ brokers: 1, coordinators: 1 });
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
-  const topics = Array.from({ length: Math.ceil(1_000 * scale) }, (_, i) => ({ name: `topic-${i}`, partitions: partitionsPerTopic }));
+  const topics = Array.from({ length: Math.ceil(1_000 * scale) }, (_, i) => ({
+    name: `topic-${i}`,
+    partitions: partitionsPerTopic,
+  }));
   for (let i = 0; i < topics.length; i += 100) {
-    await client.admin().createTopics(topics.slice(i, i + 100), { timeoutMs: 120_000 }).orThrow();
+    await client
+      .admin()
+      .createTopics(topics.slice(i, i + 100), { timeoutMs: 120_000 })
+      .orThrow();
   }
   await using browser = await launchChromium(chromium);
   const url = String(consoleUrl(cluster.layout));
@@ -50,7 +56,12 @@ export async function benchConsole(scale = 1): Promise<Figure[]> {
   return [
     ...figures,
     { name: 'console: first paint for the first visitor of a broker', value: first.timeMs, unit: 'ms' },
-    { name: 'console: compressed script', value: first.bytes / 1_000, unit: 'kB', aim: { value: 150, bound: 'at most' } },
+    {
+      name: 'console: compressed script',
+      value: first.bytes / 1_000,
+      unit: 'kB',
+      aim: { value: 150, bound: 'at most' },
+    },
   ];
 }
 
