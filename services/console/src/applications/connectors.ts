@@ -113,7 +113,7 @@ export class Connectors {
     const draft = draftIn(body);
     const { name = '' } = draft.settings;
     const isNew = draft.revision === undefined;
-    audit({ connector: name, action: isNew ? 'create' : 'edit', plugin: draft.settings['connector.class'] });
+    audit({ connector: name, change: isNew ? 'create' : 'edit', plugin: draft.settings['connector.class'] });
     const path = `/connectors/${segment(name)}/config`;
     const config = await this.#complete(draft);
     try {
@@ -133,7 +133,7 @@ export class Connectors {
     const action = query.oneOf('action', connectorActions);
     const task = query.count('task', { default: -1, max: 1_000_000 });
     const path = `/connectors/${segment(name)}`;
-    audit({ connector: name, action, ...(task >= 0 && { task }) });
+    audit({ connector: name, change: action, ...(task >= 0 && { task }) });
     if (task >= 0 && action !== 'restart') throw new HttpError(400, 'a single task can only be restarted');
     if (action === 'delete') {
       if (query.text('confirmation') !== name)
@@ -223,6 +223,8 @@ function connectorOf(status: WireStatus, settings: ConnectorSettings, show: (tra
 function summaryOf({ connector, tasks }: WireStatus): Pick<Connector, 'summary' | 'condition'> {
   const all = [connector, ...tasks];
   if (all.some(({ state }) => state === 'FAILED')) return { summary: 'Failed', condition: 'error' };
+  if (all.some(({ state, trace }) => state === 'RESTARTING' && trace))
+    return { summary: 'Failing', condition: 'error' };
   if (connector.state === 'PAUSED') return { summary: 'Paused', condition: 'idle' };
   if (connector.state === 'STOPPED') return { summary: 'Stopped', condition: 'idle' };
   if (all.some(({ trace }) => trace)) return { summary: 'Retrying', condition: 'warning' };

@@ -11,7 +11,6 @@ export interface Reader {
 }
 
 interface Thread extends ThreadReport {
-  readonly clientId: string;
   readonly clientHost: string;
 }
 
@@ -87,8 +86,8 @@ async function applicationOf(
     visible(topics).filter((topic) => !(topic.startsWith(`${id}-`) && internalSuffix.test(topic)));
   const parts = threads.find(({ subtopologies }) => subtopologies.length > 0)?.subtopologies ?? [];
   const tasks = threads
-    .flatMap(({ tasks, clientId, clientHost }) =>
-      tasks.map((task) => ({ ...task, thread: clientId, host: clientHost.slice(1) })),
+    .flatMap(({ tasks, name, clientHost }) =>
+      tasks.map((task) => ({ ...task, thread: name, host: clientHost.slice(1) })),
     )
     .sort((a, b) => byNumber.compare(a.id, b.id));
   return {
@@ -111,7 +110,7 @@ function unreported(id: string, state: ReportedTask['state']): ReportedTask {
 
 function threadsOfClassicGroup({ members }: GroupDescription): Thread[] {
   return members.map(({ clientId, clientHost, report, memberAssignment }) => ({
-    clientId,
+    name: clientId,
     clientHost,
     process: clientHost + clientId.replace(/-StreamThread-.*/, ''),
     subtopologies: [],
@@ -130,7 +129,7 @@ function threadsOfStreamsGroup({ groupId, members, subtopologies: parts }: Strea
   const tasksOf = (tasks: readonly StreamsGroupTask[], state: ReportedTask['state']): ReportedTask[] =>
     tasks.map(({ subtopologyId, partition }) => unreported(`${subtopologyId}_${partition}`, state));
   return members.map(({ clientId, clientHost, processId, report, assignment: { active, standby, warmup } }) => ({
-    clientId,
+    name: clientId,
     clientHost,
     process: processId,
     subtopologies,

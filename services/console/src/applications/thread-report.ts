@@ -7,6 +7,7 @@ export type ReportedTask = Omit<StreamsTask, 'thread' | 'host'>;
 /** What a thread of `naru/streams` sends with its heartbeats. */
 export interface ThreadReport {
   readonly process: string;
+  readonly name: string;
   readonly subtopologies: readonly Subtopology[];
   readonly tasks: readonly ReportedTask[];
 }
@@ -19,10 +20,11 @@ const texts = (value: unknown): string[] => list(value).map(text);
 /** Returns undefined if there is no valid report. */
 export function parseReport(json: string | undefined): ThreadReport | undefined {
   try {
-    const { process, subtopologies, tasks } = JSON.parse(json ?? '{}');
+    const { process, name, subtopologies, tasks } = JSON.parse(json ?? '{}');
     if (typeof process !== 'string') return undefined;
     return {
       process,
+      name: text(name).slice(0, 200),
       subtopologies: list(subtopologies).map(({ id, inputs, outputs, stores }) => {
         return { id: text(id), inputs: texts(inputs), outputs: texts(outputs), stores: texts(stores) };
       }),

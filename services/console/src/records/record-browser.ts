@@ -91,7 +91,8 @@ export class RecordBrowser {
       const firstOffset = Math.max(extent.firstOffset, offsets.get(extent.partition) ?? 0);
       return { ...extent, firstOffset, offset: extent.endOffset };
     });
-    const plan = { direction: 'older', limit, timeMs: limitMs.page, select: selection.select.bind(selection) } as const;
+    const timeMs = selection.filter ? limitMs.progress : limitMs.page;
+    const plan = { direction: 'older', limit, timeMs, select: selection.select.bind(selection) } as const;
     const { records, scanned, scannedBytes, remaining } = await this.#scan(request, starts, plan);
     const tail = tailOf(offsets, extents);
     return {

@@ -6,13 +6,14 @@ import type { ThreadContext } from './thread-context.ts';
  * Describes a thread in its heartbeats. The brokers know neither the outputs of an application nor the progress of a
  * restoration, and the console shows both.
  */
-export function memberReport({ topology, directory }: ThreadContext, tasks: TaskManager): string {
+export function memberReport({ topology, directory, settings, thread }: ThreadContext, tasks: TaskManager): string {
   const outputsOf = ({ nodes }: TaskGroup): unknown[] =>
     nodes
       .map((node) => node.kind === 'sink' && node.topic)
       .filter((topic) => typeof topic === 'string' && !topology.internalTopics.has(topic));
   return JSON.stringify({
     process: directory.processId,
+    name: `${settings.instanceId ?? directory.processId.slice(0, 8)}, thread ${thread}`,
     subtopologies: tasks.groups.map((group) => ({
       id: String(group.id),
       inputs: group.topics,

@@ -14,6 +14,8 @@ interface FieldsProps {
 }
 
 const main = 'Main settings';
+/** The group of the plugin's own settings, which Connect lists after the common ones. */
+const own = 'Connector';
 const other = 'Other';
 const undeclared = { group: other, doc: '', isRequired: false, defaultValue: null, choices: [], errors: [] };
 
@@ -30,7 +32,10 @@ export function SettingGroups(props: FieldsProps): VNode {
   const extra = [...added]
     .filter((name) => !declared.has(name))
     .map((name) => ({ ...undeclared, name, isSecret: /password|secret|token/i.test(name) }));
-  const groups = new Map<string, ConnectorField[]>([[main, []]]);
+  const groups = new Map<string, ConnectorField[]>([
+    [main, []],
+    [own, []],
+  ]);
   for (const field of [...fields, ...extra]) {
     if (field.name === 'connector.class' && field.errors.length === 0) continue;
     const title = first.includes(field.name) || Object.hasOwn(original.settings, field.name) ? main : field.group;
@@ -45,10 +50,11 @@ export function SettingGroups(props: FieldsProps): VNode {
   );
 }
 
-function SettingGroup({ title, ...props }: FieldsProps & { readonly title: string }): VNode {
+function SettingGroup({ title, ...props }: FieldsProps & { readonly title: string }): VNode | null {
   const { fields, showsErrors } = props;
-  const isOpen = useRef(title === main || title === other);
+  const isOpen = useRef([main, own, other].includes(title));
   isOpen.current ||= showsErrors && fields.some(({ errors }) => errors.length > 0);
+  if (fields.length === 0) return null;
   return (
     <details class="card" open={isOpen.current}>
       <summary>
@@ -79,7 +85,12 @@ function SettingInput({
     'aria-invalid': error !== '',
     onInput: (event: Event) => onChange(name, (event.target as HTMLInputElement).value || undefined),
   };
-  const text = { ...common, spellcheck: false, placeholder: defaultValue ?? (isRequired ? 'Required' : '') };
+  const text = {
+    ...common,
+    spellcheck: false,
+    autocomplete: 'off',
+    placeholder: defaultValue ?? (isRequired ? 'Required' : ''),
+  };
   const hasLines =
     /query$|\.(keystore\.key|certificates|certificate\.chain)$/.test(name) || original.settings[name]?.includes('\n');
   const hint = (
@@ -89,7 +100,7 @@ function SettingInput({
           <Text value={error} />
         </strong>
       )}
-      <Text value={doc} />
+      <Text value={doc.replaceAll('`', '')} />
     </>
   );
   return (

@@ -14,12 +14,14 @@ import {
   Card,
   Dialog,
   dialog,
+  Field,
   Loaded,
   Loading,
   Name,
   Notice,
   Page,
   Table,
+  textIn,
   useSubmit,
 } from '../ui/index.ts';
 import { useApi } from '../use-api.ts';
@@ -54,10 +56,31 @@ export function NewConnector(): VNode {
         <ConnectorForm key={plugin} original={{ settings: { 'connector.class': plugin } }} />
       ) : (
         <Loaded from={plugins}>
-          {(all) => [choices('Sources write to topics', all, 'source'), choices('Sinks read from topics', all, 'sink')]}
+          {(all) => [
+            choices('Sources write to topics', all, 'source'),
+            choices('Sinks read from topics', all, 'sink'),
+            <OwnPlugin key="own" />,
+          ]}
         </Loaded>
       )}
     </Page>
+  );
+}
+
+/** Connect lists only its built-in plugins. */
+function OwnPlugin(): VNode {
+  const { onSubmit } = useSubmit(async (form) =>
+    navigate(queryOf({ edit: true, plugin: textIn(form, 'plugin').trim() })),
+  );
+  return (
+    <Card title="Your own connector">
+      <form class="input-row" onSubmit={onSubmit}>
+        <Field label="File or package">
+          <input name="plugin" placeholder="./counter.ts" required />
+        </Field>
+        <button type="submit">Continue</button>
+      </form>
+    </Card>
   );
 }
 

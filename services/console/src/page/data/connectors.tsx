@@ -52,17 +52,12 @@ function ConnectorList(): VNode {
   );
   const errorOf = (one: Connector): string => [one, ...one.tasks].find(({ error }) => error)?.error ?? '';
   return (
-    <Page
-      title="Connectors"
-      actions={
-        list.data && (
-          <>
-            <Search label="Search connectors" />
-            {create}
-          </>
-        )
-      }
-    >
+    <Page title="Connectors" actions={list.data && create}>
+      {list.data && (
+        <div class="toolbar">
+          <Search label="Search connectors" />
+        </div>
+      )}
       <Loaded from={list}>
         {(connectors) => (
           <Card>
@@ -141,7 +136,9 @@ function ConnectorFacts({
     error && state === 'RUNNING' ? (
       <Badge tone="warning">Retrying</Badge>
     ) : (
-      <Badge tone={tones[state] ?? 'warning'}>{state.charAt(0) + state.slice(1).toLowerCase()}</Badge>
+      <Badge tone={error ? 'error' : (tones[state] ?? 'warning')}>
+        {state.charAt(0) + state.slice(1).toLowerCase()}
+      </Badge>
     );
   return (
     <>
@@ -194,9 +191,9 @@ function Failure({
   if (error === null) return null;
   const [first = '', ...trace] = error.split('\n');
   return (
-    <Notice tone={state === 'FAILED' ? 'error' : 'warning'}>
+    <Notice tone={state === 'RUNNING' ? 'warning' : 'error'}>
       <strong>
-        {title} {state === 'FAILED' ? 'has failed' : 'is retrying'}.
+        {title} {{ RUNNING: 'is retrying', RESTARTING: 'has failed and will restart' }[state] ?? 'has failed'}.
       </strong>{' '}
       <Text value={first} />
       {trace.length > 0 && (

@@ -98,13 +98,26 @@ function assignRows(slots: readonly Slot[], top: number): number {
         column.map((slot) => [slot, slot[side].length ? mean(slot[side].map(({ row }) => row)) : slot.row]),
       );
       column.sort((a, b) => wanted.get(a)! - wanted.get(b)!);
-      for (const [i, slot] of column.entries())
-        slot.row = Math.max(wanted.get(slot)!, (column[i - 1]?.row ?? -Infinity) + 1);
-      const shift = mean(column.map((slot) => slot.row - wanted.get(slot)!));
-      for (const slot of column) slot.row -= shift;
+      const rows = spread(column.map((slot) => wanted.get(slot)!));
+      for (const [i, slot] of column.entries()) slot.row = rows[i]!;
     }
   }
   const first = slots.reduce((min, { row }) => Math.min(min, row), Infinity);
   for (const slot of slots) slot.row += top - first;
   return slots.reduce((max, { row }) => Math.max(max, row), 0) + 1.25;
+}
+
+/** Moves ascending rows at least 1 apart. Rows that collide form a block, which is centred on their mean. */
+function spread(wanted: readonly number[]): number[] {
+  const blocks: { top: number; size: number }[] = [];
+  for (const row of wanted) {
+    let block = { top: row, size: 1 };
+    for (let last = blocks.at(-1); last && last.top + last.size > block.top; last = blocks.at(-1)) {
+      const size = last.size + block.size;
+      block = { top: (last.top * last.size + (block.top - last.size) * block.size) / size, size };
+      blocks.pop();
+    }
+    blocks.push(block);
+  }
+  return blocks.flatMap(({ top, size }) => Array.from({ length: size }, (_, i) => top + i));
 }

@@ -22,7 +22,10 @@ const nodesMax = 300;
 export function Flow(): VNode {
   const flow = useApi<FlowData>('flow', {}, 15_000);
   return (
-    <Page title="Data flow" actions={<Search label="Search the flow" />}>
+    <Page title="Data flow">
+      <div class="toolbar">
+        <Search label="Search the flow" />
+      </div>
       <Loaded from={flow}>{(data) => <Selection flow={data} />}</Loaded>
     </Page>
   );

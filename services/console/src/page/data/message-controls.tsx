@@ -6,7 +6,7 @@ import { setQuery, useQuery } from '../router.ts';
 import { Field, Options } from '../ui/index.ts';
 
 const formatTitles: Readonly<Record<Format, string>> = {
-  auto: 'Automatic',
+  auto: 'Auto',
   text: 'Text',
   json: 'JSON',
   binary: 'Hexadecimal',
@@ -26,7 +26,7 @@ export function titlesOf(formats: readonly Format[]): Record<string, string> {
   return Object.fromEntries(formats.map((format) => [format, formatTitles[format]]));
 }
 
-const starts = { newest: 'Newest first', oldest: 'From the beginning', offset: 'From an offset', time: 'From a time' };
+const starts = { newest: 'Newest', oldest: 'From the beginning', offset: 'From an offset', time: 'From a time' };
 const defaults = { from: 'newest', keyFormat: 'auto', valueFormat: 'auto', show: 'all' };
 
 /** Converts the parameters of the URL to those of a request. A live view starts with the newest messages. */

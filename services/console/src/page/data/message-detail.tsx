@@ -87,7 +87,9 @@ export function MessageDetail({
 }
 
 function Resending({ record, source }: { readonly record: RecordView; readonly source: MessageSource }): VNode {
-  const isComplete = !isPartial(record) && !record.key?.isCut && !record.value?.isCut;
+  // Invalid UTF-8 that is shown as text has lost bytes.
+  const isLossy = (part: Content | null): unknown => part?.isCut || (part?.problem && part.text.includes('\ufffd'));
+  const isComplete = !isPartial(record) && ![record.key, record.value].some(isLossy);
   return (
     <>
       <DialogButton title="Send again">

@@ -23,11 +23,11 @@ export function MessageList({
   const isToday = records.every(
     ({ timestampMs }) => new Date(timestampMs).toDateString() === new Date().toDateString(),
   );
-  const hasLongKeys = records.some(({ key }) => (key?.decoded?.json ?? key?.text ?? '').length > 24);
+  const keyLength = records.reduce((max, { key }) => Math.max(max, (key?.decoded?.json ?? key?.text ?? '').length), 12);
   return (
     <div
-      class={hasLongKeys ? 'messages flush long-keys' : 'messages flush'}
-      style={{ '--time': isToday ? '4.5rem' : '9.5rem' }}
+      class="messages flush"
+      style={{ '--time': isToday ? '4.5rem' : '9.5rem', '--key': `min(${keyLength / 2}rem, 38%)` }}
     >
       <div class="message-row" aria-hidden="true">
         {['Time', 'Partition', 'Offset', 'Key', 'Value'].map((title) => (

@@ -30,7 +30,12 @@ function SubjectList(): VNode {
   const list = useApi<readonly SubjectSummary[] | null>('subjects', {}, refreshMs);
   const matches = useMatch();
   return (
-    <Page title="Schemas" actions={list.data && <Search label="Search subjects" />}>
+    <Page title="Schemas">
+      {list.data && (
+        <div class="toolbar">
+          <Search label="Search subjects" />
+        </div>
+      )}
       <Loaded from={list}>
         {(subjects) => (
           <Card>

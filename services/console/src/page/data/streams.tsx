@@ -39,7 +39,10 @@ function ApplicationList(): VNode {
   const list = useApi<readonly StreamsApplication[]>('streams');
   const matches = useMatch();
   return (
-    <Page title="Streams" actions={<Search label="Search applications" />}>
+    <Page title="Streams">
+      <div class="toolbar">
+        <Search label="Search applications" />
+      </div>
       <Loaded from={list}>
         {(all) => (
           <Card>
