@@ -155,6 +155,7 @@ export const layers: Readonly<Record<string, Layer>> = {
       'log',
       'observability/traffic',
       'security',
+      'config/data-directories.ts',
       'config/group-bounds.ts',
       'config/settings/streams-group-settings.ts',
     ],

@@ -31,11 +31,16 @@ test('no write fails or is lost while a replica moves and a directory is lost an
     string,
     string,
   ];
-  await admin
-    .alterReplicaLogDirs(
-      [first, first, second, second].map((path, partition) => ({ topic, partition, brokerId: 1, path })),
-    )
-    .orThrow();
+  const partitions = [first, first, second, second].map((path, partition) => ({
+    topic,
+    partition,
+    replicas: [1, 2, 3],
+    log_dirs: [path, 'any', 'any'],
+  }));
+  const file = cluster.file('move.json', JSON.stringify({ version: 1, partitions }));
+  expect(
+    await cluster.run('kafka-reassign-partitions.sh', ['--reassignment-json-file', file, '--execute']),
+  ).toMatchObject({ status: 0 });
   const logsIn = (path: string): string[] => readdirSync(path).filter((name) => name.startsWith(topic));
   await vi.waitFor(
     () =>
