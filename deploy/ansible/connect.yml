@@ -52,3 +52,20 @@
   roles:
     - role: service
       service_kind: connect
+
+- name: Check that the console knows the services
+  hosts: brokers[0]
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Read the addresses that the console uses
+      ansible.builtin.shell:
+        cmd: sed -n '/^console[.].*[.]url=/p' /etc/naru/broker-*.properties
+      register: console_urls
+      changed_when: false
+
+    - name: Report the remaining step
+      ansible.builtin.debug:
+        msg: Run site.yml to connect the console to [{{ item }}]. It restarts the brokers one at a time.
+      loop: [connect, schema_registry]
+      when: groups[item] | default([]) | length > 0 and item | replace('_', '.') ~ '.url=' not in console_urls.stdout

@@ -1,5 +1,5 @@
 ---
-# Installs node_exporter on the cluster's hosts and Prometheus on the hosts in [monitoring], and reports the result.
+# Installs node_exporter on the cluster's hosts, and Prometheus, Alertmanager and Grafana on the hosts in [monitoring].
 
 - name: Read the groups of a Kafka inventory
   ansible.builtin.import_playbook: groups.yml
@@ -22,7 +22,7 @@
         name: monitoring
         tasks_from: node
 
-- name: Set up Prometheus
+- name: Set up the monitoring hosts
   hosts: monitoring
   become: true
   gather_subset: ["!all"]

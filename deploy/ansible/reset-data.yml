@@ -1,5 +1,5 @@
 ---
-# Deletes all topics, records and metadata, and keeps the settings and releases. No other playbook deletes data.
+# Deletes all topics, records and metadata, and keeps the settings and releases.
 
 - name: Read the groups of a Kafka inventory
   ansible.builtin.import_playbook: groups.yml

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { interruptedStatus, runCommand, UsageError } from '../harness/command-line.ts';
 import { countsOf, type TestResult, writeReport } from '../harness/report.ts';
 import { part as ansible } from './ansible/part.ts';
+import { parts as aws } from './aws/part.ts';
 import { part as checks } from './checks/part.ts';
 import { parts as hosts } from './hosts/part.ts';
 import { part as kubernetes, changePart as kubernetesToTls } from './kubernetes/part.ts';
@@ -13,7 +14,7 @@ import { part as monitoring } from './monitoring/part.ts';
 import { type Form, type Part, Results } from './part.ts';
 
 /** All parts, in order of execution. */
-const parts: readonly Part[] = [checks, ansible, kubernetes, kubernetesToTls, monitoring, ...hosts];
+const parts: readonly Part[] = [checks, ansible, kubernetes, kubernetesToTls, monitoring, ...aws, ...hosts];
 /** The default parts of `--short`. They need no host image, no release archive and no Kubernetes build. */
 const shortParts: readonly Part[] = [checks, ansible, kubernetes, monitoring];
 
@@ -40,6 +41,8 @@ await runCommand(async () => {
   const chosen = positionals.length === 0 ? defaults : parts.filter(({ name }) => positionals.includes(name));
   const all: TestResult[] = [];
   for (const part of chosen) all.push(...(await run(part, values.short ? 'short' : 'whole')).all);
+  console.log();
+  for (const { name } of parts) console.log(`${name.padEnd(24)}${extentOf(name, all)}`);
   return summarize(all) ? 0 : 1;
 });
 
@@ -57,6 +60,15 @@ async function run(part: Part, form: Form): Promise<Results> {
   }
   results.say(`finished in ${Math.round((performance.now() - startedMs) / 1_000)} s`);
   return results;
+}
+
+/** Describes how much of a part has run. */
+function extentOf(part: string, all: readonly TestResult[]): string {
+  const own = all.filter(({ suite }) => suite === part);
+  const skipped = own.filter(({ outcome }) => outcome === 'skipped').map(({ name }) => name);
+  if (own.length === 0) return 'not selected';
+  const ran = own.length > skipped.length ? `ran ${own.length - skipped.length} checks` : 'did not run';
+  return skipped.length === 0 ? ran : `${ran}; not possible on this machine: ${skipped.join(', ')}`;
 }
 
 /** Prints the summary and writes the reports. Returns whether no check failed. */

@@ -14,3 +14,13 @@
 # broker_settings:                       # docs/reference/broker-settings.md
 #   log.retention.hours: 72
 # coordinator_settings: {}               # docs/reference/coordinator-settings.md
+
+# alert_webhook_url: https://alerts.example.com/naru
+
+# For aws-up.yml; see docs/operations/aws.md.
+# aws_ssh_cidrs: [203.0.113.7/32]        # required: the addresses from which you connect
+# aws_ssh_key: ~/.ssh/id_ed25519
+# aws_node_ids: [1, 2, 3]                # add an id to add a host
+# aws_instance_type: m7i.large
+# aws_volumes: 2                         # data volumes of each host
+# aws_volume_gb: 100

@@ -126,15 +126,29 @@ groups:
           description: New TLS connections fail. Replace the certificate, and do not restart the node before that.
           runbook: docs/operations/alerts.md#narucertificateexpired
 
+      - alert: NaruLogDirectoryOffline
+        expr: naru_log_dir_offline == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.directory }} of {{ $labels.instance }} is offline"
+          description: >-
+            The disk has failed or is not mounted, so its replicas are offline. The broker still serves its other
+            directories. Mount or replace the disk, and restart the broker.
+          runbook: docs/operations/alerts.md#narulogdirectoryoffline
+
       - alert: NaruDiskFillsUp
+        # The second ratio applies to earlier releases, which have no metrics for each directory.
         expr: >-
-          naru_disk_free_bytes
-          / (naru_disk_free_bytes + on (cluster, instance, job) sum by (cluster, instance, job) (kafka_log_log_size))
-          < 0.15
+          (
+            naru_log_dir_free_bytes / naru_log_dir_capacity_bytes
+            or on (cluster, instance, job)
+            naru_disk_free_bytes
+            / (naru_disk_free_bytes + on (cluster, instance, job) sum by (cluster, instance, job) (kafka_log_log_size))
+          ) < 0.15
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its log space left"
+          summary: "{{ $labels.instance }} {{ $labels.directory }} has {{ $value | humanizePercentage }} of its space left"
           description: >-
             The broker rejects writes when less than 1 MiB is free. Lower retention.ms or retention.bytes of large
             topics, reassign partitions to other brokers, or enlarge the disk.

@@ -109,5 +109,21 @@ export const cluster: Dashboard = {
         queries: { '{{instance}}': `naru_disk_free_bytes{${inCluster}}` },
       },
     ],
+    [
+      {
+        kind: 'graph',
+        title: 'Offline data directories',
+        unit: 'short',
+        queries: { '{{instance}} {{directory}}': `naru_log_dir_offline{${inCluster}}` },
+      },
+      {
+        kind: 'graph',
+        title: 'Disk use of each data directory',
+        unit: 'percentunit',
+        queries: {
+          '{{instance}} {{directory}}': `1 - naru_log_dir_free_bytes{${inCluster}} / naru_log_dir_capacity_bytes{${inCluster}}`,
+        },
+      },
+    ],
   ],
 };

@@ -14,7 +14,7 @@ CONDITIONS = ("when", "changed_when", "failed_when", "until", "that")
 # The fields of registered results that are known to be boolean.
 BOOLEAN_FIELDS = ("exists",)
 # The variables with this prefix that are not facts.
-NOT_FACTS = "ansible_(?:facts|become|play_hosts|inventory_sources|version|user|host)"
+NOT_FACTS = "ansible_(?:facts|become|play_hosts|inventory_sources|version|user|host|check_mode|diff_mode)"
 
 
 def is_boolean(node):

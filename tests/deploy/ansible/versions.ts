@@ -17,20 +17,33 @@ export interface Ansible {
 
 /** The newest minor version of Python 3 on which the oldest ansible-core runs. */
 const pythonOfOldest = 11;
+/** The release of the package ansible that has the oldest ansible-core. Debian 12 has this release. */
+const packageOfOldest = 7;
 const timeoutMs = 300_000;
 
-/** Installs or updates ansible-core in a virtual environment in the cache. Throws with the reason if it cannot. */
-export async function installAnsible(age: Age): Promise<Ansible> {
-  const folder = join(cache, `ansible-${age}`);
-  const python = join(folder, 'bin', 'python');
-  if (!existsSync(join(folder, 'bin', 'pip'))) {
-    // pip serves only the releases that support its Python, so the newest release needs the newest Python.
-    await must(await newestPython(age === 'oldest' ? pythonOfOldest : Infinity), '-m', 'venv', '--clear', folder);
-  }
-  const requirement = age === 'oldest' ? `ansible-core==${oldestSeries}.*` : 'ansible-core';
-  await must(python, '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '--upgrade', requirement);
+/**
+ * Installs or updates ansible-core in the cache. For `aws`, it adds boto3 and the release of the package ansible that
+ * belongs to that ansible-core, which includes amazon.aws. Throws with the reason if it cannot.
+ */
+export async function installAnsible(age: Age, use: 'ansible' | 'aws' = 'ansible'): Promise<Ansible> {
+  const core = age === 'oldest' ? `ansible-core==${oldestSeries}.*` : 'ansible-core';
+  const collections = [age === 'oldest' ? `ansible==${packageOfOldest}.*` : 'ansible', 'boto3'];
+  const requirements = use === 'aws' ? [core, ...collections] : [core];
+  const python = await installPackages(`${use}-${age}`, requirements, age === 'oldest' ? pythonOfOldest : Infinity);
   const version = await must(python, '-c', 'from ansible.release import __version__; print(__version__)');
-  return { version, playbook: join(folder, 'bin', 'ansible-playbook'), python };
+  return { version, playbook: join(python, '..', 'ansible-playbook'), python };
+}
+
+/** Installs or updates packages in the virtual environment `name` in the cache, and returns its Python. */
+export async function installPackages(name: string, packages: readonly string[], minorMax = Infinity): Promise<string> {
+  const folder = join(cache, name);
+  const python = join(folder, 'bin', 'python');
+  // pip serves only the releases that support its Python, so the newest release needs the newest Python.
+  if (!existsSync(join(folder, 'bin', 'pip')))
+    await must(await newestPython(minorMax), '-m', 'venv', '--clear', folder);
+  const options = ['--quiet', '--disable-pip-version-check', '--no-compile', '--upgrade'];
+  await must(python, '-m', 'pip', 'install', ...options, ...packages);
+  return python;
 }
 
 /** Searches the `PATH`, pyenv and the tool cache of GitHub's runners. */

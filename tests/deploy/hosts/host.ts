@@ -5,6 +5,9 @@ import { controlAddress, type Running, type World } from './world.ts';
 
 const starter = join(import.meta.dirname, 'start-host.sh');
 
+/** The programs that this machine needs to run hosts. */
+export const hostTools = ['systemd-nspawn', 'mmdebstrap', 'ssh'];
+
 /** The environment that all hosts of a run share. */
 export interface Site {
   readonly world: World;
@@ -32,7 +35,7 @@ export async function openSite(world: World, image: string, size: number): Promi
   return site;
 }
 
-function addressOf(number: number): string {
+export function addressOf(number: number): string {
   return `10.73.0.${10 + number}`;
 }
 
@@ -113,6 +116,13 @@ export class Host {
 
   async reconnect(): Promise<void> {
     await this.#site.world.must('ip', 'link', 'set', this.#link, 'up');
+  }
+
+  /** Like `ssh`, but throws if the command fails. Returns its standard output. */
+  async must(command: string): Promise<string> {
+    const { status, stdout, stderr } = await this.ssh(`set -e; ${command}`, 180_000);
+    if (status !== 0) throw new Error(`${this.name}: ${command}: ${lastLine(stderr || stdout)}`);
+    return stdout;
   }
 
   /** Runs a shell command as root. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,17 @@ export const cache = process.env.NARU_DEPLOY_CACHE ?? join(tmpdir(), 'naru-deplo
 const timeoutMs = 600_000;
 
 /** The packages of a Debian cloud image that the playbooks, the hosts and Node.js require. */
-const hostPackages = ['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'python3', 'sudo', 'iproute2', 'libstdc++6'];
+const hostPackages = [
+  'systemd',
+  'systemd-sysv',
+  'dbus',
+  'openssh-server',
+  'python3',
+  'sudo',
+  'iproute2',
+  'libstdc++6',
+  'e2fsprogs',
+];
 
 /**
  * $0 is the folder, followed by options of mmdebstrap. Packages come from this machine's package sources. The image is
@@ -31,7 +42,7 @@ const build = `
  * cannot be built.
  */
 export function debianImage(say: (line: string) => void): Promise<string> {
-  return debianRoot('debian-12', say, [
+  return debianRoot(`debian-12-${hash('sha256', hostPackages.join()).slice(0, 8)}`, say, [
     `--include=${hostPackages.join(',')}`,
     '--customize-hook=chroot "$1" useradd --create-home --shell /bin/bash --uid 1000 admin',
     '--customize-hook=echo "admin ALL=(ALL) NOPASSWD:ALL" > "$1/etc/sudoers.d/admin"',

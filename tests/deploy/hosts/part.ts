@@ -1,15 +1,12 @@
-import { run } from '../../harness/processes.ts';
 import { type Age, type Ansible, installAnsible } from '../ansible/versions.ts';
 import type { Part, Results } from '../part.ts';
 import { Cluster } from './cluster.ts';
-import { openSite } from './host.ts';
+import { hostTools, openSite } from './host.ts';
 import { debianImage } from './image.ts';
 import { Playbooks } from './playbooks.ts';
 import { buildReleases, earlier, type Releases } from './releases.ts';
 import { deploy, upgrade } from './scenarios.ts';
-import { World } from './world.ts';
-
-const tools = ['unshare', 'nsenter', 'pgrep', 'systemd-nspawn', 'mmdebstrap', 'ssh', 'ip'];
+import { checkMachine, World } from './world.ts';
 
 /** Each scenario runs with the oldest and with the newest ansible-core. */
 export const parts: readonly Part[] = (['oldest', 'newest'] as const).flatMap((age): Part[] => {
@@ -40,7 +37,7 @@ async function inFreshHosts(
   let image: string;
   let ansible: Ansible;
   try {
-    await checkMachine();
+    await checkMachine(hostTools);
     image = await debianImage((line) => results.say(line));
     ansible = await installAnsible(age);
   } catch (error) {
@@ -62,18 +59,4 @@ async function inFreshHosts(
   } finally {
     await world.close();
   }
-}
-
-/** Throws with the reason if this machine cannot run the hosts. */
-async function checkMachine(): Promise<void> {
-  if (process.getuid?.() !== 0) throw new Error('only root may create namespaces and mounts');
-  const { stdout } = await run('sh', [
-    '-c',
-    'for tool; do command -v "$tool" > /dev/null || echo "$tool"; done',
-    'sh',
-    ...tools,
-  ]);
-  if (stdout !== '') throw new Error(`not installed: ${stdout.trim().split('\n').join(', ')}`);
-  const world = await World.open();
-  await world.close();
 }

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { lastLine, type Output, run } from '../../harness/processes.ts';
+import { isInstalled, lastLine, type Output, run } from '../../harness/processes.ts';
 
 /** The bridge to which the hosts are connected, and the address of the machine from which Ansible runs. */
 export const bridge = 'hosts';
@@ -132,6 +132,16 @@ export class World {
     const enter = ['--target', this.#pid, '--net', '--mount', '--pid'];
     return ['nsenter', ...enter, 'sh', '-c', 'cd "$0" && exec "$@"', cwd, ...argv];
   }
+}
+
+/** Throws with the reason if this machine cannot open a world, or lacks one of the `tools`. */
+export async function checkMachine(tools: readonly string[]): Promise<void> {
+  if (process.getuid?.() !== 0) throw new Error('only root may create namespaces and mounts');
+  const missing: string[] = [];
+  for (const tool of ['unshare', 'nsenter', 'pgrep', 'ip', ...tools])
+    if (!(await isInstalled(tool))) missing.push(tool);
+  if (missing.length > 0) throw new Error(`not installed: ${missing.join(', ')}`);
+  await (await World.open()).close();
 }
 
 async function childOf(pid: string): Promise<string> {

@@ -27,7 +27,7 @@ export class ClusterSecrets {
       `naru-broker-${node}=naru-broker-${node}.naru-brokers.naru.svc,naru,broker-${node}.logs.example.com`,
     ]);
     names.push(
-      'connect=naru-connect-1.naru-workers,naru-connect-2.naru-workers',
+      'connect=naru-connect,naru-connect-1.naru-workers,naru-connect-2.naru-workers',
       'schema-registry=naru-schema-registry',
     );
     const script = join(repository, 'deploy/certificates.sh');

@@ -148,3 +148,21 @@ tests:
           - { labels: '{alertname="NaruConnectRebalancing"}', value: 1 }
           - { labels: '{alertname="NaruConnectSkipsRecords"}', value: 1 }
           - { labels: '{alertname="NaruSchemaRegistryUnavailable"}', value: 1 }
+
+  - name: Each data directory has its own alerts
+    interval: 15s
+    input_series:
+      - { series: 'naru_log_dir_offline{instance="broker-1",directory="/a"}', values: "0x40" }
+      - { series: 'naru_log_dir_offline{instance="broker-1",directory="/c"}', values: "1x40" }
+      - { series: 'naru_log_dir_free_bytes{instance="broker-1",directory="/a"}', values: "10x40" }
+      - { series: 'naru_log_dir_free_bytes{instance="broker-1",directory="/b"}', values: "50x40" }
+      - { series: 'naru_log_dir_capacity_bytes{instance="broker-1",directory="/a"}', values: "100x40" }
+      - { series: 'naru_log_dir_capacity_bytes{instance="broker-1",directory="/b"}', values: "100x40" }
+      - { series: 'naru_disk_free_bytes{instance="broker-1"}', values: "10x40" }
+      - { series: 'kafka_log_log_size{instance="broker-1",topic="t",partition="0"}', values: "140x40" }
+    promql_expr_test:
+      - expr: count by (alertname, directory) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="NaruLogDirectoryOffline",directory="/c"}', value: 1 }
+          - { labels: '{alertname="NaruDiskFillsUp",directory="/a"}', value: 1 }

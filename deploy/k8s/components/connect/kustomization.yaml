@@ -12,6 +12,12 @@ configMapGenerator:
     files:
       - connect.properties
 
+patches:
+  - target:
+      kind: StatefulSet
+      name: naru-broker
+    path: console.yaml
+
 replacements:
   - source:
       kind: StatefulSet

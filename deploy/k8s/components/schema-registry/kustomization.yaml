@@ -12,6 +12,12 @@ configMapGenerator:
     files:
       - schema-registry.properties
 
+patches:
+  - target:
+      kind: StatefulSet
+      name: naru-broker
+    path: console.yaml
+
 replacements:
   - source:
       kind: StatefulSet

@@ -101,7 +101,7 @@ export class PodCluster {
     }
     for (const { address, pod } of this.services.filter((each) => each.address !== '')) {
       lines.push(
-        `${address} ${pod.container.name === 'connect' ? `${pod.name}.naru-workers` : 'naru-schema-registry'}`,
+        `${address} ${pod.container.name === 'connect' ? `${pod.name}.naru-workers naru-connect` : 'naru-schema-registry'}`,
       );
     }
     for (const pod of [...this.pods, ...this.services, this.client]) pod.writeHosts(`${lines.join('\n')}\n`);

@@ -1,4 +1,5 @@
 import { read } from '../../../manual/pages.ts';
+import { type Curl, checkConsole } from '../../console.ts';
 import type { Results } from '../../part.ts';
 import { checkRestApis } from '../../rest-apis.ts';
 import { type ClusterSecrets, services } from '../secrets.ts';
@@ -24,13 +25,16 @@ export async function checkServices(
   cluster: PodCluster,
   { password }: ClusterSecrets,
 ): Promise<void> {
+  const curl: Curl = (argv) =>
+    cluster.client.exec(['curl', '--cacert', '/run/secrets/naru-broker-certificates/ca.pem', ...argv]);
   await checkRestApis(results, {
-    curl: (argv) => cluster.client.exec(['curl', '--cacert', '/run/secrets/naru-broker-certificates/ca.pem', ...argv]),
+    curl,
     workers: ['naru-connect-1.naru-workers', 'naru-connect-2.naru-workers'],
     registry: 'naru-schema-registry',
     passwordOf: () => password,
     source: { 'connector.class': 'FileStreamSource', file: '/etc/naru/connect.properties' },
     sinkFile: '/data/lines.txt',
   });
+  await checkConsole(results, curl, 'naru-broker-1.naru-brokers.naru.svc', password);
   results.check('the services log no password', !cluster.services.some(({ output }) => output.includes(password)));
 }

@@ -5,7 +5,8 @@ broker_settings: {}
 # (if there are several) and 4.
 brokers_per_host: >-
   {{ [[ansible_facts.processor_vcpus | int, ansible_facts.memtotal_mb | int // 1000,
-       data_dirs | length if data_dirs | length > 1 else 4, 4] | min, 1] | max }}
+       data_dirs | length if data_dirs | length > 1 else 4, broker_default_count_max] | min, 1] | max }}
+broker_default_count_max: 4
 # Limits for the JavaScript heap, and for all memory including the page cache.
 broker_heap_mb: 400
 broker_memory_max: "{{ 80 // brokers_per_host | int }}%"

@@ -9,7 +9,8 @@
         [ ! -f "$file" ] || awk -F= -v file="$file" '
           $1 == "broker.id" { broker = $2 }
           $1 == "cluster.id" { cluster = $2 }
-          END { print file, broker, cluster }' "$file"
+          $1 == "log.dirs" { dirs = $2 }
+          END { print file, broker, cluster, dirs }' "$file"
       done
   register: broker_found
   changed_when: false
@@ -18,6 +19,9 @@
   ansible.builtin.set_fact:
     broker_ids: "{{ range(node_id | int, node_id | int + 100 * brokers_per_host | int, 100) | list }}"
     broker_clusters: "{{ broker_found.stdout_lines | map('split', ' ') | map(attribute=2) | select | unique }}"
+    broker_known_dirs: >-
+      {{ broker_found.stdout_lines | map('split', ' ') | map(attribute=3) | map('split', ',') | flatten
+         + broker_found.stdout_lines | map('split', ' ') | map('first') | map('dirname') | list }}
 
 - name: Check that the data belongs to the brokers of this host
   ansible.builtin.assert:

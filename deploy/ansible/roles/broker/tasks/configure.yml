@@ -6,6 +6,8 @@
     owner: root
     group: naru
     mode: "0640"
+  # The settings include the passwords of the services.
+  diff: "{{ false if naru_services.values() | selectattr('members') | list else ansible_diff_mode }}"
   register: broker_properties
 
 - name: Copy the broker unit

@@ -10,7 +10,7 @@
 # Only a secured broker has a token.
 - name: Read the token of the broker
   ansible.builtin.slurp:
-    src: "{{ broker_dir }}/admin.token"
+    src: "{{ broker_node_dir }}/admin.token"
   register: broker_token
   failed_when: false
   no_log: true

@@ -1,5 +1,6 @@
 ---
-# Reassigns partitions with kafka-reassign-partitions.sh. The plan and the previous assignment are kept in `spread_dir`.
+# Reassigns partitions on releases that have no `naru rebalance`.
+# The plan and the previous assignment are kept in `spread_dir`.
 
 - name: Create a directory for the plan
   ansible.builtin.file:

@@ -6,7 +6,18 @@ broker_internal_port: "{{ 9093 + 10 * (broker_number | int - 1) }}"
 broker_secure_client_port: "{{ 9094 + 10 * (broker_number | int - 1) }}"
 broker_secure_internal_port: "{{ 9095 + 10 * (broker_number | int - 1) }}"
 broker_http_port: "{{ 9404 + 10 * (broker_number | int - 1) }}"
-broker_dir: "{{ data_dirs[(broker_number | int - 1) % data_dirs | length] }}/broker-{{ broker_id }}"
+# The data_dirs are assigned to the brokers in turn. A broker also keeps the directories that it already has, in their
+# order, so that a change of data_dirs or brokers_per_host hides no replica. Releases before 0.3.0 support only one.
+broker_dirs: >-
+  {%- set index = broker_number | int - 1 -%}
+  {%- set all = data_dirs | map('regex_replace', '$', '/broker-' ~ broker_id) | list -%}
+  {%- set assigned = all[index::brokers_per_host | int] or [all[index % all | length]] -%}
+  {%- set dirs = (broker_known_dirs | select('in', all) | list + assigned) | unique | list -%}
+  {{ dirs if naru_version is version('0.3.0', '>=') else dirs[:1] }}
+# The log and the token of a broker with several disks must not depend on one of them.
+broker_node_dir: "{{ broker_dirs[0] if broker_dirs | length == 1 else '/var/lib/naru/broker-' ~ broker_id }}"
+# The console is served on the HTTP port, and requires authentication in a secured cluster.
+broker_has_console: "{{ security_stage | int == 4 and naru_version is version('0.3.0', '>=') }}"
 # Replicas are spread over zones and, within a zone, over hosts.
 broker_rack: >-
   {{ zone ~ '/' ~ inventory_hostname if zone is defined and brokers_per_host | int > 1

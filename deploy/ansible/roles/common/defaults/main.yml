@@ -7,7 +7,7 @@ naru_hosts: "{{ (groups.coordinators + groups.brokers) | unique }}"
 # Name or address at which clients and other nodes reach this host.
 advertised_host: "{{ inventory_hostname }}"
 
-# Mount points or directories for data. Brokers are assigned to them in turn, and the coordinator uses the first.
+# Mount points or directories for data. They are assigned to the brokers in turn, and the coordinator uses the first.
 data_dirs: [/data/naru]
 # Empty devices to format and mount: [{device: /dev/disk/by-id/…, mount: /data/naru/disk1}]. No other device is
 # formatted. An entry for an instance store also needs `instance_store: true`.
@@ -37,8 +37,9 @@ restart_all: false
 
 # An empty bind address covers IPv4 and IPv6. Nodes of earlier releases keep their address, so that they do not restart.
 all_interfaces: "{{ '' if naru_version is version('0.3.0', '>=') else '0.0.0.0' }}"
-# Bind address of the HTTP ports (metrics, health and console). Prometheus must be able to reach it.
-http_host: "{{ all_interfaces if groups.monitoring | default([]) else '127.0.0.1' }}"
+# Bind address of the HTTP ports (metrics, health and console). Prometheus and browsers must be able to reach it.
+http_host: >-
+  {{ all_interfaces if groups.monitoring | default([]) or broker_has_console | default(false) | bool else '127.0.0.1' }}
 # Coordinators have no HTTP port before 0.2.0.
 coordinator_http_port: "{{ 9405 if naru_version is version('0.2.0', '>=') else -1 }}"
 

@@ -9,6 +9,15 @@
       Debian 12, Ubuntu or Amazon Linux 2023.
     quiet: true
 
+- name: Check that no directory or disk is listed twice
+  ansible.builtin.assert:
+    that: item | map('regex_replace', '/+$', '') | unique(case_sensitive=true) | list | length == item | length
+    fail_msg: "{{ inventory_hostname }} has a duplicate in {{ item | join(', ') }}. Correct data_dirs or format_disks."
+    quiet: true
+  loop:
+    - "{{ data_dirs }}"
+    - "{{ format_disks | map(attribute='device') | list + format_disks | map(attribute='mount') | list }}"
+
 - name: Measure the free space
   ansible.builtin.shell:
     cmd: |

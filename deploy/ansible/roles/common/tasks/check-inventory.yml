@@ -15,6 +15,17 @@
     fail_msg: The inventory needs the groups [coordinators] and [brokers] with at least one host each.
     quiet: true
 
+# A terminated instance disappears from a dynamic inventory, but its coordinator is still a member of the quorum.
+- name: Check that no coordinator is missing
+  ansible.builtin.assert:
+    that: groups.coordinators | length >= expected | int
+    fail_msg: >-
+      The cluster has only {{ groups.coordinators | length }} of its {{ expected }} coordinators. Run aws-up.yml, which
+      replaces the missing instances.
+    quiet: true
+  vars:
+    expected: "{{ hostvars[groups.coordinators[0]].coordinators_expected | default(0) }}"
+
 - name: Check that the inventory names a release
   ansible.builtin.assert:
     that: naru_version is defined

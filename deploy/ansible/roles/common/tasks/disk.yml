@@ -26,7 +26,7 @@
     mode: "0755"
   when: common_mounted.stdout == ''
 
-# With nofail, the host boots without the disk. The node does not start then, because its service requires the mount.
+# With nofail, the host boots without the disk. A node that has no other disk does not start then.
 - name: Mount the filesystem at boot
   ansible.builtin.lineinfile:
     path: /etc/fstab

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Naru authors
-  description: Prometheus, node_exporter and dashboards
+  description: Prometheus, Alertmanager, Grafana and node_exporter
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

@@ -1,4 +1,22 @@
 ---
+# Provisions the dashboards, and installs Grafana unless the host has one from another source.
+
+- name: List the programs that earlier runs have installed
+  ansible.builtin.import_tasks: installed.yml
+
+- name: Look for the settings or the port of Grafana
+  ansible.builtin.shell:
+    cmd: >-
+      find /etc/grafana -type f ! -name naru.yml 2> /dev/null; ss --no-header --listening --tcp --numeric sport = :3000
+  register: monitoring_grafana
+  changed_when: false
+
+- name: Decide whether to install Grafana
+  ansible.builtin.set_fact:
+    monitoring_owns_grafana: >-
+      {{ monitoring_installs_grafana | bool
+         and (monitoring_grafana.stdout == '' or 'grafana-' in monitoring_installed.stdout) }}
+
 - name: Copy the dashboards
   ansible.builtin.copy:
     src: "{{ monitoring_files }}/grafana/"
@@ -24,3 +42,26 @@
   loop_control:
     label: "{{ item.to }}"
   notify: Restart Grafana
+
+- name: Restart a running Grafana, and reload Prometheus
+  ansible.builtin.meta: flush_handlers
+
+- name: Install Grafana
+  when: monitoring_owns_grafana | bool
+  block:
+    - name: Install the program
+      ansible.builtin.include_tasks: program.yml
+      vars:
+        monitoring_name: grafana
+
+    # A plaintext cluster has no other secrets, and therefore does not have this file yet.
+    - name: Keep the password out of git
+      ansible.builtin.lineinfile:
+        path: "{{ security_dir }}/.gitignore"
+        line: /*-password
+        create: true
+        mode: "0600"
+      delegate_to: localhost
+      become: false
+      vars:
+        ansible_become: false

@@ -1,6 +1,12 @@
 ---
-# Installs Prometheus unless the host has one, and adds the rules and targets, and the dashboards if Grafana is
-# installed. The configuration of an existing Prometheus is never changed.
+# Installs Prometheus, Alertmanager and Grafana unless the host has them, and adds the rules, targets and dashboards.
+# The configuration of an existing Prometheus is never changed.
+
+- name: Check the address of the webhook
+  ansible.builtin.assert:
+    that: alert_webhook_url is match('(https?://[^ /]+[^ ]*)?$')
+    fail_msg: alert_webhook_url must be a URL that starts with https:// or http://.
+    quiet: true
 
 - name: Read the configuration of an existing Prometheus
   ansible.builtin.command: cat {{ monitoring_dir }}/prometheus.yml
@@ -14,15 +20,6 @@
   ansible.builtin.command: ss --no-header --listening --tcp --numeric sport = :9090
   register: monitoring_listener
   changed_when: false
-
-- name: Check that there are packages for this system
-  ansible.builtin.assert:
-    that: ansible_facts.os_family == 'Debian'
-    fail_msg: >-
-      {{ ansible_facts.distribution }} has no Prometheus package. Use a Debian or Ubuntu host in [monitoring], or
-      install Prometheus manually and run this playbook again.
-    quiet: true
-  when: monitoring_is_own | bool
 
 - name: Create the directories for rules, targets and dashboards
   ansible.builtin.file:
@@ -56,14 +53,14 @@
     mode: "0644"
   when: not monitoring_is_own | bool
 
-- name: Check whether Grafana is installed
-  ansible.builtin.stat:
-    path: /etc/grafana/provisioning
-  register: monitoring_grafana
+- name: Install Alertmanager
+  ansible.builtin.include_tasks: program.yml
+  when: monitoring_has_alertmanager | bool
+  vars:
+    monitoring_name: alertmanager
 
-- name: Add the dashboards to Grafana
-  ansible.builtin.include_tasks: grafana.yml
-  when: monitoring_grafana.stat.exists
+- name: Set up Grafana
+  ansible.builtin.import_tasks: grafana.yml
 
 - name: Report the installed components
   ansible.builtin.debug:
@@ -75,9 +72,11 @@
           else 'the existing installation was not changed and does NOT monitor the cluster yet. Add the entries in '
             ~ monitoring_home ~ '/additions.yml to its configuration, and reload it.' }}
       - >-
-        {{ 'Grafana: the dashboards are in the folder Naru' if monitoring_grafana.stat.exists
-           else 'Grafana: not installed. Install it, then run this playbook again for the dashboards.' }}
+        Grafana: {{ 'http://' ~ advertised_host ~ ':3000, user admin, initial password in ' ~ security_dir
+          ~ '/grafana-password' if monitoring_owns_grafana | bool
+          else 'not installed by this playbook. The dashboards are provisioned in /etc/grafana/provisioning.' }}
       - >-
-        node_exporter: on {{ monitoring_exporters | join(', ') or 'no host' }}{{
-        '' if monitoring_exporters | length == naru_hosts | length
-        else '. The other hosts have no package for it. Install it manually for their CPU and disk metrics.' }}
+        Alerts: {{ 'sent to your own Alertmanager. For alert_webhook_url, add ' ~ monitoring_alertmanager
+          ~ ' to the section alerting of prometheus.yml.' if monitoring_has_other_alerting | bool
+          else 'posted to ' ~ alert_webhook_url | urlsplit('hostname') if alert_webhook_url
+          else 'NOT delivered. Set alert_webhook_url and run this playbook again.' }}

@@ -12,27 +12,14 @@
   register: monitoring_exporter
   changed_when: false
 
-- name: Add node_exporter
-  when: ansible_facts.os_family == 'Debian' and monitoring_exporter.stdout == ''
-  block:
-    - name: Install node_exporter
-      ansible.builtin.apt:
-        name: prometheus-node-exporter
-        update_cache: true
-        cache_valid_time: 86400
-        install_recommends: false
+- name: List the programs that earlier runs have installed
+  ansible.builtin.import_tasks: installed.yml
 
-    - name: Start node_exporter
-      ansible.builtin.systemd:
-        name: prometheus-node-exporter.service
-        state: started
-        enabled: true
-
-- name: Record that the host has node_exporter
-  ansible.builtin.group_by:
-    key: with_node_exporter
-  changed_when: false
-  when: ansible_facts.os_family == 'Debian' or monitoring_exporter.stdout != ''
+- name: Install node_exporter
+  ansible.builtin.include_tasks: "{{ 'package.yml' if monitoring_uses_packages | bool else 'program.yml' }}"
+  when: monitoring_exporter.stdout == '' or 'node_exporter-' in monitoring_installed.stdout
+  vars:
+    monitoring_name: node_exporter
 
 - name: Read the HTTP ports of the nodes
   ansible.builtin.shell:

@@ -10,19 +10,22 @@
     mode: "0644"
     force: false
 
+- name: Send the alerts to Alertmanager
+  ansible.builtin.blockinfile:
+    path: "{{ monitoring_dir }}/prometheus.yml"
+    block: "{{ monitoring_alerting }}"
+  when: monitoring_config.stdout is not search('(?m)^alerting:')
+  notify: Reload Prometheus
+
 - name: Install Prometheus
-  ansible.builtin.apt:
-    name: prometheus
-    update_cache: true
-    cache_valid_time: 86400
-    install_recommends: false
+  ansible.builtin.include_tasks: "{{ 'package.yml' if monitoring_uses_packages | bool else 'program.yml' }}"
+  vars:
+    monitoring_name: prometheus
 
 - name: Check the configuration
-  ansible.builtin.command: promtool check config {{ monitoring_dir }}/prometheus.yml
+  ansible.builtin.command: >-
+    {{ '' if monitoring_uses_packages | bool else monitoring_release ~ '/' }}promtool check config
+    {{ monitoring_dir }}/prometheus.yml
   changed_when: false
-
-- name: Start Prometheus
-  ansible.builtin.systemd:
-    name: prometheus.service
-    state: started
-    enabled: true
+  vars:
+    monitoring_name: prometheus

@@ -5,3 +5,53 @@ monitoring_is_own: >-
      else monitoring_listener.stdout == '' }}
 # The patterns of another Prometheus may match files in rules/ and targets/, so Naru's files get their own directory.
 monitoring_home: "{{ monitoring_dir if monitoring_is_own | bool else monitoring_dir ~ '/naru' }}"
+monitoring_has_alertmanager: "{{ monitoring_is_own | bool or alert_webhook_url != '' }}"
+# Alertmanager's usual ports, 9093 and 9094, belong to brokers.
+monitoring_alertmanager: 127.0.0.1:9193
+monitoring_alerting: |
+  alerting:
+    alertmanagers:
+      - static_configs:
+          - targets: ["{{ monitoring_alertmanager }}"]
+# Whether the operator has configured where Prometheus sends its alerts.
+monitoring_has_other_alerting: >-
+  {{ monitoring_config.stdout is search('(?m)^alerting:') and monitoring_alertmanager not in monitoring_config.stdout }}
+
+# The programs that program.yml installs. Each command is relative to the unpacked archive.
+monitoring_programs:
+  node_exporter:
+    unit: prometheus-node-exporter
+    command: node_exporter
+    ready: 127.0.0.1:9100/metrics
+  prometheus:
+    unit: prometheus
+    command: >-
+      prometheus --config.file={{ monitoring_dir }}/prometheus.yml --storage.tsdb.path=/var/lib/prometheus
+      --storage.tsdb.retention.time=15d --storage.tsdb.retention.size=15GB
+    ready: 127.0.0.1:9090/-/ready
+  alertmanager:
+    unit: naru-alertmanager
+    command: >-
+      alertmanager --config.file=/etc/naru-alertmanager.yml --storage.path=/var/lib/naru-alertmanager
+      --web.listen-address={{ monitoring_alertmanager }} --cluster.listen-address=
+    settings: /etc/naru-alertmanager.yml
+    ready: "{{ monitoring_alertmanager }}/-/ready"
+  grafana:
+    unit: grafana-server
+    command: bin/grafana server --config=/etc/grafana/grafana.ini
+    settings: /etc/grafana/grafana.ini
+    ready: 127.0.0.1:3000/api/health
+
+# Values derived from `monitoring_name`, which is a key of monitoring_programs.
+monitoring_program: "{{ monitoring_programs[monitoring_name] }}"
+monitoring_version: "{{ lookup('ansible.builtin.vars', monitoring_name ~ '_version') }}"
+monitoring_release: /usr/local/lib/naru-monitoring/{{ monitoring_name }}-{{ monitoring_version }}
+monitoring_source: >-
+  {{ monitoring_mirror or ('https://dl.grafana.com/oss/release' if monitoring_name == 'grafana'
+     else 'https://github.com/prometheus/' ~ monitoring_name ~ '/releases/download/v' ~ monitoring_version) }}
+monitoring_archive: >-
+  {{ monitoring_source }}/{{ monitoring_release | basename }}.linux-{{
+  {'x86_64': 'amd64', 'aarch64': 'arm64'}[ansible_facts.architecture] | default(ansible_facts.architecture) }}.tar.gz
+monitoring_checksums: >-
+  {{ monitoring_archive ~ '.sha256' if monitoring_name == 'grafana' and not monitoring_mirror
+     else monitoring_source ~ '/sha256sums.txt' }}

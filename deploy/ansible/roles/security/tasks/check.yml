@@ -43,5 +43,8 @@
          if security_stage | int == 0 else
          'Clients connect to port 9094 with the settings in ' ~ security_dir ~ '/client.properties.'
          ~ (' Port 9092 still accepts unauthenticated clients.' if security_stage | int < 4
-            else ' Port 9092 is closed. A new cluster opens it if the inventory has security=plaintext.') }}
+            else ' Port 9092 is closed. A new cluster opens it if the inventory has security=plaintext.') }}{{
+         ' The console is at https://' ~ hostvars[groups.brokers[0]].advertised_host | default(groups.brokers[0])
+         ~ ':9404/console; sign in as admin with the password in ' ~ security_password_file ~ '.'
+         if security_stage | int == 4 and naru_version is version('0.3.0', '>=') else '' }}
   run_once: true

@@ -1,0 +1,13 @@
+---
+# Lists the resources that aws-up.yml has created, asks for confirmation, and deletes them with all data:
+# ansible-playbook -i aws_ec2.yml aws-down.yml. With -e aws_only_node=4, it deletes only that host.
+
+- name: Delete the resources on AWS
+  hosts: localhost
+  gather_facts: false
+  become: false
+  vars:
+    ansible_become: false
+  roles:
+    - role: aws
+      aws_action: down

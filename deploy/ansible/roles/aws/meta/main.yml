@@ -1,0 +1,11 @@
+---
+galaxy_info:
+  author: The Naru authors
+  description: Network, instances, volumes and DNS names of a cluster on AWS
+  license: Apache-2.0
+  min_ansible_version: "2.14"
+  platforms:
+    - {name: Debian, versions: [bookworm]}
+    - {name: Ubuntu, versions: [all]}
+    - {name: Amazon, versions: [all]}
+dependencies: []

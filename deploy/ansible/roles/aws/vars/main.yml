@@ -1,0 +1,40 @@
+---
+aws_inventory_files: "{{ ansible_inventory_sources | select('search', 'aws_ec2[.]ya?ml$') | list }}"
+aws_tags: {"naru:cluster": "{{ aws_cluster }}"}
+aws_tagged: {"tag:naru:cluster": "{{ aws_cluster }}"}
+aws_existing_states: [pending, running, shutting-down, stopping, stopped]
+# Route 53 sets tags in a second request, but the comment at creation. The comment therefore identifies the hosted zone.
+aws_dns_comment: naru:cluster={{ aws_cluster }} in {{ aws_cluster_region }}
+aws_public_key_file: "{{ aws_ssh_key | expanduser }}.pub"
+
+aws_debian_architecture: "{{ 'arm64' if aws_architecture == 'arm64' else 'amd64' }}"
+# The owners are the accounts that publish the official images.
+aws_systems:
+  amazon-linux: {user: ec2-user, owner: amazon, image: "al2023-ami-2023.*-kernel-6.1-{{ aws_architecture }}"}
+  debian: {user: admin, owner: "136693071363", image: "debian-12-{{ aws_debian_architecture }}-*"}
+  ubuntu:
+    user: ubuntu
+    owner: "099720109477"
+    image: ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-{{ aws_debian_architecture }}-server-*
+
+# The ports of up to four brokers on a host, and those of the other processes. See docs/operations/listeners.md.
+aws_client_ports: >-
+  {{ [9094, 9104, 9114, 9124, 8081, 8083] + ([9092, 9102, 9112, 9122] if security | default('') == 'plaintext' else [])
+  }}
+aws_node_ports: [2181, 2888, 8081, 8083, 9092-9125]
+aws_bastion_ports: [22, 9100, 9404-9434]
+
+# What find.yml has found.
+aws_vpc: "{{ aws_found_vpcs.vpcs | first | default({}) }}"
+aws_instances: "{{ aws_found_instances.instances }}"
+aws_dns_zones: >-
+  {{ aws_found_dns.hosted_zones | selectattr('config.comment', 'defined')
+     | selectattr('config.comment', 'equalto', aws_dns_comment) | list }}
+aws_records: "{{ aws_found_records.resource_record_sets | default([]) | rejectattr('type', 'in', ['NS', 'SOA']) }}"
+
+# The settings that cannot change, as tags of the VPC.
+aws_fixed_tags:
+  naru:vpc_cidr: "{{ aws_vpc_cidr }}"
+  naru:domain: "{{ aws_domain }}"
+  naru:coordinators: "{{ aws_coordinators | string }}"
+  naru:zones: "{{ aws_chosen_zones | join(' ') }}"

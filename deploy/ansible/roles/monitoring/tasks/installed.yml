@@ -1,0 +1,6 @@
+---
+- name: List the unpacked releases
+  ansible.builtin.command: ls /usr/local/lib/naru-monitoring
+  register: monitoring_installed
+  changed_when: false
+  failed_when: false

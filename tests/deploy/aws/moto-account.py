@@ -1,0 +1,101 @@
+"""
+Runs moto on loopback, with additional routes that inspect the account and act as its other users. Each of them returns
+all resources of the account. See account.ts.
+"""
+import json
+import logging
+import os
+import sys
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import boto3
+from moto.ec2.models import elastic_network_interfaces
+from moto.ec2.models.elastic_block_store import Volume
+from moto.server import ThreadedMotoServer
+
+# AWS returns an empty SnapshotId for a volume that has no snapshot. moto omits the field, which ec2_vol_info requires.
+Volume.snapshot_id = property(lambda self: self.origin or "", lambda self, value: setattr(self, "origin", value))
+# moto would invent a real public address for the bastion. It receives the address of the test's first host instead.
+elastic_network_interfaces.random_public_ip = lambda: sys.argv[2]
+
+REGION = "ap-northeast-2"
+endpoint = os.environ["AWS_ENDPOINT_URL"]
+logging.getLogger("werkzeug").setLevel(logging.ERROR)
+ThreadedMotoServer("127.0.0.1", int(endpoint.rsplit(":")[-1]), verbose=False).start()
+ec2, dns = (boto3.client(name, REGION, endpoint_url=endpoint) for name in ("ec2", "route53"))
+image = ec2.register_image(Name="host", RootDeviceName="/dev/xvda")["ImageId"]
+
+
+def resources():
+    instances = [one for group in ec2.describe_instances()["Reservations"] for one in group["Instances"]]
+    zones = dns.list_hosted_zones()["HostedZones"]
+    records = [dns.list_resource_record_sets(HostedZoneId=zone["Id"])["ResourceRecordSets"] for zone in zones]
+    return {
+        "image": image,
+        "instances": [one for one in instances if one["State"]["Name"] != "terminated"],
+        "volumes": ec2.describe_volumes()["Volumes"],
+        "groups": ec2.describe_security_groups()["SecurityGroups"],
+        "records": [record for zone in records for record in zone if record["Type"] == "A"],
+        "zones": zones,
+        "vpcs": ec2.describe_vpcs()["Vpcs"],
+        "subnets": ec2.describe_subnets()["Subnets"],
+        "tables": ec2.describe_route_tables()["RouteTables"],
+        "gateways": ec2.describe_internet_gateways()["InternetGateways"],
+        "nats": [one for one in ec2.describe_nat_gateways()["NatGateways"] if one["State"] != "deleted"],
+        "addresses": ec2.describe_addresses()["Addresses"],
+    }
+
+
+def launch(subnet):
+    return ec2.run_instances(ImageId=image, MinCount=1, MaxCount=1, SubnetId=subnet)["Instances"][0]["InstanceId"]
+
+
+def stop(instance):
+    ec2.stop_instances(InstanceIds=[instance])
+
+
+def terminate(instance):
+    ec2.terminate_instances(InstanceIds=[instance])
+
+
+def lookalikes():
+    """Creates resources with the names and addresses of the cluster's, without tags and as part of another cluster."""
+    other = {"naru:cluster": "naru-2", "naru:node-id": "1", "naru:volume": "1", "naru:host": "node-1.naru.internal"}
+    for tags in ({}, other):
+        vpc = ec2.create_vpc(CidrBlock="10.42.0.0/16")["Vpc"]["VpcId"]
+        subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.42.0.0/20")["Subnet"]["SubnetId"]
+        names = {
+            vpc: "naru",
+            subnet: "naru-private-1",
+            launch(subnet): "node-1.naru.internal",
+            ec2.create_volume(AvailabilityZone=f"{REGION}a", Size=100)["VolumeId"]: "node-1.naru.internal disk1",
+            ec2.create_security_group(GroupName="naru-nodes", Description="other", VpcId=vpc)["GroupId"]: "naru-nodes",
+            ec2.allocate_address(Domain="vpc")["AllocationId"]: "naru",
+        }
+        for resource, name in names.items():
+            pairs = {**tags, "Name": name}.items()
+            ec2.create_tags(Resources=[resource], Tags=[{"Key": key, "Value": value} for key, value in pairs])
+        zone = dns.create_hosted_zone(
+            Name="naru.internal.",
+            CallerReference=vpc,
+            VPC={"VPCRegion": REGION, "VPCId": vpc},
+            HostedZoneConfig={"PrivateZone": True},
+        )["HostedZone"]["Id"]
+        record = {"Name": "node-1.naru.internal.", "Type": "A", "TTL": 30, "ResourceRecords": [{"Value": "192.0.2.1"}]}
+        change = {"Action": "CREATE", "ResourceRecordSet": record}
+        dns.change_resource_record_sets(HostedZoneId=zone, ChangeBatch={"Changes": [change]})
+
+
+ACTIONS = {"list": lambda: None, "launch": launch, "stop": stop, "terminate": terminate, "lookalikes": lookalikes}
+
+
+class Actions(BaseHTTPRequestHandler):
+    def do_POST(self):
+        action, *arguments = self.path.strip("/").split("/")
+        ACTIONS[action](*arguments)
+        self.send_response_only(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(resources(), default=str).encode())
+
+
+HTTPServer(("127.0.0.1", int(sys.argv[1])), Actions).serve_forever()

@@ -1,0 +1,112 @@
+/** Creates, grows, repairs and deletes the resources of a cluster in an account that others also use. */
+import { isDeepStrictEqual } from 'node:util';
+import { addressOf } from '../hosts/host.ts';
+import type { Form, Results } from '../part.ts';
+import { type Account, own, type Resources, tagOf } from './account.ts';
+
+const up = 'aws-resources.yml';
+const down = 'aws-down.yml';
+const confirmed = { delete_all_data_of: 'naru' };
+
+export async function checkResources(account: Account, form: Form, results: Results): Promise<void> {
+  const foreign = await account.act('lookalikes');
+  await account.play(up);
+  const created = await account.act('list');
+  checkHosts(created, 3, results);
+  const sources = own(created.groups)
+    .flatMap(({ IpPermissions }) => IpPermissions)
+    .flatMap(({ FromPort, IpRanges }) => IpRanges.map(({ CidrIp }) => `${CidrIp} to ${FromPort}`));
+  const outside = sources.filter((rule) => !rule.startsWith('10.42.0.0/16')).join();
+  results.check('only SSH from the operator enters the VPC', outside === '203.0.113.7/32 to 22', outside);
+  const { changed } = await account.play(up);
+  results.check('a second run reports no change', changed === 0, `${changed} changes`);
+  if (form === 'whole') await refuseBadInput(account, results);
+  checkEqual('the repeated runs changed nothing', await account.act('list'), created, results);
+  if (form === 'whole') {
+    await growAndRepair(account, created, results);
+    await removeHost(account, results);
+    await keepSharedNetwork(account, results);
+  }
+  await account.play(down, {}, 'naru');
+  checkEqual('aws-down.yml leaves exactly the foreign resources', await account.act('list'), foreign, results);
+  if (form === 'whole') results.check('aws-down.yml can be repeated', (await account.play(down)).changed === 0);
+}
+
+function checkEqual(what: string, actual: Resources, expected: Resources, results: Results): void {
+  const kinds = Object.keys(expected) as (keyof Resources)[];
+  const different = kinds.filter((kind) => !isDeepStrictEqual(actual[kind], expected[kind]));
+  results.check(what, different.length === 0, different.map((kind) => JSON.stringify(actual[kind])).join('\n'));
+}
+
+function checkHosts({ instances, volumes, records }: Resources, count: number, results: Results): void {
+  const actual = own(instances).map((instance) => {
+    const { InstanceId, Placement, PrivateIpAddress, PublicIpAddress, State } = instance;
+    const name = records.find(({ ResourceRecords }) => ResourceRecords[0]?.Value === PrivateIpAddress)?.Name;
+    const disks = volumes.filter((one) => tagOf(one, 'volume') && one.Attachments?.[0]?.InstanceId === InstanceId);
+    const encrypted = disks.filter(({ Encrypted }) => Encrypted).length;
+    return `${name} ${State.Name} ${Placement.AvailabilityZone.at(-1)} ${PublicIpAddress ?? 'private'} ${encrypted}`;
+  });
+  const nodes = [...'abca'].map((zone, index) => `node-${index + 1}.naru.internal. running ${zone} private 2`);
+  const isGood = isDeepStrictEqual(actual.sort(), [
+    `bastion.naru.internal. running a ${addressOf(1)} 0`,
+    ...nodes.slice(0, count),
+  ]);
+  results.check(
+    `${count} private hosts in three zones have DNS names and encrypted volumes`,
+    isGood,
+    actual.join('; '),
+  );
+}
+
+async function refuseBadInput(account: Account, results: Results): Promise<void> {
+  const cases: [what: string, command: string, variables: object, message: RegExp][] = [
+    ['no address for SSH', up, { aws_ssh_cidrs: [] }, /aws_ssh_cidrs must list/],
+    ['another number of coordinators', up, { aws_coordinators: 1 }, /aws_coordinators set to 3/],
+    ['a name that is not that of the inventory', down, { ...confirmed, cluster_name: 'naru-2' }, /only in that file/],
+    ['a deletion without confirmation', down, {}, /Nothing was deleted. Enter 'naru'/],
+    ['an empty id of a host', down, { ...confirmed, aws_only_node: '' }, /aws_only_node must be/],
+  ];
+  for (const [what, command, variables, message] of cases) {
+    const { isGood, reason } = await account.attempt(command, variables);
+    results.check(`${what} is refused`, !isGood && message.test(reason), reason);
+  }
+}
+
+async function growAndRepair(account: Account, before: Resources, results: Results): Promise<void> {
+  await account.act('terminate', own(before.instances, 2)[0]?.InstanceId);
+  await account.act('stop', own(before.instances, 3)[0]?.InstanceId);
+  const { reason } = await account.attempt('checks.yml --limit localhost');
+  results.check('a terminated coordinator does not shrink the quorum', /2 of its 3.*aws-up/.test(reason), reason);
+  await account.play(up, { aws_node_ids: [1, 2, 3, 4] });
+  const after = await account.act('list');
+  checkHosts(after, 4, results);
+  const disksOf = ({ volumes }: Resources): string[] =>
+    own(volumes, 2).flatMap((volume) => (tagOf(volume, 'volume') ? volume.VolumeId : []));
+  results.check('a new instance gets the volumes of the old one', isDeepStrictEqual(disksOf(after), disksOf(before)));
+  results.check(
+    'a running instance is unchanged',
+    isDeepStrictEqual(own(after.instances, 1), own(before.instances, 1)),
+  );
+}
+
+async function removeHost(account: Account, results: Results): Promise<void> {
+  const variables = { ...confirmed, aws_only_node: 4 };
+  const { reason } = await account.attempt(down, variables);
+  results.check('a running host is not deleted', reason.includes('id of a stopped host'), reason);
+  await account.act('stop', own((await account.act('list')).instances, 4)[0]?.InstanceId);
+  await account.play(down, variables);
+  const after = await account.act('list');
+  checkHosts(after, 3, results);
+  results.check('nothing is left of the removed host', !JSON.stringify(after).includes('node-4'));
+}
+
+async function keepSharedNetwork(account: Account, results: Results): Promise<void> {
+  const subnet = own((await account.act('list')).instances, 1)[0]?.SubnetId;
+  const application = (await account.act('launch', subnet)).instances.at(-1)?.InstanceId as string;
+  const { reason } = await account.attempt(down, confirmed);
+  const { instances, nats } = await account.act('list');
+  const isKept = instances.some(({ InstanceId }) => InstanceId === application) && own(nats).length === 1;
+  const isGood = isKept && own(instances).length === 0 && reason.includes(application);
+  results.check("a foreign instance in the cluster's VPC is reported, and keeps its network", isGood, reason);
+  await account.act('terminate', application);
+}
