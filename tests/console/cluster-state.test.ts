@@ -1,3 +1,5 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type {
   ClusterHistory,
@@ -63,4 +65,16 @@ test('the history survives the restart of a broker', async () => {
   await cluster.startBroker(3);
   const bytesIn = async () => peak((await cluster.api(3).get<TopicHistory>('topics/one/history')).series.bytesIn);
   await expect.poll(bytesIn, patiently).toBeGreaterThan(0);
+});
+
+test('the overview lists the problems of other brokers', async () => {
+  const [usable, file] = [join(cluster.directory, 'broker-4'), join(cluster.directory, 'not-a-directory')];
+  const settings = { 'log.dirs': `${usable},${file}` };
+  await cluster.startBroker(4, settings);
+  await cluster.stopBroker(4);
+  await rm(file, { recursive: true });
+  await writeFile(file, '');
+  await cluster.startBroker(4, settings);
+  const problems = async () => (await cluster.api().get<Overview>('overview')).problems.map(({ text }) => text);
+  await expect.poll(problems, patiently).toContainEqual(expect.stringMatching(/^broker 4: .*not-a-directory/));
 });

@@ -125,9 +125,9 @@ export class ConsoleCluster implements AsyncDisposable {
     return logs.flatMap((log) => log.split('\n').slice(0, -1)).map((line) => JSON.parse(line));
   }
 
-  async startBroker(id: number): Promise<void> {
+  async startBroker(id: number, settings: Settings = {}): Promise<void> {
     const runtime = createNodeRuntime();
-    const config = await this.#configOf(id);
+    const config = await this.#configOf(id, settings);
     await runtime.disk.makeDirectory(join(this.directory, `broker-${id}`));
     const broker = await createBroker(runtime, config);
     const console = addConsole(runtime, config, broker);
@@ -154,7 +154,7 @@ export class ConsoleCluster implements AsyncDisposable {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  async #configOf(id: number): Promise<BrokerConfig> {
+  async #configOf(id: number, settings: Settings = {}): Promise<BrokerConfig> {
     const { client = 0, http = 0 } = this.#ports.get(id) ?? {};
     return parseBrokerConfig({
       'broker.id': id,
@@ -167,6 +167,7 @@ export class ConsoleCluster implements AsyncDisposable {
       'transaction.state.log.num.partitions': 3,
       ...(this.#authority && (await this.#securityOf(id, client, this.#authority))),
       ...this.#settings,
+      ...settings,
     });
   }
 

@@ -7,7 +7,7 @@ export interface BrokerView {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random' | 'network'>;
   /** The current metadata of the cluster. */
   readonly cluster: ClusterImage;
-  /** Current problems of this broker, or of the cluster as it sees it. */
+  /** The current problems of this broker, and those of the other brokers as of their last sample. */
   readonly conditions: readonly BrokerCondition[];
   /** The addresses at which this broker's internal clients reach the cluster. */
   readonly bootstrapServers: string;
@@ -50,6 +50,7 @@ export interface ActivityHistory {
 export type Severity = 'error' | 'warning';
 
 export interface BrokerCondition {
+  readonly brokerId: number;
   readonly name: string;
   readonly severity: Severity;
   readonly text: string;

@@ -142,7 +142,8 @@ export class Console {
 function httpErrorOf(error: KafkaError): HttpError {
   if (error instanceof AuthorizationError) return new HttpError(403, error.message);
   if (!(error instanceof AuthenticationError)) return new HttpError(error.retriable ? 503 : 400, error.message);
-  return new HttpError(503, `a broker does not accept users of the console and may need an upgrade: ${error.message}`);
+  const fix = 'upgrade all brokers, and check their inter-broker certificates and permissions';
+  return new HttpError(503, `a broker does not accept requests on behalf of the console's users: ${fix}`);
 }
 
 function json(value: unknown, headers: Readonly<Record<string, string>> = {}): HttpResponse {

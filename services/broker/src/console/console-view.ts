@@ -1,4 +1,4 @@
-import type { BrokerView } from '@naru/console';
+import type { BrokerCondition, BrokerView } from '@naru/console';
 import { coordinatorStatus } from '@naru/coordinator-client';
 import { formatAddress } from '@naru/runtime';
 import type { Broker } from '../broker.ts';
@@ -31,7 +31,9 @@ export function viewOf(config: BrokerConfig, broker: Broker, timeline: Timeline)
       return broker.publisher.image;
     },
     get conditions() {
-      return broker.conditions;
+      const own = broker.conditions.map((condition) => ({ ...condition, brokerId: broker.id }));
+      const others = broker.consoleParts.history.conditions.filter(({ brokerId }) => brokerId !== broker.id);
+      return [...own, ...(others as BrokerCondition[])].sort((a, b) => a.brokerId - b.brokerId);
     },
     bootstrapServers: formatAddress(address),
     isWritable: config['console.write.enable'] ?? consoleModeOf(config).kind === 'authenticated',

@@ -20,13 +20,13 @@ export interface Activity {
 
 /** Every broker provides samples, because the console of another broker may need them. */
 export function prepareActivity(
-  { runtime: { clock }, config, requests }: BrokerContext,
+  { runtime: { clock }, config, requests, health: { conditions } }: BrokerContext,
   { publisher }: Cluster,
   { replicas }: Replication,
   groups: GroupCoordinator,
 ): Activity {
   const intervalMs = config['console.history.interval.ms'];
-  const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests });
+  const sampler = new ActivitySampler({ clock, intervalMs, publisher, replicas, groups, requests, conditions });
   return { sampler, history: new ClusterHistory(intervalMs) };
 }
 

@@ -38,10 +38,14 @@ function affectedBy(counts: PartitionCounts): PartitionCounts {
 /** These conditions cover some partitions. The overview derives the same problems for all partitions from metadata. */
 const partitionConditions = ['partitions-without-leader', 'under-min-isr', 'controller-missing'];
 
-function conditionsOf({ conditions, brokerId }: BrokerView): Problem[] {
+function conditionsOf({ conditions }: BrokerView): Problem[] {
   return conditions
     .filter(({ name }) => !partitionConditions.includes(name))
-    .map(({ severity, text }) => ({ severity, text: `broker ${brokerId}: ${text}` }));
+    .map(({ severity, text, brokerId: id }) => ({
+      severity,
+      text: `broker ${id}: ${text}`,
+      link: `/console/brokers/${id}`,
+    }));
 }
 
 function clusterProblems({ brokers, absences, controllerId }: ClusterImage): Problem[] {

@@ -10,6 +10,7 @@ function samples(...rates: number[]) {
     totals: [rate],
     topics: [{ topic: 't', rates: [rate] }],
     positions: undefined,
+    conditions: [],
   });
   return new Map(rates.map((rate, i) => [i + 1, sampleOf(rate)]));
 }
@@ -35,7 +36,7 @@ test('times stay in order when the clock jumps', () => {
 test('the values stay within 10 MB, and a copy reads the same', () => {
   const history = new ClusterHistory(10);
   const topics = Array.from({ length: 5_000 }, (_, i) => ({ topic: `t${i}`, rates: [1, 1, 1, 1] }));
-  const all = samples(...Array(200).fill(1)).set(1, { totals: [1], topics, positions: undefined });
+  const all = samples(...Array(200).fill(1)).set(1, { totals: [1], topics, positions: undefined, conditions: [] });
   history.record(10, all, new Map(topics.map(({ topic }) => [`${topic}/g`, [7]])));
   const exported = history.export();
   const rows = [...exported.brokers, ...exported.topics, ...exported.lags];

@@ -20,6 +20,8 @@ export type Lags = ReadonlyMap<string, readonly [number]>;
 /** The recent activity of the whole cluster. Its values occupy at most 10 MB. NaN stands for an unknown value. */
 export class ClusterHistory {
   readonly intervalMs: number;
+  /** The conditions of all brokers in the newest sample. */
+  conditions: readonly (activity.ActivityCondition & { readonly brokerId: number })[] = [];
   readonly #brokers = new SeriesTable(columns.length, 100);
   readonly #topics = new SeriesTable(4, 1_000);
   readonly #lags = new SeriesTable(1, 2_000);
@@ -71,6 +73,9 @@ export class ClusterHistory {
     );
     this.#topics.append(topics, 0, isPartial);
     this.#lags.append(lags, Number.NaN, isPartial);
+    this.conditions = [...samples].flatMap(([brokerId, sample]) =>
+      sample.conditions.map((one) => ({ ...one, brokerId })),
+    );
     this.#lastMs = timeMs;
     this.#samples = Math.min(samplesMax, this.#samples + missed + 1);
   }

@@ -25,7 +25,18 @@ export interface SampleActivityResponse {
   /** The topics that had traffic. */
   topics: TopicActivity[];
   /** Absent if the caller has this version. */
-  positions: ActivityPositions | undefined;
+  positions:
+    | ActivityPositions
+    | undefined;
+  /** The current problems of this broker. */
+  conditions: ActivityCondition[];
+}
+
+export interface ActivityCondition {
+  name: string;
+  /** `error` or `warning`. */
+  severity: string;
+  text: string;
 }
 
 export interface TopicActivity {
@@ -115,7 +126,7 @@ export const SampleActivityRequest: MessageFns<SampleActivityRequest> = {
 };
 
 function createBaseSampleActivityResponse(): SampleActivityResponse {
-  return { totals: [], topics: [], positions: undefined };
+  return { totals: [], topics: [], positions: undefined, conditions: [] };
 }
 
 export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
@@ -132,6 +143,9 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
     }
     if (message.positions !== undefined) {
       ActivityPositions.encode(message.positions, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.conditions) {
+      ActivityCondition.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -181,6 +195,82 @@ export const SampleActivityResponse: MessageFns<SampleActivityResponse> = {
             }
 
             message.positions = ActivityPositions.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.conditions.push(ActivityCondition.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseActivityCondition(): ActivityCondition {
+  return { name: "", severity: "", text: "" };
+}
+
+export const ActivityCondition: MessageFns<ActivityCondition> = {
+  encode(message: ActivityCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.severity !== "") {
+      writer.uint32(18).string(message.severity);
+    }
+    if (message.text !== "") {
+      writer.uint32(26).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ActivityCondition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseActivityCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.severity = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.text = reader.string();
             continue;
           }
         }
