@@ -11,6 +11,12 @@ const readAsync = promisify(read);
 /** The maximum number of chunks in one writev call. It is below IOV_MAX (1024) on all systems. */
 const chunksPerWriteMax = 512;
 
+/**
+ * Closing a file can free its blocks. Up to this size, that costs less than waking a thread, so the file is closed on
+ * the event loop.
+ */
+export const smallFileBytesMax = 65_536;
+
 /** A file descriptor. Writes and `readNow` are synchronous calls into the page cache. */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
@@ -147,7 +153,8 @@ export class NodeDiskFile implements DiskFile {
       });
     }
     try {
-      await closeAsync(this.#descriptor);
+      if (this.#size <= smallFileBytesMax) closeSync(this.#descriptor);
+      else await closeAsync(this.#descriptor);
     } catch (error) {
       throw toDiskError(error, 'close', this.path);
     }

@@ -7,26 +7,26 @@ import {
   openSync,
   read,
   readFile,
+  stat as statCallback,
   writeFile,
 } from 'node:fs';
-import { mkdir, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, rmdir, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { type Disk, type DiskFile, isDiskError } from '../disk.ts';
+import type { Disk, DiskFile } from '../disk.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { toDiskError } from './disk-error.ts';
-import { NodeDiskFile } from './disk-file.ts';
+import { NodeDiskFile, smallFileBytesMax } from './disk-file.ts';
 import { locate } from './disk-location.ts';
 
 const openDescriptor = promisify(openCallback);
 // Plain descriptors cost much less than the file handles of `node:fs/promises`, which matters for many small files.
 const syncDescriptor = promisify(fsync);
+const stat = promisify(statCallback);
 const readWhole = promisify(readFile);
 const readPart = promisify(read);
 const writeWhole = promisify(writeFile);
-
-const smallFileBytesMax = 65_536;
 
 /** Opens without truncating or appending: callers pass positions. */
 function openFlags(options: { readonly create?: boolean } | undefined): number {
@@ -151,12 +151,12 @@ export const nodeDisk: Disk = {
 
   stat: async (path) => {
     try {
-      const found = await attempt('stat', path, () => stat(path));
+      const found = await stat(path);
       const directory = found.isDirectory();
       return { kind: directory ? 'directory' : 'file', size: directory ? 0 : found.size, modifiedMs: found.mtimeMs };
     } catch (error) {
-      if (isDiskError(error, 'not-found')) return undefined;
-      throw error;
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      throw toDiskError(error, 'stat', path);
     }
   },
 
