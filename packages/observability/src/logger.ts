@@ -41,19 +41,60 @@ export function createLogger(options: {
   return { ...wrap(logger, threshold), threshold };
 }
 
+/** The functions of the root logger do not depend on `this`, so callers can copy them. */
 function wrap(logger: PinoLogger, threshold: LogThreshold): Logger {
-  const at = (level: Exclude<LogLevel, 'silent'>) => {
-    return (fields: LogFields, message: string): void => {
-      if (logLevels.indexOf(level) >= logLevels.indexOf(threshold.level)) logger[level](fields, message);
-    };
-  };
+  const root = new LeveledLogger(logger, threshold);
   return {
-    debug: at('debug'),
-    info: at('info'),
-    warn: at('warn'),
-    error: at('error'),
-    child: (fields) => wrap(logger.child(fields), threshold),
+    debug: root.debug.bind(root),
+    info: root.info.bind(root),
+    warn: root.warn.bind(root),
+    error: root.error.bind(root),
+    child: root.child.bind(root),
   };
+}
+
+/** A broker has a logger for each partition, so the logger of pino is created only with the first line. */
+class LeveledLogger implements Logger {
+  readonly #threshold: LogThreshold;
+  #target: PinoLogger;
+  /** The fields that `#target` does not add yet. */
+  #unbound: LogFields | undefined;
+
+  constructor(parent: PinoLogger, threshold: LogThreshold, fields?: LogFields) {
+    this.#target = parent;
+    this.#threshold = threshold;
+    this.#unbound = fields;
+  }
+
+  debug(fields: LogFields, message: string): void {
+    this.#write('debug', fields, message);
+  }
+
+  info(fields: LogFields, message: string): void {
+    this.#write('info', fields, message);
+  }
+
+  warn(fields: LogFields, message: string): void {
+    this.#write('warn', fields, message);
+  }
+
+  error(fields: LogFields, message: string): void {
+    this.#write('error', fields, message);
+  }
+
+  child(fields: LogFields): Logger {
+    return new LeveledLogger(this.#bound(), this.#threshold, fields);
+  }
+
+  #write(level: Exclude<LogLevel, 'silent'>, fields: LogFields, message: string): void {
+    if (logLevels.indexOf(level) >= logLevels.indexOf(this.#threshold.level)) this.#bound()[level](fields, message);
+  }
+
+  #bound(): PinoLogger {
+    if (this.#unbound !== undefined) this.#target = this.#target.child(this.#unbound);
+    this.#unbound = undefined;
+    return this.#target;
+  }
 }
 
 /** Discards all lines; for tests and for clients without a configured logger. */

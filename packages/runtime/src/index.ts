@@ -9,6 +9,7 @@ export * from './encrypted-runtime.ts';
 export * from './fifo.ts';
 export * from './frame-buffer.ts';
 export * from './group-by.ts';
+export * from './lazy-collections.ts';
 export * from './network.ts';
 export * from './random.ts';
 export * from './runtime.ts';

@@ -1,3 +1,4 @@
+import { LazyMap } from '@naru/runtime';
 import { Watchers } from './watchers.ts';
 
 /**
@@ -8,7 +9,7 @@ import { Watchers } from './watchers.ts';
 export class FollowerLogStarts {
   readonly watchers = new Watchers();
   /** Keyed by broker id. Each entry names the incarnation that reported the offset. */
-  readonly #starts = new Map<number, { readonly brokerEpoch: number; readonly logStartOffset: number }>();
+  readonly #starts = new LazyMap<number, { readonly brokerEpoch: number; readonly logStartOffset: number }>();
 
   fetched(brokerId: number, brokerEpoch: number, logStartOffset: number): void {
     const known = this.#starts.get(brokerId);

@@ -1,3 +1,5 @@
+import { LazySet } from '@naru/runtime';
+
 /** An observer that is notified when a partition has changed. */
 export interface Watcher {
   /** May be called several times before the watcher reads the partition, which it does at the end of the turn. */
@@ -5,22 +7,8 @@ export interface Watcher {
 }
 
 /** The watchers of one property of one partition. */
-export class Watchers {
-  readonly #watchers = new Set<Watcher>();
-
-  get size(): number {
-    return this.#watchers.size;
-  }
-
-  add(watcher: Watcher): void {
-    this.#watchers.add(watcher);
-  }
-
-  delete(watcher: Watcher): void {
-    this.#watchers.delete(watcher);
-  }
-
+export class Watchers extends LazySet<Watcher> {
   wakeAll(): void {
-    for (const watcher of this.#watchers) watcher.wake();
+    for (const watcher of this) watcher.wake();
   }
 }

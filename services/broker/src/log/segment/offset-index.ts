@@ -3,6 +3,8 @@ export const offsetIndexEntryBytes = 8;
 
 /** Small enough for V8 to store the array on its heap, so that the index of an idle log needs no buffer. */
 const entriesAtFirst = 4;
+/** Shared by all empty indexes. */
+const noEntries = new Int32Array(0);
 
 /**
  * Maps offsets to positions in the segment file. As in Kafka, there is one entry per `index.interval.bytes`, which
@@ -13,7 +15,7 @@ const entriesAtFirst = 4;
 export class OffsetIndex {
   readonly baseOffset: number;
   /** Relative offset and position, alternating. */
-  #entries: Int32Array = new Int32Array(2 * entriesAtFirst);
+  #entries: Int32Array = noEntries;
   #count = 0;
 
   constructor(baseOffset: number) {
@@ -35,7 +37,7 @@ export class OffsetIndex {
 
   append(offset: number, position: number): void {
     if (this.#count * 2 === this.#entries.length) {
-      const larger = new Int32Array(this.#entries.length * 2);
+      const larger = new Int32Array(2 * Math.max(this.#entries.length, entriesAtFirst));
       larger.set(this.#entries);
       this.#entries = larger;
     }

@@ -1,6 +1,6 @@
 import type { Logger } from '@naru/observability';
 import { batchLayout, readInt64 } from '@naru/record';
-import { assert, type Disk, type Timer, type Timers } from '@naru/runtime';
+import { assert, type Disk, LazyMap, type Timer, type Timers } from '@naru/runtime';
 import { type LogConfig, relativeOffsetMax, segmentAgeMaxMs } from '../log-config.ts';
 import type { CompactionMark } from './compaction-mark.ts';
 import { Segment } from './segment.ts';
@@ -23,7 +23,7 @@ export class SegmentList {
   /** Whether file names in the directory have changed since the directory was last synced. */
   #isDirectoryDirty = true;
   /** Deleted segments whose files are kept for readers, with the timer that removes them. */
-  readonly #removals = new Map<Segment, Timer>();
+  readonly #removals = new LazyMap<Segment, Timer>();
 
   constructor(options: SegmentListOptions, segments: readonly Segment[]) {
     this.#options = options;

@@ -5,6 +5,8 @@ export const timeIndexEntryBytes = 12;
 
 /** Small enough for V8 to store the array on its heap, so that the index of an idle log needs no buffer. */
 const entriesAtFirst = 4;
+/** Shared by all empty indexes. */
+const [noTimestamps, noOffsets] = [new Float64Array(0), new Int32Array(0)];
 
 /**
  * An entry (T, O) means that T is the largest timestamp up to offset O, and that the batch ending at O is the first one
@@ -12,8 +14,8 @@ const entriesAtFirst = 4;
  */
 export class TimeIndex {
   readonly baseOffset: number;
-  #timestamps: Float64Array = new Float64Array(entriesAtFirst);
-  #offsets: Int32Array = new Int32Array(entriesAtFirst);
+  #timestamps: Float64Array = noTimestamps;
+  #offsets: Int32Array = noOffsets;
   #count = 0;
 
   constructor(baseOffset: number) {
@@ -91,10 +93,10 @@ export class TimeIndex {
   }
 
   #grow(): void {
-    const timestamps = new Float64Array(this.#count * 2);
+    const timestamps = new Float64Array(Math.max(this.#count * 2, entriesAtFirst));
     timestamps.set(this.#timestamps);
     this.#timestamps = timestamps;
-    const offsets = new Int32Array(this.#count * 2);
+    const offsets = new Int32Array(timestamps.length);
     offsets.set(this.#offsets);
     this.#offsets = offsets;
   }

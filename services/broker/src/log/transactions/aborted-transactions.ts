@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Disk } from '@naru/runtime';
+import { type Disk, LazyMap, LazySet } from '@naru/runtime';
 import { ignoreFullDisk, readIfExists } from '../files/checkpoint-file.ts';
 import { StorageError } from '../log-errors.ts';
 import type { LogHealth } from '../log-health.ts';
@@ -47,10 +47,10 @@ export class AbortedTransactions {
   readonly #options: AbortedTransactionsOptions;
   /** The active segment has no entry until a transaction is aborted in it. */
   readonly #bySegment = new WeakMap<Segment, SegmentAborts>();
-  readonly #unwritten = new Set<Segment>();
-  readonly #loading = new Map<Segment, Promise<void>>();
+  readonly #unwritten = new LazySet<Segment>();
+  readonly #loading = new LazyMap<Segment, Promise<void>>();
   /** Base offsets of the segments with an index file. */
-  #files = new Set<number>();
+  readonly #files = new LazySet<number>();
 
   constructor(options: AbortedTransactionsOptions) {
     this.#options = options;
@@ -61,9 +61,11 @@ export class AbortedTransactions {
     const { disk, directory, abortMark: mark, segments } = this.#options;
     if (mark.offset === undefined) return;
     const names = await disk.list(directory);
-    this.#files = new Set(
-      names.map((name) => offsetBefore(transactionIndexSuffix, name)).filter((offset) => offset !== undefined),
-    );
+    this.#files.clear();
+    for (const name of names) {
+      const base = offsetBefore(transactionIndexSuffix, name);
+      if (base !== undefined) this.#files.add(base);
+    }
     const bases = new Set(segments.snapshot().map(({ baseOffset }) => baseOffset));
     await this.#removeFiles((base) => !bases.has(base));
     if (segments.active.nextOffset > mark.offset) await this.load(segments.active);

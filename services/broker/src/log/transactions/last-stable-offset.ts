@@ -1,4 +1,4 @@
-import { Fifo } from '@naru/runtime';
+import { Fifo, LazySet } from '@naru/runtime';
 import type { EndOffset } from '../log-types.ts';
 
 /** A transaction whose marker is in the log. */
@@ -15,9 +15,9 @@ export interface Decided {
  */
 export class UndecidedTransactions {
   /** The first offsets of the open transactions. */
-  readonly #open = new Set<number>();
+  readonly #open = new LazySet<number>();
   /** The first offsets of the open transactions and of the transactions in `#decided`. */
-  readonly #undecided = new Set<number>();
+  readonly #undecided = new LazySet<number>();
   /**
    * The transactions whose marker was not yet replicated when `lastStableOffset` was last called, ordered by marker
    * offset.
@@ -76,7 +76,7 @@ export class UndecidedTransactions {
   }
 }
 
-function firstOf(offsets: ReadonlySet<number>): number | undefined {
+function firstOf(offsets: Iterable<number>): number | undefined {
   for (const offset of offsets) return offset;
   return undefined;
 }

@@ -1,4 +1,5 @@
 import { isSequenceUpTo } from '@naru/record';
+import { LazyMap } from '@naru/runtime';
 
 /**
  * Permission to begin a transaction in a partition, tied to one verification request to the coordinator. Guards are
@@ -35,7 +36,7 @@ export const verificationsMax = 10_000;
  */
 export class Verifications {
   /** Keyed by producer id and then by epoch, so that a request cannot invalidate the guard of another epoch. */
-  readonly #asked = new Map<number, Map<number, Verification>>();
+  readonly #asked = new LazyMap<number, Map<number, Verification>>();
 
   get size(): number {
     return this.#asked.size;
@@ -97,7 +98,7 @@ export class Verifications {
   }
 
   #removeOldest(): void {
-    for (const producerId of this.#asked.keys()) {
+    for (const [producerId] of this.#asked) {
       this.#asked.delete(producerId);
       return;
     }
