@@ -13,7 +13,10 @@ import { benchAuthentication } from './workloads/authentication.ts';
 import { benchCapture } from './workloads/capture.ts';
 import { benchConnect } from './workloads/connect.ts';
 import { benchConsole } from './workloads/console.ts';
+import { benchConsoleCost } from './workloads/console-cost.ts';
+import { benchConsoleSearch } from './workloads/console-search.ts';
 import { benchCoordinator } from './workloads/coordinator.ts';
+import { benchDisks } from './workloads/disks.ts';
 import { benchFailover } from './workloads/failover.ts';
 import { benchGroups } from './workloads/groups.ts';
 import { benchKafka } from './workloads/kafka.ts';
@@ -23,11 +26,13 @@ import { benchMetrics } from './workloads/metrics.ts';
 import { benchNodeClients } from './workloads/node-clients.ts';
 import { benchManyPartitions } from './workloads/partitions.ts';
 import { benchQuotas } from './workloads/quotas.ts';
+import { benchRebalance } from './workloads/rebalance.ts';
 import { benchRequests } from './workloads/requests.ts';
 import { benchRestart } from './workloads/restart.ts';
 import { benchScaling } from './workloads/scaling.ts';
 import { benchScrub } from './workloads/scrub.ts';
 import { benchMemory, benchSdk } from './workloads/sdk.ts';
+import { benchServer } from './workloads/server.ts';
 import { benchStart } from './workloads/start.ts';
 import { benchStreams } from './workloads/streams.ts';
 import { benchThroughput } from './workloads/throughput.ts';
@@ -68,7 +73,12 @@ const benches: Readonly<Record<string, () => Promise<Figure[]>>> = {
   throughput: withLimits(benchThroughput),
   latency: withLimits(benchLatency),
   coordinator: withLimits(benchCoordinator),
-  console: benchConsole,
+  console: () => benchConsole(scale),
+  'console-cost': () => benchConsoleCost(scale),
+  'console-search': () => benchConsoleSearch(scale),
+  disks: () => benchDisks(),
+  rebalance: () => benchRebalance(scale),
+  server: () => benchServer(),
   failover: benchFailover,
   groups: benchGroups,
   kafka: withLimits(benchKafka),

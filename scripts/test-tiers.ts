@@ -21,10 +21,12 @@ const smoke = [
 /** The files that only the nightly profile has time for. Remove a file here to run it for every pull request. */
 const slow = [
   'tests/simulation/kept-seeds.test.ts',
+  'tests/simulation/storage/interrupted-moves.test.ts',
   'tests/streams/takeover.test.ts',
   'tests/chaos/chaos.test.ts',
   'tests/package/naru.test.ts',
   'tests/package/toolchains.test.ts',
+  'tests/processes/cluster-lifecycle.test.ts',
   'tests/processes/console-tools.test.ts',
   'tests/processes/examples.test.ts',
   'tests/processes/group-tools.test.ts',

@@ -37,7 +37,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
 const java = ['javac', 'mvn'];
 const faults = ['cc', 'ip'];
 const deployChecks = ['ansible-playbook', 'ansible-lint', 'shellcheck', 'systemd-analyze', 'kubectl', 'promtool', 'ip'];
-const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat'];
+const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat', 'curl', 'buildah'];
 
 const common: readonly Stage[] = [
   { name: 'tests', command: 'npm test', minutesMax: 12 },
@@ -117,8 +117,8 @@ export const profiles: Readonly<Record<string, readonly Stage[]>> = {
       name: 'deploy',
       // The parts with hosts run twice: with the oldest and with the newest ansible-core.
       command: 'npm run test:deploy',
-      minutesMax: 300,
-      programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter'],
+      minutesMax: 330,
+      programs: [...deployChecks, ...deployHosts, 'etcd', 'go', 'prometheus-node-exporter', 'prometheus-alertmanager'],
     },
     { name: 'chaos', command: chaos, minutesMax: 330, programs: [...faults, ...java] },
   ],
