@@ -1,3 +1,4 @@
+import { slowDiskBytesPerMs } from '../log/directories/directory-guard.ts';
 import { type FaultStage, worstStage } from '../metadata/impairments.ts';
 import { type FaultLimits, FaultTracker } from './core/fault-tracker.ts';
 
@@ -19,11 +20,6 @@ export interface MonitoredDisk {
 }
 
 export const tickMs = 250;
-/**
- * A sync gets additional time for its data at this rate, 20 MB/s. With `flush.before.ack=false`, one sync may have to
- * write a whole segment, and a working disk needs many seconds for that.
- */
-const slowDiskBytesPerMs = 20_000;
 
 /** Tracks whether the disk of one data directory is full or stalled. */
 export class DiskFaults {

@@ -1,8 +1,11 @@
 import { type Disk, DiskError, type DiskFile, type DiskLock, type DiskStat, isDiskShortage } from '@naru/runtime';
 import { hasDirectoryId } from '../files/directory-identity.ts';
 
-/** A sync gets additional time for its data at this rate, 20 MB/s. */
-const slowDiskBytesPerMs = 20_000;
+/**
+ * A sync gets additional time for its data at this rate, 20 MB/s. With `flush.before.ack=false`, one sync may have to
+ * write a whole segment, and a working disk needs many seconds for that.
+ */
+export const slowDiskBytesPerMs = 20_000;
 /** Additional time for a removal, which may free terabytes. */
 const removalMs = 300_000;
 
