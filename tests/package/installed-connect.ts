@@ -15,6 +15,12 @@ export default sink({
 });
 `;
 
+/** An installation has neither the sources of the page nor a bundler. */
+async function checkConsolePage(origin: string): Promise<void> {
+  const read = async (path: string | undefined): Promise<string> => (await fetch(origin + path)).text();
+  expect(await read(/src="(.+?)"/.exec(await read('/console'))?.[1])).toContain('Skip to the content');
+}
+
 /** Sends a line through each converter of the registry to a user's connector, so that lazy chunks are loaded. */
 export async function checkInstalledConnect(naru: string, parent: string, node: string): Promise<void> {
   const cwd = await mkdtemp(join(parent, 'connect-'));
@@ -41,6 +47,7 @@ export async function checkInstalledConnect(naru: string, parent: string, node: 
   try {
     await cluster.waitUntilReady('the cluster', () => cluster.stdout.includes('Connect: '));
     expect((await fetch(`http://localhost:${8083 + offset}/connector-plugins`)).status).toBe(200);
+    await checkConsolePage(`http://localhost:${9404 + offset}`);
     for (const format of ['Avro', 'Protobuf', 'JsonSchema']) {
       const hoist = { transforms: 'h', 'transforms.h.type': 'HoistField$Value', 'transforms.h.field': 'line' };
       await put('in', format, { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: format, ...hoist });

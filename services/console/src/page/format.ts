@@ -1,5 +1,7 @@
 const numbers = new Intl.NumberFormat('en');
-const clockTime = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
+/** Creating an `Intl.DateTimeFormat` loads locale data, which would delay the first paint. */
+const clockText = (time: Date): string => [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(':');
+const two = (value: number): string => String(value).padStart(2, '0');
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
 /** Formats a number that may be unknown. */
@@ -26,18 +28,17 @@ export function plural(count: number, one: string, many: string = `${one}s`): st
 export function timeText(timeMs: number): string {
   const time = new Date(timeMs);
   const isToday = time.toDateString() === new Date().toDateString();
-  return isToday ? clockTime.format(time) : `${dateText(time)} ${clockTime.format(time)}`;
+  return isToday ? clockText(time) : `${dateText(time)} ${clockText(time)}`;
 }
 
 /** Formats the timestamp of a record, with milliseconds. */
 export function exactTimeText(timeMs: number): string {
   const time = new Date(timeMs);
   if (Number.isNaN(time.getTime())) return String(timeMs);
-  return `${dateText(time)} ${clockTime.format(time)}.${String(time.getMilliseconds()).padStart(3, '0')}`;
+  return `${dateText(time)} ${clockText(time)}.${String(time.getMilliseconds()).padStart(3, '0')}`;
 }
 
 function dateText(time: Date): string {
-  const two = (value: number): string => String(value).padStart(2, '0');
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
 }
 

@@ -34,7 +34,7 @@ export function Brokers(): VNode {
 
 function BrokerList(): VNode {
   const overview = useApi<Overview>('overview');
-  const nodes = useApi<Nodes>('nodes');
+  const nodes = useApi<Nodes>(overview.data ? 'nodes' : null);
   return (
     <Page title="Brokers">
       <Card>

@@ -11,8 +11,8 @@ import { Stories } from './timeline.tsx';
 /** The overview, with problems first. */
 export function Cluster(): VNode {
   const overview = useApi<Overview>('overview');
-  // This request queries every node, so the page does not wait for it.
-  const nodes = useApi<Nodes>('nodes');
+  // This request queries every node, so it must not delay the overview.
+  const nodes = useApi<Nodes>(overview.data ? 'nodes' : null);
   const problems = [...(overview.data?.problems ?? []), ...(nodes.data ? nodeProblems(nodes.data) : [])];
   const isHealthy = problems.length === 0 && [overview, nodes].every(({ data, error }) => data && !error);
   const identity = overview.data && (
