@@ -1,4 +1,4 @@
-/** Builds the page of the console. As a program, it prints the files as JSON for a broker that runs from its sources. */
+/** Builds the console's page. As a program, it prints the files as JSON for a broker that runs from its sources. */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -22,7 +22,7 @@ export const reload = (): void => reloads.set(Date.now());
 /** A change needs a moment to reach all brokers, so data is refreshed more often just after one. */
 const settling = { durationMs: 2_000, refreshMs: 500 };
 
-/** Loads a route and refreshes it while the page is visible. A null path loads nothing, and `refreshMs` 0 loads once. */
+/** Loads a route and refreshes it while the page is visible. A null path loads nothing; `refreshMs` 0 loads once. */
 export function useApi<Data>(path: string | null, parameters: Parameters = {}, refreshMs = 5_000): Resource<Data> {
   const [state, setState] = useState<Resource<Data> & { readonly path?: string | null }>({});
   const query = queryOf(parameters);
@@ -78,7 +78,7 @@ function whenVisible(action: () => void, signal: AbortSignal): void {
 const reads: readonly Operation[] = ['read', 'describe', 'describe-configs'];
 
 /**
- * Returns a test of whether the user may perform an operation on a resource, by default the cluster. It only selects the
+ * Returns whether the user may perform an operation on a resource, by default the cluster. It only selects the
  * controls to show: the broker authorizes every request.
  */
 export function useMay(type: ResourceType = 'cluster', name = ''): (operation: Operation) => boolean {

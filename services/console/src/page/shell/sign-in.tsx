@@ -6,7 +6,7 @@ import { useStore } from '../store.ts';
 import { Field, Icon, Notice, useSubmit } from '../ui/index.ts';
 import { reload } from '../use-api.ts';
 
-/** Replaces any view until the user has signed in. The URL does not change, so a link leads to its target afterwards. */
+/** Replaces any view until the user has signed in. The URL is kept, so a link leads to its target afterwards. */
 export function SignIn(): VNode {
   const { methods = [], hasEnded } = useStore(session) ?? {};
   const [method, setMethod] = useState(methods[0]);

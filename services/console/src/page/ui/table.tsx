@@ -12,7 +12,7 @@ export interface Column<Row> {
   /** Aligns the column to the right. */
   readonly isNumber?: boolean;
   readonly hint?: string;
-  /** Makes the column sortable: by this value in the browser, or by the server with this `sort` parameter of the URL. */
+  /** Allows sorting: by this value in the browser, or by the server with this `sort` parameter of the URL. */
   readonly sort?: string | ((row: Row) => string | number);
 }
 

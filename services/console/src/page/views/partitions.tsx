@@ -13,16 +13,9 @@ const pageSize = 1_000;
 const brokerColumnsMax = 6;
 
 export function Partitions({ topic, path }: { readonly topic: TopicDetail; readonly path: string }): VNode {
-  const { brokers, partitions, total, minInsyncReplicas } = topic;
+  const { brokers, partitions, total } = topic;
   const extents = useApi<readonly PartitionExtent[]>(`${path}/extents`).data;
   const byPartition = new Map(extents?.map((extent) => [extent.partition, extent]));
-  // A sum over some of the partitions would look like a loss of data.
-  const totalOf = (field: keyof PartitionExtent): number | undefined =>
-    extents?.length === total && extents.every((extent) => extent[field] !== null)
-      ? sum(extents.map((extent) => extent[field]))
-      : undefined;
-  const [start, end] = [totalOf('firstOffset'), totalOf('endOffset')];
-  const [first] = partitions;
   const replicaColumns =
     brokers.length > brokerColumnsMax
       ? [
@@ -37,20 +30,7 @@ export function Partitions({ topic, path }: { readonly topic: TopicDetail; reado
         }));
   return (
     <>
-      <Stats>
-        <Stat label="Partitions" note={`on ${plural(brokers.length, 'broker')}`}>
-          {numberText(total)}
-        </Stat>
-        <Stat label="Replication factor" note={`acks=all requires ${minInsyncReplicas} in sync`}>
-          {numberText(first && first.replicas.length - first.adding.length)}
-        </Stat>
-        <Stat label="Records" note="estimated from offsets">
-          {numberText(start === undefined || end === undefined ? null : end - start)}
-        </Stat>
-        <Stat label="Size" note="of the leaders, without followers">
-          {bytesText(totalOf('sizeBytes'))}
-        </Stat>
-      </Stats>
+      <Summary topic={topic} extents={extents} />
       <HistoryCharts path={`${path}/history`} />
       <Card>
         <Table<PartitionDetail>
@@ -82,6 +62,39 @@ export function Partitions({ topic, path }: { readonly topic: TopicDetail; reado
         <Pager total={total} size={pageSize} />
       </Card>
     </>
+  );
+}
+
+function Summary({
+  topic,
+  extents,
+}: {
+  readonly topic: TopicDetail;
+  readonly extents: readonly PartitionExtent[] | undefined;
+}): VNode {
+  const { brokers, partitions, total, minInsyncReplicas } = topic;
+  // A sum over some of the partitions would look like a loss of data.
+  const totalOf = (field: keyof PartitionExtent): number | undefined =>
+    extents?.length === total && extents.every((extent) => extent[field] !== null)
+      ? sum(extents.map((extent) => extent[field]))
+      : undefined;
+  const [start, end] = [totalOf('firstOffset'), totalOf('endOffset')];
+  const [first] = partitions;
+  return (
+    <Stats>
+      <Stat label="Partitions" note={`on ${plural(brokers.length, 'broker')}`}>
+        {numberText(total)}
+      </Stat>
+      <Stat label="Replication factor" note={`acks=all requires ${minInsyncReplicas} in sync`}>
+        {numberText(first && first.replicas.length - first.adding.length)}
+      </Stat>
+      <Stat label="Records" note="estimated from offsets">
+        {numberText(start === undefined || end === undefined ? null : end - start)}
+      </Stat>
+      <Stat label="Size" note="of the leaders, without followers">
+        {bytesText(totalOf('sizeBytes'))}
+      </Stat>
+    </Stats>
   );
 }
 
