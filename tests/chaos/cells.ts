@@ -5,6 +5,7 @@ import type { Fault } from './faults/fault.ts';
 import { groupFaults } from './faults/groups.ts';
 import { memberFaults } from './faults/members.ts';
 import { networkFaults } from './faults/networks.ts';
+import { operationFaults } from './faults/operations.ts';
 import { outageFaults } from './faults/outages.ts';
 import { processFaults } from './faults/processes.ts';
 import { type Workload, type WorkloadName, workloads } from './workload/workloads.ts';
@@ -25,6 +26,7 @@ export const faults: readonly Fault[] = [
   ...descriptorFaults,
   ...clockFaults,
   ...memberFaults,
+  ...operationFaults,
 ];
 
 /** The faults of each workload. `steady` has all faults of `faults`. */
@@ -64,6 +66,8 @@ const faultsOf: Readonly<Record<Exclude<WorkloadName, 'steady'>, readonly string
     'power-loss-everything',
     'clock-jump-leader',
     'outage-kill-older',
+    'grow-and-shrink',
+    'recover-coordinators',
   ],
   // The number of faults is odd, so that consecutive seeds give each cell every combination of settings.
   streams: [
@@ -111,7 +115,9 @@ export const smokeCells: readonly string[] = [
   'groups/group-storm',
   'steady/outage-kill-older',
   'steady/kill-leader',
+  'steady/grow-and-shrink',
   'steady/cut-leader',
+  'steady/unmount-directory',
   'many/kill-everything',
   'steady/pause-leader',
   'kafkajs/kill-leader',

@@ -10,8 +10,12 @@ const batchBytesMax = 256 * 1_048_576;
 
 /** Decodes the stored logs of a topic's partitions. No broker may be running. */
 export function readReplicaLogs(runDirectory: string, brokers: readonly string[], topic: string): ReplicaLog[] {
-  return brokers.flatMap((broker) => {
-    const data = join(runDirectory, broker, 'data');
+  const directories = brokers.flatMap((broker) =>
+    readdirSync(join(runDirectory, broker))
+      .filter((name) => /^data(-\d+)?$/.test(name))
+      .map((name) => [broker, join(runDirectory, broker, name)] as const),
+  );
+  return directories.flatMap(([broker, data]) => {
     return readdirSync(data)
       .filter((name) => name.startsWith(`${topic}-`) && /^\d+$/.test(name.slice(topic.length + 1)))
       .map((partition) => readReplica(broker, partition, join(data, partition)));

@@ -2,7 +2,8 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { MembershipChangeKind } from '@naru/coordinator-client';
-import { NodeProcess } from '../../harness/node-process.ts';
+import { NodeProcess, writeProperties } from '../../harness/node-process.ts';
+import { launcher, Program } from '../../harness/processes.ts';
 import { waitUntil } from '../../harness/wait.ts';
 import { type ChaosNetwork, client, type Endpoint, observer } from '../network/network.ts';
 import type { ProxiedPort } from '../network/proxies.ts';
@@ -24,10 +25,19 @@ export const coordinatorNames: readonly Endpoint[] = Array.from(
 export const nodeNames: readonly Endpoint[] = [...coordinatorNames, ...brokerNames];
 export const endpoints: readonly Endpoint[] = [...nodeNames, client, observer];
 
+/** Nodes that a fault may add to the cluster. */
+export const spareBroker: Endpoint = 'broker-4';
+export const spareCoordinator: Endpoint = 'coordinator-4';
+/** The endpoint at which commands run. */
+const operator: Endpoint = 'operator';
+export const allEndpoints: readonly Endpoint[] = [...endpoints, spareBroker, spareCoordinator, operator];
+
 /** All ports, for a network that needs them in advance. */
 export const proxiedPorts: readonly ProxiedPort[] = [
-  ...brokerNames.flatMap((endpoint) => [ports.client, ports.internal].map((port) => ({ endpoint, port }))),
-  ...coordinatorNames.flatMap((endpoint) =>
+  ...[...brokerNames, spareBroker].flatMap((endpoint) =>
+    [ports.client, ports.internal].map((port) => ({ endpoint, port })),
+  ),
+  ...[...coordinatorNames, spareCoordinator].flatMap((endpoint) =>
     [ports.coordinatorClient, ports.coordinatorPeer].map((port) => ({ endpoint, port })),
   ),
 ];
@@ -36,6 +46,8 @@ export interface ChaosClusterOptions {
   readonly directory: string;
   readonly network: ChaosNetwork;
   readonly brokerSettings: Readonly<Record<string, string>>;
+  /** The names of each broker's data directories. */
+  readonly dataDirectories: readonly string[];
   /** The open file limit of each broker. If undefined, brokers inherit the limit of the harness. */
   readonly openFilesMax?: number | undefined;
   /** Additional environment variables of a node's process. */
@@ -51,8 +63,11 @@ export class ChaosCluster {
   readonly network: ChaosNetwork;
   readonly #nodes = new Map<Endpoint, NodeProcess>();
   readonly #observer: Agent;
+  readonly #options: ChaosClusterOptions;
+  #names = nodeNames;
 
   constructor(options: ChaosClusterOptions) {
+    this.#options = options;
     this.directory = options.directory;
     this.network = options.network;
     for (const name of nodeNames) this.#nodes.set(name, this.#makeNode(name, options));
@@ -66,11 +81,13 @@ export class ChaosCluster {
   }
 
   get bootstrapServers(): string {
-    return brokerNames.map((name) => `${this.network.advertisedHost(name)}:${ports.client}`).join(',');
+    return this.namesOf('broker')
+      .map((name) => `${this.network.advertisedHost(name)}:${ports.client}`)
+      .join(',');
   }
 
   get coordinatorAddresses(): string[] {
-    return coordinatorNames.map((name) => `${this.network.advertisedHost(name)}:${ports.coordinatorClient}`);
+    return this.namesOf('coordinator').map((name) => `${this.network.advertisedHost(name)}:${ports.coordinatorClient}`);
   }
 
   get nodes(): readonly NodeProcess[] {
@@ -81,6 +98,40 @@ export class ChaosCluster {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`no node '${name}'`);
     return node;
+  }
+
+  /** The current nodes of one kind. */
+  namesOf(kind: 'broker' | 'coordinator'): readonly Endpoint[] {
+    return this.#names.filter((name) => name.startsWith(kind));
+  }
+
+  /** Makes a spare node part of the cluster, without starting it. */
+  addNode(name: Endpoint): NodeProcess {
+    this.#names = [...this.#names, name];
+    this.#nodes.set(name, this.#makeNode(name, this.#options));
+    return this.node(name);
+  }
+
+  /** Stops a node permanently. */
+  async removeNode(name: Endpoint): Promise<void> {
+    await this.node(name).stop();
+    this.#names = this.#names.filter((each) => each !== name);
+    this.#nodes.delete(name);
+  }
+
+  /** Writes the settings of a coordinator for `naru coordinator`, and returns the file. */
+  coordinatorFile(name: Endpoint): string {
+    const { directory } = this.node(name);
+    return writeProperties(join(directory, 'tool.properties'), this.#coordinatorSettings(name, directory));
+  }
+
+  /** Runs a command of `bin/` in the nodes' network, and returns its output. Throws if it fails. */
+  async tool(name: string, ...argv: string[]): Promise<string> {
+    const [command = '', ...rest] = [...this.network.commandPrefix(operator), launcher(name), ...argv];
+    const program = new Program(command, rest, { logFile: join(this.directory, 'tools.txt') });
+    if (program.child.pid !== undefined) this.network.started(operator, program.child.pid);
+    if ((await program.closeInput(120_000)) === 0) return program.stdout;
+    throw new Error(`${name} ${argv.join(' ')}: ${program.stderr || program.exitReason}`);
   }
 
   async start(): Promise<void> {
@@ -127,7 +178,7 @@ export class ChaosCluster {
         command: 'coordinator-leader',
         coordinators: this.coordinatorAddresses,
       });
-      if (number > 0) return `coordinator-${number}`;
+      if (number > 0) return this.namesOf('coordinator')[number - 1] as Endpoint;
       await delay(200);
     }
     throw new Error('the coordinators have no leader');
@@ -180,9 +231,9 @@ export class ChaosCluster {
   }
 
   #coordinatorSettings(name: Endpoint, directory: string): Record<string, string> {
-    const members = coordinatorNames.map(
-      (member, i) =>
-        `${i + 1}@${this.network.advertisedHost(member)}:${ports.coordinatorPeer}:${ports.coordinatorClient}`,
+    const members = this.namesOf('coordinator').map(
+      (member) =>
+        `${member.split('-')[1]}@${this.network.advertisedHost(member)}:${ports.coordinatorPeer}:${ports.coordinatorClient}`,
     );
     return {
       'node.id': name.split('-')[1] as string,
@@ -201,7 +252,8 @@ export class ChaosCluster {
     return {
       'broker.id': name.split('-')[1] as string,
       'node.dir': directory,
-      'log.dirs': join(directory, 'data'),
+      'log.dirs': this.#options.dataDirectories.map((data) => join(directory, data)).join(','),
+      ...('replica.selector.class' in this.#options.brokerSettings && { 'broker.rack': name }),
       listeners: listenersAt(this.network.listenHost(name)),
       'advertised.listeners': listenersAt(this.network.advertisedHost(name)),
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT',

@@ -58,6 +58,8 @@ export interface Fault {
   readonly resumeMs?: number;
   readonly needs: readonly Capability[];
   readonly brokerSettings?: Readonly<Record<string, string>>;
+  /** The names of each broker's data directories. The default is `data`. */
+  readonly dataDirectories?: readonly string[];
   /** The limit of open files with which the brokers run. Needs `prlimit`. */
   readonly openFilesMax?: number;
   /** Loses data that flush.before.ack=false does not protect. */

@@ -19,14 +19,7 @@ import { figuresOf } from '../checker/figures.ts';
 import { readReplicaLogs } from '../checker/read-logs.ts';
 import type { Violation } from '../checker/violation.ts';
 import { Agent } from '../cluster/agent.ts';
-import {
-  brokerCount,
-  brokerNames,
-  ChaosCluster,
-  coordinatorNames,
-  nodeNames,
-  sessionTimeoutMs,
-} from '../cluster/chaos-cluster.ts';
+import { brokerCount, brokerNames, ChaosCluster, nodeNames, sessionTimeoutMs } from '../cluster/chaos-cluster.ts';
 import { delay, monotonicMs } from '../cluster/monotonic.ts';
 import type { Dice } from '../cluster/power-loss.ts';
 import { ShimControl } from '../cluster/preload-shim.ts';
@@ -209,6 +202,7 @@ export class CellRun {
         ...(hasStreams ? streamsBrokerSettings(variantOf(seed, streams)) : {}),
         ...cell.fault.brokerSettings,
       },
+      dataDirectories: cell.fault.dataDirectories ?? ['data'],
       openFilesMax: cell.fault.openFilesMax,
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });
@@ -350,10 +344,10 @@ export class CellRun {
     const coordinatorLeader = await cluster.coordinatorLeader();
     return {
       leader,
-      followers: brokerNames.filter((name) => name !== leader),
+      followers: cluster.namesOf('broker').filter((name) => name !== leader),
       controller: `broker-${view.controller}`,
       coordinatorLeader,
-      coordinatorFollowers: coordinatorNames.filter((name) => name !== coordinatorLeader),
+      coordinatorFollowers: cluster.namesOf('coordinator').filter((name) => name !== coordinatorLeader),
     };
   }
 
@@ -419,7 +413,7 @@ export class CellRun {
       if (node.isUp) continue;
       this.#violate('liveness', `${node.name} ${node.reason} after all faults had ended`);
     }
-    for (const names of [brokerNames, coordinatorNames]) {
+    for (const names of [cluster.namesOf('broker'), cluster.namesOf('coordinator')]) {
       const nodes = names.map((name) => cluster.node(name));
       await Promise.all(
         nodes.map(async (node) => {
@@ -427,7 +421,7 @@ export class CellRun {
         }),
       );
     }
-    this.#logs = this.#topics.flatMap(([name]) => readReplicaLogs(cluster.directory, brokerNames, name));
+    this.#logs = this.#topics.flatMap(([name]) => readReplicaLogs(cluster.directory, cluster.namesOf('broker'), name));
   }
 
   #judge(history: History, window: { readonly fromMs: number; readonly toMs: number }): void {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
 import type { Cell } from '../cells.ts';
-import { endpoints, proxiedPorts } from '../cluster/chaos-cluster.ts';
+import { allEndpoints, proxiedPorts } from '../cluster/chaos-cluster.ts';
 import { compileShim } from '../cluster/preload-shim.ts';
 import { NamespaceNetwork } from '../network/namespaces.ts';
 import type { ChaosNetwork, NetworkKind } from '../network/network.ts';
@@ -30,7 +30,7 @@ export function probeHost(wanted: NetworkKind | undefined): Host {
   let namespacesUnavailable = 'not asked for';
   if (wanted !== 'proxies') {
     try {
-      namespaces = new NamespaceNetwork(endpoints);
+      namespaces = new NamespaceNetwork(allEndpoints);
     } catch (error) {
       namespacesUnavailable = (error as Error).message.split('\n').join(' ').trim();
     }
@@ -97,7 +97,7 @@ export async function networkFor(cell: Cell, host: Host): Promise<{ network: Cha
   if (namespaces !== undefined && (namespaces.canDelay || !cell.fault.needs.includes('delay'))) {
     return { network: namespaces, release: () => {} };
   }
-  const proxies = new ProxyNetwork(endpoints);
+  const proxies = new ProxyNetwork(allEndpoints);
   await proxies.open(proxiedPorts);
   return { network: proxies, release: () => proxies.close() };
 }

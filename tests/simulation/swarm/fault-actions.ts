@@ -14,7 +14,7 @@ import {
   running,
   type Scene,
 } from './scene.ts';
-import type { AmbushKind, FaultKind } from './schedule.ts';
+import type { AmbushKind, FaultKind, OperationKind } from './schedule.ts';
 import { damageSmallFile } from './small-files.ts';
 import { coordinatorPort, idOf, type World } from './world.ts';
 
@@ -135,7 +135,7 @@ const calls: readonly (DiskCall | undefined)[] = [
   'batch',
 ];
 
-export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind>, Action>> = {
+export const actions: Readonly<Record<Exclude<FaultKind, AmbushKind | OperationKind>, Action>> = {
   clog: (scene) => {
     const [a, b] = twoHosts(scene);
     scene.world.sim.network.clog(a, b, scene.durationMs, { oneWay: scene.random.chance(0.5) });

@@ -20,6 +20,8 @@ export class FaultAtlas {
   readonly victim: number;
   /** Paths of the files that were damaged so far. */
   readonly damaged = new Set<string>();
+  /** A data directory of the victim is unmounted, so its files are not at their paths. */
+  isUnmounted = false;
   readonly #backups = new Map<string, Backups>();
 
   constructor(victim: number) {
@@ -32,7 +34,8 @@ export class FaultAtlas {
 
   /** A path outside the partition directories affects all topics. */
   mayDamage(world: World, path: string): boolean {
-    const topic = /^\/data\/([^/]+)-\d+(\/|$)/.exec(path)?.[1];
+    if (this.isUnmounted) return false;
+    const topic = /^\/data2?\/([^/]+)-\d+(\/|$)/.exec(path)?.[1];
     return (topic === undefined ? world.control.topics : [topic]).every(
       (name) => world.topicParameters(name).minInSync >= 2,
     );

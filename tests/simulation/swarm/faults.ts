@@ -2,9 +2,11 @@ import { ambushes } from './ambushes.ts';
 import { actions } from './fault-actions.ts';
 import { FaultAtlas } from './fault-atlas.ts';
 import type { GroupMembers } from './group-members.ts';
+import { operations } from './operations.ts';
 import { pick } from './parameters.ts';
 import type { Placement } from './placement.ts';
 import { QuorumMembers } from './quorum-members.ts';
+import type { Resizing } from './resizing.ts';
 import type { RunLog } from './run-log.ts';
 import type { AdminFaults, Ambush } from './scene.ts';
 import type { Fault, FaultKind, LastingKind } from './schedule.ts';
@@ -13,7 +15,7 @@ import type { World } from './world.ts';
 /** The interval between the disk copies from which older files are restored. */
 const backupMs = 3_000;
 
-const allActions = { ...actions, ...ambushes };
+const allActions = { ...actions, ...ambushes, ...operations };
 
 /** Injects the faults of a schedule. */
 export class FaultScript {
@@ -22,6 +24,7 @@ export class FaultScript {
   readonly #admin: AdminFaults;
   readonly #group: GroupMembers | undefined;
   readonly #placement: Placement;
+  readonly resizing: Resizing;
   readonly members: QuorumMembers;
   readonly atlas: FaultAtlas;
   readonly counts = new Map<FaultKind | LastingKind, number>();
@@ -32,12 +35,18 @@ export class FaultScript {
   constructor(
     world: World,
     runLog: RunLog,
-    actors: { readonly admin: AdminFaults; readonly placement: Placement; readonly group: GroupMembers | undefined },
+    actors: {
+      readonly admin: AdminFaults;
+      readonly placement: Placement;
+      readonly resizing: Resizing;
+      readonly group: GroupMembers | undefined;
+    },
   ) {
     this.#world = world;
     this.#runLog = runLog;
     this.#admin = actors.admin;
     this.#placement = actors.placement;
+    this.resizing = actors.resizing;
     this.#group = actors.group;
     this.members = new QuorumMembers(world);
     this.atlas = new FaultAtlas(pick(world.brokerIds, world.sim.random.fork('atlas')));
@@ -98,6 +107,7 @@ export class FaultScript {
       atlas: this.atlas,
       admin: this.#admin,
       placement: this.#placement,
+      resizing: this.resizing,
       group: this.#group,
       members: this.members,
       after: (ms, end) =>

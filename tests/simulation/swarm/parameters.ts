@@ -78,6 +78,8 @@ export interface Parameters {
   readonly hasTable: boolean;
   /** Whether brokers enforce ACLs, and one client's permission is repeatedly revoked. */
   readonly hasAccess: boolean;
+  /** Whether nodes are added and removed, brokers have two data directories, and consumers read from followers. */
+  readonly hasOperations: boolean;
   /** A file descriptor budget so small that brokers close and reopen their files continuously. */
   readonly descriptorsMax: number | undefined;
   readonly transactions: TransactionParameters | undefined;
@@ -117,6 +119,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
   const { electionTimeoutMs, ...delays } = drawDelays(random, weather);
   const later = random.fork('transactions');
   const transactions = runs === 'all' || transactionSeeds.has(seed % 64) ? drawTransactions(later) : undefined;
+  const hasOperations = operationSeeds.has(seed % 64);
   return {
     seed,
     coordinators,
@@ -127,6 +130,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
     group,
     hasTable: random.chance(0.4),
     descriptorsMax: random.fork('descriptors').chance(0.2) ? 16 : undefined,
+    hasOperations,
     hasAccess: accessSeeds.has(seed % 32),
     transactions,
     brokerSettings: {
@@ -147,6 +151,7 @@ export function drawParameters(seed: number, runs: RunsWithTransactions = 'some'
       sessionTimeoutMs,
       mayLosePower: topics.every((topic) => topic.flushBeforeAck),
       mayDamage: topics.some((topic) => topic.minInSync >= 2 && topic.replicas >= 3),
+      hasOperations,
       hasGroup: group !== undefined,
       weather,
     }),
@@ -159,6 +164,9 @@ const accessSeeds: ReadonlySet<number> = new Set([15, 20, 23, 28, 29]);
 
 /** Chosen in the same way as the seeds above. None of them has an ambush. */
 const transactionSeeds: ReadonlySet<number> = new Set([6, 10, 14, 18, 35, 43, 45, 51, 53, 54]);
+
+/** Chosen in the same way. */
+const operationSeeds: ReadonlySet<number> = new Set([16, 31, 38, 42, 44, 45, 46, 58]);
 
 /** Coordinators with slow disks would be a second fault. */
 function drawLastingFault(random: SeededRandom, coordinatorSyncDelay: Delay): LastingKind | undefined {

@@ -1,7 +1,7 @@
 import { type Admin, type Client, KafkaError } from '@naru/client';
 import type { SeededRandom } from '@naru/runtime/simulated';
 import { pick } from './parameters.ts';
-import type { World } from './world.ts';
+import { dataDirectories, type World } from './world.ts';
 
 /**
  * Requests from an administrator who does not wait for the previous request to complete. Some fail or receive no
@@ -50,6 +50,18 @@ export class Placement {
     const resource = { type: 'topic', name } as const;
     this.#ask((admin) => admin.incrementalAlterConfigs([{ resource, set: { [key]: String(value) } }]));
     return `${name} ${key}=${value}`;
+  }
+
+  /** Moves a replica of the workload to the other data directory of its broker. */
+  moveDirectory(random: SeededRandom): string {
+    const { control, brokers, parameters } = this.#world;
+    const { name: topic, partitions } = pick(parameters.topics, random);
+    const partition = random.nextInt(partitions);
+    const brokerId = pick(control.replicasOf(topic, partition), random);
+    const log = brokers.get(brokerId)?.replicas.partitionById(control.topicIdOf(topic) ?? '', partition)?.log;
+    const path = dataDirectories.find((each) => !log?.directory.startsWith(`${each}/`)) as string;
+    this.#ask((admin) => admin.alterReplicaLogDirs([{ topic, partition, brokerId, path }]));
+    return `${topic}-${partition} on b${brokerId} to ${path}`;
   }
 
   electPreferred(): void {

@@ -1,3 +1,4 @@
+import { AdministrationError, addCoordinator, QuorumClient, removeCoordinator } from '@naru/coordinator';
 import { changeMembership, type MembershipChangeKind } from '@naru/coordinator-client';
 import { RpcError } from '@naru/rpc';
 import { sleep } from '@naru/runtime';
@@ -21,9 +22,18 @@ export class QuorumMembers {
    * one.
    */
   recycle(id: number, outMs: number): boolean {
+    return this.#exclusively(id, () => this.#recycle(id, outMs));
+  }
+
+  /** Adds a coordinator on a new machine and removes this one, with the operator's commands. Returns like `recycle`. */
+  replace(id: number): boolean {
+    return this.#exclusively(id, () => this.#replace(id));
+  }
+
+  #exclusively(id: number, change: () => Promise<void>): boolean {
     if (this.#recycled !== undefined || !this.#canSpare(`c${id}`)) return false;
     this.#recycled = `c${id}`;
-    this.#recycle(id, outMs)
+    change()
       .catch((error: unknown) => {
         this.failure ??= error;
       })
@@ -63,6 +73,36 @@ export class QuorumMembers {
     await sleep(timers, outMs);
     await this.#until(id, 'add-learner', 'learner');
     await this.#until(id, 'promote', 'voter');
+  }
+
+  async #replace(oldId: number): Promise<void> {
+    const world = this.#world;
+    const id = Math.max(...world.coordinatorIds) + 1;
+    const config = world.coordinatorConfig(id);
+    const onNewHost = new QuorumClient(world.addMachine(`c${id}`).runtime, config);
+    const client = new QuorumClient(world.node('admin').runtime, config);
+    await this.#repeat(() => addCoordinator(onNewHost));
+    world.setDeployed(`c${id}`, true);
+    const isVoter = (leader = this.#leader()): boolean =>
+      leader !== undefined && this.#standing(leader, id) === 'voter';
+    while (!isVoter()) await sleep(client.runtime.timers, pauseMs);
+    await this.#repeat(async () => {
+      const { members, isChanging } = await client.leader();
+      if (isChanging || members.some((member) => member.id === oldId)) await removeCoordinator(client, oldId);
+    });
+    world.setDeployed(`c${oldId}`, false);
+  }
+
+  /** Repeats a command until it succeeds, as an operator would. */
+  async #repeat(command: () => Promise<void>): Promise<void> {
+    for (let isDone = false; !isDone; await sleep(this.#world.node('admin').runtime.timers, pauseMs)) {
+      try {
+        await command();
+        isDone = true;
+      } catch (error) {
+        if (!(error instanceof AdministrationError)) throw error;
+      }
+    }
   }
 
   /** Retries regardless of the previous result, until the leader reports the wanted role. */

@@ -25,6 +25,7 @@ import type { Parameters } from './parameters.ts';
 import { Placement } from './placement.ts';
 import { postMortem } from './post-mortem.ts';
 import { Registers } from './registers.ts';
+import { Resizing } from './resizing.ts';
 import { RunLog } from './run-log.ts';
 import { needChurn } from './schedule.ts';
 import { StaleReader } from './stale-reader.ts';
@@ -158,8 +159,10 @@ class Run {
     this.#group = parameters.group && new GroupMembers({ ...shared, parameters: parameters.group });
     this.#copiers = this.#transactions();
     this.#staleReader = new StaleReader(this.world, this.#truth);
-    this.#placement = new Placement(this.world, this.#workload.client('admin'));
-    const actors = { admin: this.#churn, placement: this.#placement, group: this.#group };
+    const operator = this.#workload.client('admin');
+    this.#placement = new Placement(this.world, operator);
+    const resizing = new Resizing(this.world, operator, runLog);
+    const actors = { admin: this.#churn, placement: this.#placement, resizing, group: this.#group };
     this.#script = new FaultScript(this.world, runLog, actors);
     this.#replicas = new ReplicaChecker(this.world, this.#truth, this.#script.atlas);
     this.world.observe({
@@ -229,14 +232,18 @@ class Run {
    * time limit: every request receives a response, and every replica is in sync.
    */
   async #recover(): Promise<void> {
-    const { sim, coordinatorIds } = this.world;
+    const { sim } = this.world;
     this.#runLog.write('FAULT', 'all faults end');
     const healedMs = sim.nowMs;
     this.#script.heal();
     this.#restartHosts();
     // Coordinators that are stopping or outside the quorum cannot replace those that stay down.
     const isStopping = (id: number): boolean => this.world.isStopping(`c${id}`);
-    await sim.runUntil(() => this.#script.members.isComplete && !coordinatorIds.some(isStopping), recoveryMsMax);
+    await sim.runUntil(
+      () => this.#script.members.isComplete && !this.world.coordinatorIds.some(isStopping),
+      recoveryMsMax,
+    );
+    const { coordinatorIds } = this.world;
     const random = sim.random.fork('core');
     const minority = Math.floor((coordinatorIds.length - 1) / 2);
     if (random.chance(0.3))
@@ -245,6 +252,7 @@ class Run {
     // A follower that fetches more slowly than producers write need not catch up while they write.
     this.#workload.pauseSending();
     this.#copiers?.pause();
+    if (!this.#script.resizing.isIdle) await sim.runUntil(() => this.#script.resizing.isIdle, 2 * recoveryMsMax);
     await sim.runUntil(() => this.#isHealthy(), recoveryMsMax);
     this.#recoveredMs = sim.nowMs - healedMs;
     this.#workload.resumeSending();
@@ -286,7 +294,7 @@ class Run {
   /** Whether every partition has an active leader and a complete ISR of current incarnations (R9). */
   #isHealthy(): boolean {
     const { control, brokers } = this.world;
-    if (brokers.size < this.#parameters.brokers) return false;
+    if (brokers.size < this.world.brokerIds.length) return false;
     for (const { topic, partition } of this.#partitions()) {
       const state = control.stateOf(topic, partition);
       const replicas = control.replicasOf(topic, partition);
@@ -409,11 +417,12 @@ class Run {
 
   /** Throws the first error of a background loop. */
   #failIfAnyFailed(): void {
-    const { members } = this.#script;
+    const { members, resizing } = this.#script;
     for (const part of [
       this.#workload,
       this.#group,
       members,
+      resizing,
       this.#churn,
       this.#access,
       this.#placement,

@@ -4,6 +4,7 @@ import type { GroupMembers } from './group-members.ts';
 import { pick } from './parameters.ts';
 import type { Placement } from './placement.ts';
 import type { QuorumMembers } from './quorum-members.ts';
+import type { Resizing } from './resizing.ts';
 import type { World } from './world.ts';
 
 /** The context that a fault needs to choose its victim and take effect. */
@@ -15,6 +16,7 @@ export interface Scene {
   readonly atlas: FaultAtlas;
   readonly admin: AdminFaults;
   readonly placement: Placement;
+  readonly resizing: Resizing;
   /** Undefined in a run without a group. */
   readonly group: GroupMembers | undefined;
   readonly members: QuorumMembers;

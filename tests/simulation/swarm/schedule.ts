@@ -67,6 +67,18 @@ export const latestKinds = ['maintenance'] as const;
 /** The faults of `npm run sim:damage` on a broker. They have a random sequence of their own, too. */
 export const fileKinds = ['damage-broker'] as const;
 
+/** Changes of the cluster's nodes and data directories (`operations.ts`). A run has either all of them or none. */
+export const operationKinds = [
+  'add-broker',
+  'rebalance',
+  'remove-broker',
+  'replace-coordinator',
+  'full-directory',
+  'unmount-directory',
+  'move-directory',
+] as const;
+export type OperationKind = (typeof operationKinds)[number];
+
 /** In some runs, one of these faults is injected alone after the recovery and never ends (`lasting-fault.ts`). */
 export const lastingKinds = ['lasting-cut-of-leader', 'lasting-cut-of-quorum-leader', 'lasting-full-disk'] as const;
 export type LastingKind = (typeof lastingKinds)[number];
@@ -87,6 +99,7 @@ export type FaultKind =
   | (typeof lateKinds)[number]
   | (typeof latestKinds)[number]
   | (typeof fileKinds)[number]
+  | OperationKind
   | AmbushKind;
 
 export interface Fault {
@@ -109,6 +122,7 @@ export interface Limits {
   readonly mayLosePower: boolean;
   readonly mayDamage: boolean;
   readonly hasGroup: boolean;
+  readonly hasOperations: boolean;
   readonly weather: Weather;
 }
 
@@ -206,7 +220,19 @@ export function drawSchedule(random: SeededRandom, limits: Limits): readonly Fau
     limits,
     meanMs,
   });
-  return [...faults, ...added, ...late, ...latest, ...files].sort((a, b) => a.atMs - b.atMs || a.id - b.id);
+  const all = [...faults, ...added, ...late, ...latest, ...files];
+  if (limits.hasOperations) all.push(...drawOperations(random.fork('operations'), all.length, limits));
+  return all.sort((a, b) => a.atMs - b.atMs || a.id - b.id);
+}
+
+/** Operations take seconds, so they start early enough to overlap with the other faults. */
+function drawOperations(random: SeededRandom, firstId: number, limits: Limits): readonly Fault[] {
+  return ([...operationKinds, 'move-directory', 'move-directory'] as const).map((kind, index) => ({
+    id: firstId + index,
+    kind,
+    atMs: random.nextInt(Math.floor(0.7 * limits.durationMs)),
+    durationMs: 200 + random.nextInt(Math.floor(0.25 * limits.durationMs)),
+  }));
 }
 
 interface Addition {

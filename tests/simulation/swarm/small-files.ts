@@ -16,7 +16,7 @@ export function damageSmallFile(scene: Scene): boolean {
   const { disk } = world.node(host);
   const paths = [...disk.files().keys()].filter((path) => isSmall(path) && (path !== recoveryPoints || mayLose(world)));
   const logs = paths.flatMap((path) => /^\/data\/(.+)-(\d+)\/partition\.metadata$/.exec(path)?.slice(1) ?? []);
-  if (logs.length === 0) return false;
+  if (logs.length === 0 || atlas.isUnmounted) return false;
   if (random.chance(0.7) && world.node(host).alive) {
     world.kill(host);
     after(durationMs, () => world.start(host));

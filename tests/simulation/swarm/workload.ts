@@ -156,7 +156,13 @@ export class Workload {
   }
 
   async #consume(host: string): Promise<void> {
-    const consumer = this.client(host).consumer({ 'auto.offset.reset': 'earliest', 'request.timeout.ms': 3_000 });
+    const { hasOperations, brokers } = this.#world.parameters;
+    const nearest = hasOperations ? { 'client.rack': `rack-${1 + this.#random.fork(host).nextInt(brokers)}` } : {};
+    const consumer = this.client(host).consumer({
+      ...nearest,
+      'auto.offset.reset': 'earliest',
+      'request.timeout.ms': 3_000,
+    });
     consumer.assign(this.#partitions);
     while (this.#isReading) await this.poll(consumer, host, 1_000);
   }

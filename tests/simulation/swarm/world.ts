@@ -1,5 +1,5 @@
 import { type Broker, createBroker, parseBrokerConfig } from '@naru/broker';
-import { type Coordinator, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
+import { type Coordinator, type CoordinatorConfig, createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import { withDescriptorBudget } from '@naru/runtime';
 import { createSimulation, type Delay, type SimulatedNode, type Simulation } from '@naru/runtime/simulated';
 import { Control } from '../checkers/control.ts';
@@ -20,6 +20,9 @@ export const peerPort = 2888;
  * as a supervisor would do.
  */
 const restartAfterMs = 300;
+
+/** The data directories of a broker in a run with operations. Other runs use only the first. */
+export const dataDirectories = ['/data', '/data2'] as const;
 
 /** The topic with which `lasting-fault.ts` checks that writes resume. */
 export const probesTopic = 'probes';
@@ -43,8 +46,9 @@ export interface ProcessObserver {
 export class World {
   readonly sim: Simulation;
   readonly parameters: Parameters;
-  readonly coordinatorIds: readonly number[];
-  readonly brokerIds: readonly number[];
+  /** The current nodes, whether or not they run. */
+  coordinatorIds: readonly number[];
+  brokerIds: readonly number[];
   readonly clientHosts: readonly string[];
   /** Machines of the group's members. They are also in `clientHosts`. */
   readonly memberHosts: readonly string[];
@@ -149,6 +153,22 @@ export class World {
     for (const host of this.serverHosts) this.#open(host);
   }
 
+  /** Creates a machine that is not part of the cluster yet. */
+  addMachine(host: string): SimulatedNode {
+    const node = this.sim.addNode(host);
+    node.disk.times = { ...node.disk.times, sync: this.syncDelayOf(host) };
+    this.#nodes.set(host, node);
+    return node;
+  }
+
+  /** Ends the host's process. A deployed host then starts its node and is subject to faults, and others stay down. */
+  setDeployed(host: string, isDeployed: boolean): void {
+    const key = host.startsWith('b') ? 'brokerIds' : 'coordinatorIds';
+    this[key] = [...this[key].filter((id) => id !== idOf(host)), ...(isDeployed ? [idOf(host)] : [])];
+    if (this.node(host).alive) this.kill(host);
+    this.start(host);
+  }
+
   /** Kills the process, or cuts the power of its machine. */
   kill(host: string, how: Death = 'crash'): void {
     const node = this.node(host);
@@ -163,7 +183,7 @@ export class World {
   /** Does nothing if it is running. */
   start(host: string): void {
     this.#heldDown.delete(host);
-    if (this.node(host).alive) return;
+    if (this.node(host).alive || !this.serverHosts.includes(host)) return;
     this.node(host).restart();
     this.#open(host);
   }
@@ -228,6 +248,12 @@ export class World {
       'coordinator.connect': this.coordinatorIds.map((n) => `c${n}:${coordinatorPort}`),
       // Its writes would change the runs of the kept seeds.
       'metadata.backup.delay.ms': -1,
+      ...(this.parameters.hasOperations && {
+        'log.dirs': dataDirectories.join(','),
+        'metadata.backup.delay.ms': 1_000,
+        'broker.rack': `rack-${id}`,
+        'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
+      }),
       ...this.parameters.brokerSettings,
       ...this.identities?.settingsOf(host),
     });
@@ -242,17 +268,21 @@ export class World {
     return broker;
   }
 
-  async #openCoordinator(host: string, isCurrent: () => boolean): Promise<Coordinator | undefined> {
-    const id = idOf(host);
-    const config = parseCoordinatorConfig({
+  coordinatorConfig(id: number): CoordinatorConfig {
+    return parseCoordinatorConfig({
       'node.id': id,
       'data.dir': '/coordinator',
-      'listen.host': host,
+      'listen.host': `c${id}`,
       'client.port': coordinatorPort,
       'peer.port': peerPort,
-      members: this.coordinatorIds.map((n) => `${n}@c${n}:${peerPort}:${coordinatorPort}`),
+      members: [...new Set([...this.coordinatorIds, id])].map((n) => `${n}@c${n}:${peerPort}:${coordinatorPort}`),
       ...this.parameters.coordinatorSettings,
     });
+  }
+
+  async #openCoordinator(host: string, isCurrent: () => boolean): Promise<Coordinator | undefined> {
+    const id = idOf(host);
+    const config = this.coordinatorConfig(id);
     const guarded = this.crashPoints.guard(host, this.node(host).runtime);
     const runtime = this.parameters.weather === 'duels' ? this.ballots.guard(id, guarded) : guarded;
     const coordinator = await createCoordinator(runtime, config, { logger: this.#runLog.loggerOf(host) });

@@ -8,6 +8,7 @@ import {
   lastingKinds,
   lateKinds,
   latestKinds,
+  operationKinds,
 } from '../swarm/schedule.ts';
 import { Summary } from './summary.ts';
 
@@ -34,9 +35,16 @@ const full: RunReport = {
   denied: 200,
   transactions: 100,
   faults: Object.fromEntries(
-    [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds, ...ambushKinds].map(
-      (kind) => [kind, 1],
-    ),
+    [
+      ...faultKinds,
+      ...addedKinds,
+      ...lateKinds,
+      ...latestKinds,
+      ...fileKinds,
+      ...lastingKinds,
+      ...ambushKinds,
+      ...operationKinds,
+    ].map((kind) => [kind, 1]),
   ),
   recoveredMs: 900,
 };

@@ -7,6 +7,7 @@ import {
   lastingKinds,
   lateKinds,
   latestKinds,
+  operationKinds,
 } from '../swarm/schedule.ts';
 
 /** A run with less than this proves nothing. */
@@ -72,7 +73,7 @@ export class Summary {
       ...(this.seeds < allFaultsMin
         ? []
         : [...faultKinds, ...addedKinds, ...lateKinds, ...latestKinds, ...fileKinds, ...lastingKinds]),
-      ...(this.seeds < allAmbushesMin ? [] : ambushKinds),
+      ...(this.seeds < allAmbushesMin ? [] : [...ambushKinds, ...operationKinds]),
     ];
     const missing = due.filter((kind) => !struck.has(kind));
     if (missing.length === 0) return undefined;

@@ -39,7 +39,12 @@ export class NaruClient implements TestedClient {
 
   async read(reader: number, onRecord: OnRecord, signal: AbortSignal): Promise<void> {
     const { topic, partitions } = this.#options;
-    const consumer = this.#client.consumer({ 'auto.offset.reset': 'earliest', 'fetch.max.wait.ms': 200 });
+    // The rack has an effect only in cells whose brokers have a replica selector.
+    const consumer = this.#client.consumer({
+      'client.rack': `broker-${1 + (reader % 3)}`,
+      'auto.offset.reset': 'earliest',
+      'fetch.max.wait.ms': 200,
+    });
     consumer.assign(Array.from({ length: partitions }, (_, partition) => ({ topic, partition })));
     while (!signal.aborted) {
       try {
