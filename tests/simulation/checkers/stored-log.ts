@@ -4,9 +4,15 @@ import type { SimulatedDisk, SimulatedNode } from '@naru/runtime/simulated';
 import { require } from '../swarm/violation.ts';
 import { batchesIn, type CommittedBatch, type Replica, type StoredBatch } from './truth.ts';
 
+/** A broker uses the open files of an unmounted volume until it notices the fault. */
+function locationOf(disk: SimulatedDisk, directory: string): string {
+  const path = directory.startsWith('/') ? directory : `/${directory}`;
+  return disk.hasFault(path, 'unmounted') ? `/unmounted-${path.slice(1)}` : path;
+}
+
 /** The segment files of a log on its disk, found independently of the broker's code. */
 export function segmentPaths(disk: SimulatedDisk, directory: string): readonly string[] {
-  const root = directory.startsWith('/') ? directory : `/${directory}`;
+  const root = locationOf(disk, directory);
   const entry = disk.tree.find(root);
   if (entry?.kind !== 'directory') return [];
   const names = entry.names.list().filter((name) => /^\d{20}\.log$/.test(name));
@@ -26,7 +32,8 @@ export class LogCursor {
 
   /** Reads the batches from `offset`, where a batch starts, up to `endOffset`. */
   read(disk: SimulatedDisk, directory: string, offset: number, endOffset: number): StoredBatch[] {
-    if (this.#offset !== offset && !this.#isAt(disk, offset)) this.#find(disk, directory, offset);
+    const hasMoved = !this.#path.startsWith(locationOf(disk, directory));
+    if (hasMoved || (this.#offset !== offset && !this.#isAt(disk, offset))) this.#find(disk, directory, offset);
     const batches: StoredBatch[] = [];
     this.#offset = offset;
     // Usually the read continues in the same file. Listing the directory after every event would be slow.

@@ -1,8 +1,17 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
-import { bootstrapServers, type ClusterLayout, type ServiceName } from './layout.ts';
-import { authorityFile, clientFile, firstUser, keystoreFile, passwordFile, writePrivately } from './security-files.ts';
+import { bootstrapServers, type ClusterLayout, type ServiceName, serviceNames } from './layout.ts';
+import {
+  authorityFile,
+  clientFile,
+  firstUser,
+  keystoreFile,
+  passwordFile,
+  securityDirectory,
+  writePrivately,
+} from './security-files.ts';
 
 /** The optional services of a local cluster, which are clients of its brokers. */
 const services = {
@@ -33,6 +42,36 @@ export function serviceLine(dataDirectory: string, name: ServiceName, layout: Cl
   return `${services[name].title}: ${layout.isSecure ? access : ''}${serviceUrl(name, layout)}\n`;
 }
 
+/** The token with which the brokers' console authenticates to a service. */
+function tokenOf(dataDirectory: string, name: ServiceName): string {
+  const file = join(securityDirectory(dataDirectory), `${name}.token`);
+  if (!existsSync(file)) writePrivately(file, randomBytes(24).toString('hex'));
+  return readFileSync(file, 'utf8').trim();
+}
+
+/** Points a broker's console at the services that run, and removes the settings for services of an earlier start. */
+export function withConsoleServices(
+  properties: Readonly<Record<string, string>>,
+  dataDirectory: string,
+  layout: ClusterLayout,
+): Record<string, string> {
+  const result = { ...properties };
+  for (const name of serviceNames) {
+    const prefix = `console.${name.replace('-', '.')}`;
+    const url = serviceUrl(name, layout);
+    if (layout.services?.includes(name)) {
+      result[`${prefix}.url`] = url;
+      if (!layout.isSecure) continue;
+      result[`${prefix}.credentials`] = tokenOf(dataDirectory, name);
+      result['console.ssl.truststore.location'] = authorityFile(resolve(dataDirectory));
+    } else if (result[`${prefix}.url`] === url) {
+      delete result[`${prefix}.url`];
+      delete result[`${prefix}.credentials`];
+    }
+  }
+  return result;
+}
+
 /** Keeps the settings that a user added, and returns the path. A secure cluster must have its first user. */
 export function writeServiceProperties(dataDirectory: string, name: ServiceName, layout: ClusterLayout): string {
   const { clientPrefix, defaults } = services[name];
@@ -56,6 +95,7 @@ export function writeServiceProperties(dataDirectory: string, name: ServiceName,
     const password = readFileSync(passwordFile(root), 'utf8').trim();
     writePrivately(users, formatProperties({ ...read(users), [firstUser]: password }));
     settings['rest.users.file'] = users;
+    settings['rest.bearer.token'] = tokenOf(root, name);
     settings['listeners.https.ssl.keystore.location'] = keystoreFile(root, name);
   }
   writePrivately(file, formatProperties(settings));

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { formatProperties, parseProperties } from '@naru/config';
 import type { Notice } from '@naru/observability';
@@ -19,7 +19,7 @@ import { prepareCertificates } from './node-certificates.ts';
 import { NodeProcess, type NodeStart, type NodeStatus } from './node-process.ts';
 import type { Resizable } from './resize.ts';
 import { isSecured } from './security-files.ts';
-import { writeServiceProperties } from './services.ts';
+import { withConsoleServices, writeServiceProperties } from './services.ts';
 import { updateFile } from './update-file.ts';
 
 export interface SupervisorOptions {
@@ -262,11 +262,13 @@ export class Supervisor {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
+    if (node.kind === 'broker') existing = withConsoleServices(existing, dataDirectory, layout);
     const settings = node.kind === 'broker' ? brokerSettings : {};
     updateFile(
       file,
       formatProperties({ ...existing, ...nodeProperties(resolve(dataDirectory), node, layout), ...settings }),
     );
+    if (layout.isSecure) chmodSync(file, 0o600);
   }
 
   async #handle(request: ControlRequest): Promise<ControlResponse> {
