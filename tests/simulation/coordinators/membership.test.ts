@@ -47,3 +47,14 @@ test('a removal that would cost the majority is refused, and a lost coordinator 
   await remove(3);
   await operator.untilVoters(1, 2);
 });
+
+test('a broker whose coordinator.connect was changed does not use the saved addresses', async () => {
+  const settings: Record<string, unknown> = {};
+  const { cluster } = await Operator.start(4, settings);
+  await cluster.sim.runFor(2_000);
+  cluster.crashBroker(1);
+  settings['coordinator.connect'] = 'client:2181';
+  cluster.restartLater(1);
+  await cluster.sim.runFor(10_000);
+  expect(cluster.broker(2).publisher.image.brokers.has(1)).toBe(false);
+});

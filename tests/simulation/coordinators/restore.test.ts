@@ -154,9 +154,13 @@ test('without any metadata, the topics come from the brokers', async () => {
   cluster.losePowerOfAll();
   for (const id of [1, 2, 3]) cluster.node(`c${id}`).disk.replace();
   await expect(restore(operator)).rejects.toThrow('holds no metadata');
-  await restore(operator, { clusterId, brokers: [1, 2, 3] });
-  cluster.crashCoordinator(1);
-  await cluster.restartAll();
+  // The emptied majority starts first, and forms a quorum of its own.
+  for (const id of [2, 3]) await cluster.restartCoordinator(id);
+  await operator.untilVoters(1, 2, 3);
+  await operator.on(1, (client) => restoreCoordinator(client, { clusterId, brokers: [1, 2, 3] }));
+  await cluster.restartCoordinator(1);
+  await cluster.sim.runFor(2_000);
+  for (const id of [1, 2, 3]) cluster.restartLater(id);
   await operator.untilVoters(1, 2, 3);
   await operator.send('t', 'after');
   expect(await operator.read('t')).toEqual(['before', 'after']);

@@ -17,6 +17,8 @@ export interface MetadataBackupOptions {
   readonly delayMs: number;
   readonly clusterId: string;
   readonly known: KnownQuorum;
+  /** `coordinator.connect`. */
+  readonly configured: readonly string[];
   readonly publisher: MetadataPublisher;
   readonly logger: Logger;
 }
@@ -60,10 +62,10 @@ export class MetadataBackup {
   async save(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
-    const { directories, clusterId, known } = this.#options;
+    const { directories, clusterId, known, configured } = this.#options;
     if (directories.length === 0) return;
     const content = withCatalog(
-      { clusterId, generation: known.generation, coordinators: known.addresses },
+      { clusterId, configured, generation: known.generation, coordinators: known.addresses },
       this.catalog,
     );
     const bytes = Buffer.concat([content, Buffer.alloc(checksumBytes)]);
@@ -90,7 +92,7 @@ export class MetadataBackup {
   }
 
   async #read(path: string): Promise<void> {
-    const { runtime, clusterId, known, logger } = this.#options;
+    const { runtime, clusterId, known, configured, logger } = this.#options;
     try {
       const bytes = Buffer.from(await runtime.disk.readFile(path));
       const content = bytes.subarray(0, -checksumBytes);
@@ -101,7 +103,9 @@ export class MetadataBackup {
       if (header.text('clusterId') !== clusterId) throw new Error('it belongs to another cluster');
       if (catalog.zxid < this.#stored.zxid) return;
       const generation = header.integer('generation', 0, Number.MAX_SAFE_INTEGER);
-      known.learn({ generation, addresses: header.texts('coordinators') });
+      // A changed setting takes precedence. Otherwise a copy of this directory would join the original cluster.
+      const isCurrent = header.texts('configured').join() === configured.join();
+      known.learn({ generation, addresses: isCurrent ? header.texts('coordinators') : [] });
       this.#stored = catalog;
     } catch (error) {
       if (isDiskError(error, 'not-found')) return;

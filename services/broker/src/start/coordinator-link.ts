@@ -53,7 +53,15 @@ export class CoordinatorLink {
     this.#options = options;
     const delayMs = config['metadata.backup.delay.ms'];
     const directories = delayMs < 0 ? [] : config.dataDirectories;
-    this.#backup = new MetadataBackup({ ...options, runtime, directories, delayMs, known: this.#known, logger });
+    this.#backup = new MetadataBackup({
+      ...options,
+      runtime,
+      directories,
+      delayMs,
+      known: this.#known,
+      configured: options.sessions.servers,
+      logger,
+    });
   }
 
   /** The client addresses of the current coordinators. */

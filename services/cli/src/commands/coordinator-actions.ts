@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { readProperties } from '@naru/config';
@@ -136,6 +136,9 @@ async function printStatus(client: QuorumClient): Promise<void> {
 }
 
 async function save(client: QuorumClient, file: string): Promise<void> {
+  if (statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
+    throw new CommandError(`${file} is not a regular file; give the name of the snapshot's file`);
+  }
   const state = await fetchState(client);
   const bytes = encodeSnapshotFile(state);
   // The metadata contains the credentials of users.

@@ -54,7 +54,8 @@ export async function restoreCoordinator(client: QuorumClient, options: RestoreO
   if (snapshot !== undefined) checkCluster('the snapshot', treeIdOf(snapshot.tree), clusterIds);
   if (snapshot !== undefined) checkCluster('the snapshot', snapshot.clusterName, [config['cluster.id']]);
   const leader = leaderAmong(running);
-  if (leader !== undefined) {
+  // Emptied coordinators may have formed a quorum without metadata, which the new generation replaces.
+  if (leader?.treeId !== undefined || (leader !== undefined && (await hasMetadata(client)))) {
     if (snapshot === undefined && lostBrokers.length > 0 && (await stopWaiting(client, lostBrokers))) return;
     throw new AdministrationError(
       `the quorum is working, with coordinator ${leader.nodeId} as its leader, and a coordinator that starts copies its state; to replace that state, stop all coordinators first`,
@@ -77,6 +78,11 @@ export async function restoreCoordinator(client: QuorumClient, options: RestoreO
   });
   client.report("Start it first. The other coordinators of 'members' copy its state and become voters when they run.");
   client.report('When every broker has reported its logs, the brokers adopt their topics and serve clients again.');
+}
+
+/** A leader of an earlier release does not report the cluster id. */
+async function hasMetadata(client: QuorumClient): Promise<boolean> {
+  return (await client.withSession((session) => session.exists(clusterIdPath))) !== undefined;
 }
 
 function checkCluster(what: string, id: string | undefined, expected: readonly (string | undefined)[]): void {
