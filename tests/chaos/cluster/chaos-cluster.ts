@@ -32,22 +32,25 @@ export const spareCoordinator: Endpoint = 'coordinator-4';
 const operator: Endpoint = 'operator';
 export const allEndpoints: readonly Endpoint[] = [...endpoints, spareBroker, spareCoordinator, operator];
 
-/** All ports, for a network that needs them in advance. */
-export const proxiedPorts: readonly ProxiedPort[] = [
-  ...[...brokerNames, spareBroker].flatMap((endpoint) =>
-    [ports.client, ports.internal].map((port) => ({ endpoint, port })),
-  ),
-  ...[...coordinatorNames, spareCoordinator].flatMap((endpoint) =>
-    [ports.coordinatorClient, ports.coordinatorPeer].map((port) => ({ endpoint, port })),
-  ),
-];
+/** The ports of these nodes, for a network that needs them in advance. */
+function portsOf(names: readonly Endpoint[]): readonly ProxiedPort[] {
+  return names.flatMap((endpoint) => {
+    const used = endpoint.startsWith('broker')
+      ? [ports.client, ports.internal]
+      : [ports.coordinatorClient, ports.coordinatorPeer];
+    return used.map((port) => ({ endpoint, port }));
+  });
+}
+
+export const proxiedPorts = portsOf(nodeNames);
+export const allProxiedPorts = portsOf([...nodeNames, spareBroker, spareCoordinator]);
 
 export interface ChaosClusterOptions {
   readonly directory: string;
   readonly network: ChaosNetwork;
   readonly brokerSettings: Readonly<Record<string, string>>;
-  /** The names of each broker's data directories. */
-  readonly dataDirectories: readonly string[];
+  /** The names of each broker's data directories. The default is `data`. */
+  readonly dataDirectories?: readonly string[] | undefined;
   /** The open file limit of each broker. If undefined, brokers inherit the limit of the harness. */
   readonly openFilesMax?: number | undefined;
   /** Additional environment variables of a node's process. */
@@ -252,7 +255,7 @@ export class ChaosCluster {
     return {
       'broker.id': name.split('-')[1] as string,
       'node.dir': directory,
-      'log.dirs': this.#options.dataDirectories.map((data) => join(directory, data)).join(','),
+      'log.dirs': (this.#options.dataDirectories ?? ['data']).map((data) => join(directory, data)).join(','),
       ...('replica.selector.class' in this.#options.brokerSettings && { 'broker.rack': name }),
       listeners: listenersAt(this.network.listenHost(name)),
       'advertised.listeners': listenersAt(this.network.advertisedHost(name)),

@@ -202,7 +202,7 @@ export class CellRun {
         ...(hasStreams ? streamsBrokerSettings(variantOf(seed, streams)) : {}),
         ...cell.fault.brokerSettings,
       },
-      dataDirectories: cell.fault.dataDirectories ?? ['data'],
+      dataDirectories: cell.fault.dataDirectories,
       openFilesMax: cell.fault.openFilesMax,
       environmentOf: (name) => ({ ...this.#shims.get(name)?.environment, ...mutantEnvironment(this.#options.mutant) }),
     });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../harness/command-line.ts';
 import type { Cell } from '../cells.ts';
-import { allEndpoints, proxiedPorts } from '../cluster/chaos-cluster.ts';
+import { allEndpoints, allProxiedPorts } from '../cluster/chaos-cluster.ts';
 import { compileShim } from '../cluster/preload-shim.ts';
 import { NamespaceNetwork } from '../network/namespaces.ts';
 import type { ChaosNetwork, NetworkKind } from '../network/network.ts';
@@ -98,6 +98,6 @@ export async function networkFor(cell: Cell, host: Host): Promise<{ network: Cha
     return { network: namespaces, release: () => {} };
   }
   const proxies = new ProxyNetwork(allEndpoints);
-  await proxies.open(proxiedPorts);
+  await proxies.open(allProxiedPorts);
   return { network: proxies, release: () => proxies.close() };
 }

@@ -232,3 +232,26 @@ test.each(seeds)(
     }
   },
 );
+
+test('the recovery waits for an offline data directory', async () => {
+  const operator = await Operator.start(7, { 'log.dirs': '/a,/b' });
+  const { cluster } = operator;
+  await operator.create('t', [[3], [3]]);
+  for (const partition of [0, 1]) await operator.send('t', 'value', partition);
+  const volume = cluster.node('b3').disk.volume('/b');
+  volume.unmount();
+  await cluster.sim.runFor(5_000);
+  await restore(operator);
+  await cluster.sim.runFor(20_000);
+  expect(
+    cluster
+      .broker(1)
+      .conditions.map(({ text }) => text)
+      .join(),
+  ).toContain('wait for the logs of broker 3');
+  cluster.crashBroker(3);
+  volume.heal();
+  cluster.restartLater(3);
+  await untilRegistered(operator);
+  for (const partition of [0, 1]) expect(await operator.read('t', partition)).toEqual(['value']);
+});

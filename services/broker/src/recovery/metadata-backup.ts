@@ -49,7 +49,7 @@ export class MetadataBackup {
   async open(): Promise<void> {
     const { directories, known, publisher } = this.#options;
     if (directories.length === 0) return;
-    for (const directory of directories) await this.#read(`${directory}/${fileName}`);
+    this.#stored = await readBackup(this.#options);
     known.onChange = () => this.#saveLater();
     let before = publisher.image;
     publisher.subscribe((image, delta) => {
@@ -91,28 +91,6 @@ export class MetadataBackup {
     this.#timer ??= this.#options.runtime.timers.after(this.#options.delayMs, () => void this.save());
   }
 
-  async #read(path: string): Promise<void> {
-    const { runtime, clusterId, known, configured, logger } = this.#options;
-    try {
-      const bytes = Buffer.from(await runtime.disk.readFile(path));
-      const content = bytes.subarray(0, -checksumBytes);
-      if (content.length === 0 || bytes.readUInt32BE(content.length) !== crc32c(content)) {
-        throw new Error('its checksum does not match');
-      }
-      const { header, catalog } = splitCatalog(path, content);
-      if (header.text('clusterId') !== clusterId) throw new Error('it belongs to another cluster');
-      if (catalog.zxid < this.#stored.zxid) return;
-      const generation = header.integer('generation', 0, Number.MAX_SAFE_INTEGER);
-      // A changed setting takes precedence. Otherwise a copy of this directory would join the original cluster.
-      const isCurrent = header.texts('configured').join() === configured.join();
-      known.learn({ generation, addresses: isCurrent ? header.texts('coordinators') : [] });
-      this.#stored = catalog;
-    } catch (error) {
-      if (isDiskError(error, 'not-found')) return;
-      logger.warn({ path, reason: (error as Error).message }, 'ignored a backup of the metadata');
-    }
-  }
-
   async #write(directory: string, bytes: Uint8Array): Promise<void> {
     const { runtime, logger } = this.#options;
     try {
@@ -123,6 +101,41 @@ export class MetadataBackup {
       logger.warn({ directory, reason: (error as Error).message }, 'could not write the backup of the metadata');
     }
   }
+}
+
+type ReadOptions = Omit<MetadataBackupOptions, 'delayMs' | 'publisher' | 'clusterId'> & { readonly clusterId?: string };
+
+/** Returns the catalog of the newest copy, and passes its view of the quorum to `known`. */
+export async function readBackup({
+  runtime,
+  directories,
+  clusterId,
+  known,
+  configured,
+  logger,
+}: ReadOptions): Promise<Catalog> {
+  let newest = catalogOf(emptyImage);
+  for (const path of directories.map((directory) => `${directory}/${fileName}`)) {
+    try {
+      const bytes = Buffer.from(await runtime.disk.readFile(path));
+      const content = bytes.subarray(0, -checksumBytes);
+      if (content.length === 0 || bytes.readUInt32BE(content.length) !== crc32c(content)) {
+        throw new Error('its checksum does not match');
+      }
+      const { header, catalog } = splitCatalog(path, content);
+      if (clusterId && header.text('clusterId') !== clusterId) throw new Error('it belongs to another cluster');
+      if (catalog.zxid < newest.zxid) continue;
+      const generation = header.integer('generation', 0, Number.MAX_SAFE_INTEGER);
+      // A changed setting takes precedence. Otherwise a copy of this directory would join the original cluster.
+      const isCurrent = header.texts('configured').join() === configured.join();
+      known.learn({ generation, addresses: isCurrent ? header.texts('coordinators') : [] });
+      newest = catalog;
+    } catch (error) {
+      if (isDiskError(error, 'not-found')) continue;
+      logger.warn({ path, reason: (error as Error).message }, 'ignored a backup of the metadata');
+    }
+  }
+  return newest;
 }
 
 /** Changes of leaders and in-sync replicas are frequent, and are not part of the catalog. */

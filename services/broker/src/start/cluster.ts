@@ -1,4 +1,10 @@
-import { CoordinatorReach, type CoordinatorSession, openSession, type SessionOptions } from '@naru/coordinator-client';
+import {
+  CoordinatorReach,
+  type CoordinatorSession,
+  KnownQuorum,
+  openSession,
+  type SessionOptions,
+} from '@naru/coordinator-client';
 import { isDiskError } from '@naru/runtime';
 import { storedClusterId } from '../log/files/log-manifest.ts';
 import { StorageError } from '../log/log-errors.ts';
@@ -10,6 +16,7 @@ import type { LogEnd, LogEnds } from '../metadata/log-ends.ts';
 import { ClusterMembership } from '../metadata/membership.ts';
 import { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ensureClusterId, ensureTree } from '../metadata/registration.ts';
+import { readBackup } from '../recovery/metadata-backup.ts';
 import type { BrokerContext } from './broker-context.ts';
 import { CoordinatorLink } from './coordinator-link.ts';
 
@@ -53,12 +60,16 @@ async function findClusterId(context: BrokerContext, sessions: SessionOptions): 
 
 /** Runs repeatable work in a temporary session, before the broker has registered. */
 export async function withSession<Result>(
-  { coordinatorRuntime, logger }: BrokerContext,
+  { runtime, coordinatorRuntime, config, logger }: BrokerContext,
   sessions: SessionOptions,
   work: (session: CoordinatorSession) => Promise<Result>,
 ): Promise<Result> {
+  const known = new KnownQuorum();
+  if (config['metadata.backup.delay.ms'] >= 0) {
+    await readBackup({ runtime, directories: config.dataDirectories, known, configured: sessions.servers, logger });
+  }
   for (;;) {
-    const session = await openSession(coordinatorRuntime, sessions, logger);
+    const session = await openSession(coordinatorRuntime, { ...sessions, known }, logger);
     try {
       return await work(session);
     } catch (error) {

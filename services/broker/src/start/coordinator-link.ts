@@ -123,14 +123,16 @@ export class CoordinatorLink {
       if (!(await session.exists(recoveryPaths.adopted(identity.brokerId)))) await this.#joinLate(session);
       return true;
     }
-    if (this.#reportedGeneration !== known.generation) {
+    // An offline directory may hold the newest records, so only the operator can decide to continue without it.
+    const mayReport = !logs.directories.hasOffline || (await session.exists(recoveryPaths.lost(identity.brokerId)));
+    if (mayReport && this.#reportedGeneration !== known.generation) {
       const report = reportOf(logs.logs, this.#backup.catalog);
       await publishReport(session, identity.brokerId, report, () => directoryWrites(session, identity));
       this.#reportedGeneration = known.generation;
     }
     const missing = (await adopt(session, this.#context.logger)).join(',');
     if (missing !== this.#missing && missing !== '') {
-      const fix = `start it or, if it is lost, run 'naru coordinator recover --without-brokers ${missing}'`;
+      const fix = `start it with all its data directories or, if they are lost, run 'naru coordinator recover --without-brokers ${missing}'`;
       this.#context.health.begin(
         'start-slow',
         `the restored coordinators wait for the logs of broker ${missing} (${fix})`,

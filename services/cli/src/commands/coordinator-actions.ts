@@ -20,7 +20,7 @@ import {
 } from '@naru/coordinator';
 import { createNodeRuntime } from '@naru/runtime/node';
 import { CommandError } from '../command.ts';
-import { withProviders } from '../config-providers.ts';
+import { hostSources, withProviders } from '../config-providers.ts';
 import { type FlagValues, formatHelp, keyValues, parseFlags, UsageError, wholeNumber } from '../flags.ts';
 import { clusterIdIn, idsOf, readLayout } from '../local-cluster/layout.ts';
 import { readBytes, readTextFile } from '../text-file.ts';
@@ -110,7 +110,8 @@ export async function runAction(argv: readonly string[]): Promise<number> {
   const [operand = ''] = positional;
   if (action.operand !== undefined && operand === '')
     throw new UsageError(`${action.operand} is missing: ${usageOf(name)}`);
-  const config = readCoordinatorConfig(values.config, keyValues('override', values.override));
+  const overrides = keyValues('override', values.override);
+  const config = (await combinedConfig(values.config, overrides)) ?? readCoordinatorConfig(values.config, overrides);
   const report = (line: string): void => void process.stdout.write(`${line}\n`);
   await action.run(new QuorumClient(createNodeRuntime(), config, report), operand, values);
   return 0;
@@ -121,6 +122,15 @@ export function readCoordinatorConfig(file: string, overrides: Record<string, st
   const given = { ...readProperties(readBytes(file)).values, ...overrides };
   const read = (path: string): string | undefined => (existsSync(path) ? readTextFile(path) : undefined);
   return parseCoordinatorConfig(withProviders(isZooKeeperFile(given) ? fromZooKeeper(given, read).settings : given));
+}
+
+/** The coordinator of a broker's file whose `process.roles` includes `controller`. */
+async function combinedConfig(path: string, overrides: Record<string, string>): Promise<CoordinatorConfig | undefined> {
+  const file = readProperties(readBytes(path)).values;
+  if (file['process.roles'] === undefined) return undefined;
+  const { ownCoordinator } = (await import('@naru/broker')).readBrokerConfig({ file, overrides }, hostSources);
+  if (ownCoordinator !== undefined) return parseCoordinatorConfig(ownCoordinator.settings);
+  throw new CommandError(`${path} describes a broker without a coordinator; give the file of a coordinator`);
 }
 
 async function printStatus(client: QuorumClient): Promise<void> {
