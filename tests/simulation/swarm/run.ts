@@ -286,6 +286,11 @@ class Run {
 
   /** Starts hosts that are down, repeatedly, because a shutdown may still be in progress. */
   #restartHosts(): void {
+    // An offline data directory returns only when an operator restarts its broker.
+    for (const [id, { conditions }] of [...this.world.brokers]) {
+      const isOffline = conditions.some(({ name, text }) => name === 'directory-unusable' && text.includes('offline'));
+      if (isOffline) this.world.kill(`b${id}`);
+    }
     for (const host of this.world.serverHosts) if (!this.#dead.has(host)) this.world.start(host);
     this.#group?.start();
     if (!this.#isOver) this.world.sim.at(500, () => this.#restartHosts());
