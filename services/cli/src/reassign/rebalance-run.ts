@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline';
 import {
   defaultRebalanceThrottle,
   describeRebalanceGoal,
+  isRebalancing,
   type RebalanceGoal,
   type RebalanceProgress,
   type Rebalancer,
@@ -28,7 +29,7 @@ export async function runRebalance(
   if (values['dry-run']) return planAndStart(rebalancer, goal, values);
   const current = await rebalancer.progress();
   if (values.status) return printStatus(current, values);
-  if (current === undefined || !isInProgress(current)) {
+  if (current === undefined || !isRebalancing(current)) {
     return values.cancel ? print('No rebalance is in progress.') : planAndStart(rebalancer, goal, values);
   }
   // `naru rebalance` controls moves of any kind, but it must not report another goal as its own success.
@@ -110,7 +111,7 @@ class ProgressDisplay {
   #warnings: readonly string[] = [];
 
   show(progress: RebalanceProgress): void {
-    if (!isInProgress(progress)) return;
+    if (!isRebalancing(progress)) return;
     const { obstacles, throttle } = progress;
     const done = progress.bytesDone + progress.movesDone;
     if (done > this.#lastChange.done || obstacles.length > 0) this.#lastChange = { done, atMs: performance.now() };
@@ -142,16 +143,12 @@ function printStatus(progress: RebalanceProgress | undefined, { json }: Rebalanc
   if (json) return print(JSON.stringify(progress ?? null));
   if (progress === undefined) return print('No rebalance is in progress.');
   const { description, throttle, active, obstacles, drainedBrokers } = progress;
-  if (!isInProgress(progress)) print(resultText(progress));
+  if (!isRebalancing(progress)) print(resultText(progress));
   else print(`The ${description} is in progress. Throttle: ${throttleText(throttle)}.\n${progressText(progress)}`);
   if (drainedBrokers.length > 0) print(`Brokers that receive no new replicas: ${drainedBrokers.join(', ')}`);
   if (active.length > 0) print(`\n${movesText(active)}`);
   for (const obstacle of obstacles) remark(`WARNING: ${obstacle}`);
   return 0;
-}
-
-function isInProgress({ state }: RebalanceProgress): boolean {
-  return state === 'running' || state === 'cancelling';
 }
 
 /** Returns the exit status of a command that ends with this text. */

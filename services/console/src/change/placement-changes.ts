@@ -1,7 +1,7 @@
-import { defaultRebalanceThrottle, type RebalanceGoal } from '@naru/client';
+import { defaultRebalanceThrottle, isRebalancing, type RebalanceGoal } from '@naru/client';
 import { HttpError } from '@naru/http';
 import type { ApiRequest } from '../api-route.ts';
-import { isInProgress, movingPartitions, progressOf } from '../cluster/reassignments.ts';
+import { movingPartitions, progressOf } from '../cluster/reassignments.ts';
 import { Fields } from '../fields.ts';
 import { counted, type Plan, type Planner, patiently } from './plan.ts';
 
@@ -49,7 +49,7 @@ export const cancelReassignments: Planner = async (input, request) => {
   input.only();
   const job = await progressOf(request);
   const warnings = ['Partitions that are being copied return to their previous brokers. Completed moves remain.'];
-  if (job !== undefined && isInProgress(job)) {
+  if (job !== undefined && isRebalancing(job)) {
     return {
       summary: `Cancel the ${job.description}.`,
       columns: ['Completed moves', 'Cancelled moves'],

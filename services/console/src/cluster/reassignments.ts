@@ -1,4 +1,4 @@
-import { type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
+import { isRebalancing, type RebalanceProgress, UnsupportedVersionError } from '@naru/client';
 import type { ApiRequest } from '../api-route.ts';
 import type { Reassignments } from '../api-types.ts';
 import type { BrokerView, PartitionImage } from '../broker-view.ts';
@@ -33,7 +33,7 @@ export async function reassignmentsOf(request: ApiRequest): Promise<Reassignment
   if (progress === undefined) return current;
   const { description, state, movesDone, movesTotal, remainingMs = null, obstacles, drainedBrokers } = progress;
   const job = { description, state, movesDone, movesTotal, remainingMs, obstacles, drainedBrokers };
-  if (!isInProgress(progress)) return { ...current, job };
+  if (!isRebalancing(progress)) return { ...current, job };
   const total = movesTotal - movesDone - progress.movesSkipped;
   return { ...current, job, total, copiedBytes: progress.bytesDone, totalBytes: progress.bytesTotal };
 }
@@ -44,8 +44,4 @@ export function progressOf({ access }: ApiRequest): Promise<RebalanceProgress | 
     if (error instanceof UnsupportedVersionError) return undefined;
     throw error;
   });
-}
-
-export function isInProgress({ state }: RebalanceProgress): boolean {
-  return state === 'running' || state === 'cancelling';
 }

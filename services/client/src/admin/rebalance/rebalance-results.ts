@@ -118,3 +118,8 @@ export interface WaitForRebalanceOptions {
 
 /** 50 MiB/s. */
 export const defaultRebalanceThrottle: number = 50 * 2 ** 20;
+
+/** Whether a rebalance is running or is being cancelled. */
+export function isRebalancing({ state }: { readonly state: string }): boolean {
+  return state === 'running' || state === 'cancelling';
+}

@@ -14,6 +14,7 @@ import { nameOf } from './plan-summary.ts';
 import { planRebalance } from './planner.ts';
 import {
   defaultRebalanceThrottle,
+  isRebalancing,
   type PlannedMove,
   type RebalanceGoal,
   type RebalancePlan,
@@ -62,7 +63,7 @@ export class Rebalancer {
         if (error instanceof UnsupportedVersionError) return undefined;
         throw error;
       });
-      if (status !== undefined && isInProgress(status)) {
+      if (status !== undefined && isRebalancing(status)) {
         throw new RebalanceRefusedError(`The ${status.description} is in progress. Wait for it or cancel it.`);
       }
       const snapshot = await readSnapshot(this.#sources, goal, limit);
@@ -102,7 +103,7 @@ export class Rebalancer {
       try {
         const progress = await this.progress({ signal });
         if (progress !== undefined) onProgress?.(progress);
-        if (progress === undefined || !isInProgress(progress)) return progress;
+        if (progress === undefined || !isRebalancing(progress)) return progress;
       } catch (error) {
         if (!(error instanceof KafkaError && error.retriable)) throw error;
         onError?.(error);
@@ -133,7 +134,7 @@ export class Rebalancer {
 
   async #currentId(limit: TimeLimit): Promise<string> {
     const status = await this.#describe(limit);
-    if (status !== undefined && isInProgress(status)) return status.id;
+    if (status !== undefined && isRebalancing(status)) return status.id;
     throw new RebalanceRefusedError('No rebalance is in progress.', { code: errorCodes.NO_REASSIGNMENT_IN_PROGRESS });
   }
 
@@ -192,10 +193,6 @@ export class Rebalancer {
       throw error;
     }
   }
-}
-
-function isInProgress({ state }: { readonly state: string }): boolean {
-  return state === 'running' || state === 'cancelling';
 }
 
 function wireThrottle(rate: number): number {
