@@ -24,6 +24,7 @@ import type { DataDisks } from './observability/data-disks.ts';
 import { registerBrokerState, registerMetrics } from './observability/metrics/index.ts';
 import { RequestMetrics } from './observability/traffic/request-metrics.ts';
 import type { MaintenanceMode } from './operations/maintenance.ts';
+import { returnConsumers } from './operations/return-consumers.ts';
 import type { ReplicaManager } from './replication/replica-manager.ts';
 import { leaveGracefully } from './requests/admin/controlled-shutdown.ts';
 import { changePolicyOf, openAuditLog } from './start/audit.ts';
@@ -189,7 +190,7 @@ async function start(context: BrokerContext, disk: DataDisks, logThreshold: LogT
     },
     onFailure: (callback) => failure.listen(callback),
     close: ({ controlled = false } = {}) => {
-      closing ??= close(context, cluster, control, controlled);
+      closing ??= close(context, cluster, control, replication.replicas, controlled);
       return closing;
     },
   };
@@ -230,6 +231,7 @@ async function close(
   { runtime, config, logger, health, parts }: BrokerContext,
   { membership }: Cluster,
   { forwarder }: Control,
+  replicas: ReplicaManager,
   controlled: boolean,
 ): Promise<void> {
   const { self } = membership;
@@ -239,6 +241,10 @@ async function close(
     const timeoutMs = config['controlled.shutdown.timeout.ms'];
     const result = await leaveGracefully({ forwarder, clock: runtime.clock }, self, timeoutMs);
     logger.info({ ...result }, 'controlled shutdown');
+    await returnConsumers(
+      replicas.hosted.flatMap(({ partition }) => partition ?? []),
+      runtime.timers,
+    );
   }
   health.phase = 'stopping';
   health.begin('stop-slow', 'stopping: leaving the cluster');

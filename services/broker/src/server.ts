@@ -11,7 +11,9 @@ const parse: typeof parseBrokerConfig = (input, jaas) => {
   const forms = withKafkaForms(input);
   const { settings, remarks } = withServerDefaults(forms.settings, process.env.NARU_CONTAINER === 'true');
   const config = parseBrokerConfig(settings, jaas);
-  return { ...config, remarks: [...forms.remarks, ...remarks, ...config.remarks] };
+  // In a server, this setting identifies the coordinator's listener.
+  const applicable = config.remarks.filter((line) => !line.startsWith('without effect: controller.listener.names ('));
+  return { ...config, remarks: [...forms.remarks, ...remarks, ...applicable] };
 };
 
 /** The settings that the coordinator takes from the broker. Without a broker, it also serves the HTTP port. */

@@ -247,7 +247,8 @@ export class Partition {
     // Fetch sessions skip a dormant replica, and record their last fetch only now.
     this.replica.wakeWatchers.wakeAll();
     const progress = this.state.leader?.progressOf(brokerId);
-    if (progress?.brokerEpoch !== brokerEpoch || progress.caughtUpAtMs < caughtUpSinceMs) return false;
+    if (!progress?.isFetching || progress.brokerEpoch !== brokerEpoch || progress.caughtUpAtMs < caughtUpSinceMs)
+      return false;
     return (this.followerLogStarts.of(brokerId, brokerEpoch) ?? 0) <= offset && offset <= progress.replicatedOffset;
   }
 
@@ -277,6 +278,11 @@ export class Partition {
     const result = reconcile(request, this.replica.logView);
     if (result.kind === 'consistent') this.replica.followerFetched(request);
     return result;
+  }
+
+  followerStoppedFetching(brokerId: number): void {
+    const progress = this.state.leader?.progressOf(brokerId);
+    if (progress !== undefined) progress.isFetching = false;
   }
 
   readNowForFollower(offset: number, maxBytes: number): FetchedBatches | undefined {

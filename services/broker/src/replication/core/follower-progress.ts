@@ -11,6 +11,8 @@
  */
 export class FollowerProgress {
   readonly brokerEpoch: number;
+  /** Whether the partition is in the follower's fetch session. This does not affect the ISR. */
+  isFetching = false;
   #fetchOffset = -1;
   #replicatedOffset = -1;
   #caughtUpAtMs = Number.NEGATIVE_INFINITY;
@@ -47,6 +49,7 @@ export class FollowerProgress {
   }
 
   fetched(fetchOffset: number, replicatedOffset: number, leaderEndOffset: number, nowMs: number): void {
+    this.isFetching = true;
     this.#mayJoin = true;
     // Within one incarnation and epoch, the fetch offset only decreases when the follower has lost its log and starts
     // again. The replicated offset also decreases when `flush.before.ack` is switched on, until the next sync.

@@ -1,0 +1,66 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { lastLine, type Output, run } from '../../harness/processes.ts';
+
+const timeoutMs = 300_000;
+/** Podman's default limits exceed the hard limits of many CI machines, which often delegate no cgroups either. */
+export const runFlags = ['--pull=never', '--cgroups=disabled', '--ulimit=nofile=8192', '--ulimit=nproc=4096'];
+
+/** Podman and Buildah with a temporary store, so that the machine's images and containers remain untouched. */
+export class Engine implements Disposable {
+  readonly folder = mkdtempSync(join(tmpdir(), 'naru-oci-'));
+  readonly #store = ['--root', join(this.folder, 'store'), '--runroot', join(this.folder, 'run')];
+  readonly #flags = [
+    ...this.#store,
+    `--tmpdir=${this.folder}/tmp`,
+    '--cgroup-manager=cgroupfs',
+    '--events-backend=none',
+  ];
+
+  constructor() {
+    // Containers are not children of this process, so they would outlive an interruption.
+    process.once('exit', this.#remove);
+  }
+
+  attempt(argv: readonly string[]): Promise<Output> {
+    return run('podman', [...this.#flags, ...argv], { timeoutMs });
+  }
+
+  /** Returns the standard output. Throws if the command fails. */
+  async podman(...argv: readonly string[]): Promise<string> {
+    const { status, stdout, stderr } = await this.attempt(argv);
+    if (status !== 0) throw new Error(`podman ${argv[0]}: ${lastLine(stderr || stdout)}`);
+    return stdout.trim();
+  }
+
+  async importRoot(directory: string, name: string): Promise<void> {
+    const archive = join(this.folder, 'root.tar');
+    await run('tar', ['-C', directory, '-cf', archive, '.'], { timeoutMs });
+    await this.podman('import', '--quiet', archive, name);
+  }
+
+  /** Builds without a network. The isolation by chroot needs no container runtime. */
+  build(argv: readonly string[]): Promise<Output> {
+    const flags = [
+      '--isolation=chroot',
+      '--format=docker',
+      '--pull-never',
+      '--ulimit=nofile=8192',
+      '--ulimit=nproc=4096',
+    ];
+    return run('unshare', ['--net', 'buildah', ...this.#store, 'build', ...flags, ...argv], { timeoutMs });
+  }
+
+  [Symbol.dispose](): void {
+    process.off('exit', this.#remove);
+    this.#remove();
+  }
+
+  readonly #remove = (): void => {
+    spawnSync('podman', [...this.#flags, 'rm', '--all', '--force', '--time=0']);
+    spawnSync('umount', [join(this.folder, 'store', 'overlay')]);
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  };
+}
