@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lastLine, type Output, run } from '../../harness/processes.ts';
+import type { Image } from './container.ts';
 
 const timeoutMs = 300_000;
 /** Podman's default limits exceed the hard limits of many CI machines, which often delegate no cgroups either. */
@@ -20,7 +21,7 @@ export class Engine implements Disposable {
   ];
 
   constructor() {
-    // Containers are not children of this process, so they would outlive an interruption.
+    // The mounts would otherwise outlive an interruption.
     process.once('exit', this.#remove);
   }
 
@@ -39,6 +40,12 @@ export class Engine implements Disposable {
     const archive = join(this.folder, 'root.tar');
     await run('tar', ['-C', directory, '-cf', archive, '.'], { timeoutMs });
     await this.podman('import', '--quiet', archive, name);
+  }
+
+  /** Mounts a new writable copy of an image. */
+  async mount(name: string): Promise<{ readonly root: string; readonly image: Image }> {
+    const root = await this.podman('mount', await this.podman('create', '--pull=never', '--network=none', name));
+    return { root, image: JSON.parse(await this.podman('image', 'inspect', name))[0] };
   }
 
   /** Builds without a network. The isolation by chroot needs no container runtime. */

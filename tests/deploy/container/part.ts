@@ -6,7 +6,7 @@ import { buildReleases } from '../hosts/releases.ts';
 import type { Part, Results } from '../part.ts';
 import { Engine, runFlags } from './engine.ts';
 import type { ComposeFile } from './project.ts';
-import { checkDefaults, checkProject, checkTestcontainers } from './scenarios.ts';
+import { checkDefaults, checkEntryPoint, checkProject, checkTestcontainers } from './scenarios.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const base = 'localhost/naru-base';
@@ -60,15 +60,10 @@ async function checkImage(results: Results, files: readonly ComposeFile[]): Prom
   const once = (...command: string[]) => engine.attempt(['run', '--rm', ...runFlags, '--network=none', ...command]);
   // If the base image does not run either, the cause is the machine.
   const probe = await once(base, '/bin/true');
-  if (probe.status !== 0) return results.skip('running the image', `podman run: ${lastLine(probe.stderr)}`);
-  const printed = await once(image, 'version');
-  results.check('the entry point runs the commands of naru', printed.stdout.includes(version), printed.stderr);
-  const { status, stderr } = await once('--env=KAFKA_NUM_PARTITIONS=many', image);
-  results.check(
-    'an invalid variable is named in the error',
-    status === 1 && /KAFKA_NUM_PARTITIONS: /.test(stderr),
-    stderr,
-  );
+  const printed = probe.status === 0 ? await once(image, 'version') : undefined;
+  if (printed === undefined) results.skip('podman run starts the image', lastLine(probe.stderr));
+  else results.check('podman run starts the image', printed.stdout.includes(version), printed.stderr);
+  await checkEntryPoint(results, engine, image);
   await checkDefaults(results, engine, image);
   await checkTestcontainers(results, engine, image);
   for (const file of files) await checkProject(results, engine, file);

@@ -1,6 +1,8 @@
-import { waitUntil } from '../../harness/wait.ts';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { PodNetwork } from '../kubernetes/containers/network.ts';
-import { type Engine, runFlags } from './engine.ts';
+import { Container } from './container.ts';
+import type { Engine } from './engine.ts';
 
 /** The fields of `docker-compose config` that the tests apply. */
 export interface ComposeFile {
@@ -23,6 +25,8 @@ export class Project implements AsyncDisposable {
   readonly #file: ComposeFile;
   readonly #network = new PodNetwork('IPv4');
   readonly #namespaces: readonly string[];
+  readonly #containers = new Map<string, Container>();
+  #hosts = '';
 
   constructor(engine: Engine, file: ComposeFile) {
     this.engine = engine;
@@ -33,50 +37,59 @@ export class Project implements AsyncDisposable {
 
   /** Creates new containers with new addresses. Only the named volumes remain from earlier containers. */
   async up(): Promise<void> {
-    const hosts = this.#namespaces.map(
-      (namespace, i) => `--add-host=${this.names[i]}:${this.#network.renew(namespace)}`,
-    );
-    for (const [i, [name, service]] of Object.entries(this.#file.services).entries()) {
-      await this.engine.podman(
-        ...['run', '--detach', '--replace', ...runFlags, '--cap-drop=all', '--security-opt=no-new-privileges'],
-        ...[`--name=${name}`, `--hostname=${name}`, `--network=ns:/run/netns/${this.#namespaces[i]}`, ...hosts],
-        ...['--log-driver=k8s-file', '--http-proxy=false', `--read-only=${service.read_only === true}`],
-        ...Object.entries(service.environment ?? {}).map(([key, value]) => `--env=${key}=${value}`),
-        ...(service.volumes ?? []).map(({ source, target }) => `--volume=${this.#file.name}-${source}:${target}`),
-        service.image,
-        ...(service.command ?? []),
-      );
-    }
+    const hosts = this.#namespaces.map((namespace, i) => `${this.#network.renew(namespace)} ${this.names[i]}\n`);
+    this.#hosts = `127.0.0.1 localhost\n${hosts.join('')}`;
+    for (const name of this.names) await this.start(name);
   }
 
-  /** Throws with the end of the log if the image's health check does not pass in a container. */
+  async start(name: string): Promise<void> {
+    const service = this.#file.services[name] as ComposeService;
+    const { root, image } = await this.engine.mount(service.image);
+    writeFileSync(join(root, 'etc/hosts'), this.#hosts);
+    const volumePrefix = join(this.engine.folder, this.#file.name);
+    const container = new Container({
+      name,
+      image,
+      root,
+      networkNamespace: this.#namespaces[this.names.indexOf(name)] as string,
+      isReadOnly: service.read_only === true,
+      volumes: (service.volumes ?? []).map(({ source, target }) => `${volumePrefix}-${source}:${target}`),
+      environment: service.environment ?? {},
+      command: service.command ?? undefined,
+    });
+    this.#containers.set(name, container);
+    await container.entered();
+  }
+
+  container(name: string): Container {
+    return this.#containers.get(name) as Container;
+  }
+
+  /** Throws if the image's health check does not pass in a container. */
   async untilHealthy(): Promise<void> {
-    for (const name of this.names) {
-      const isHealthy = async () => (await this.engine.attempt(['healthcheck', 'run', name])).status === 0;
-      if (await waitUntil(isHealthy, 90_000, 1_000)) continue;
-      throw new Error(`${name} is not healthy: ${(await this.log(name)).slice(-2_000)}`);
+    for (const [name, container] of this.#containers) {
+      await container.program.waitUntilReady(name, () => container.isHealthy(), 120_000, 500);
     }
   }
 
-  async log(name: string): Promise<string> {
-    const { stdout, stderr } = await this.engine.attempt(['logs', name]);
-    return stdout + stderr;
+  log(name: string): string {
+    return this.container(name).program.output;
   }
 
-  shell(name: string, script: string): Promise<string> {
-    return this.engine.podman('exec', name, 'sh', '-ec', script);
+  /** Returns the standard output. Throws if the script fails. */
+  async shell(name: string, script: string): Promise<string> {
+    const { status, stdout, stderr } = await this.container(name).exec(['sh', '-ec', script]);
+    if (status !== 0) throw new Error(`${script}: ${stderr}`);
+    return stdout.trim();
   }
 
-  /** Stops all containers at once, within Docker's default grace period. Returns their exit statuses. */
-  async stop(): Promise<readonly string[]> {
-    await this.engine.podman('stop', '--time=10', ...this.names);
-    return (await this.engine.podman('container', 'inspect', '--format={{.State.ExitCode}}', ...this.names)).split(
-      '\n',
-    );
+  /** Stops all containers at once, with the grace period of the Compose files. Returns their exit statuses. */
+  stop(): Promise<readonly (number | null)[]> {
+    return Promise.all(this.names.map((name) => this.container(name).stop(30_000)));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.engine.attempt(['rm', '--force', '--time=0', ...this.names]);
+    for (const { program } of this.#containers.values()) await program.kill();
     this.#network.remove();
   }
 }

@@ -28,17 +28,34 @@ export async function checkProject(results: Results, engine: Engine, file: Compo
   const tools = toolsIn(project, first, `${first}:19092`);
   await tools.write(1, 100);
   const victim = project.names.length === 3 ? project.names[1] : undefined;
-  if (victim !== undefined) await engine.podman('kill', victim);
+  if (victim !== undefined) await project.container(victim).program.kill();
   await tools.write(101, 200);
   check(`records are written and read${victim ? `, also after ${victim} was killed` : ''}`, await tools.has(200));
-  if (victim !== undefined) await engine.podman('start', victim);
+  if (victim !== undefined) await project.start(victim);
   await project.untilHealthy();
   const statuses = await project.stop();
-  const failed = project.names.find((_, i) => statuses[i] !== '0');
-  check('all containers stop cleanly together', !failed, failed && (await project.log(failed)).slice(-3_000));
+  const failed = project.names.find((_, i) => statuses[i] !== 0);
+  check('all containers stop cleanly together', !failed, failed && project.log(failed).slice(-3_000));
   await project.up();
   await project.untilHealthy();
   check('new containers with the same volumes have all records', await tools.has(200));
+}
+
+export async function checkEntryPoint(results: Results, engine: Engine, image: string): Promise<void> {
+  const services = {
+    tool: { image, command: ['topics', '--help'] },
+    wrong: { image, environment: { KAFKA_NUM_PARTITIONS: 'many' } },
+  };
+  await using project = new Project(engine, { name: 'entry', services });
+  await project.up();
+  const statuses = await Promise.all(project.names.map((name) => project.container(name).program.closeInput()));
+  results.check(
+    'the entry point runs the commands of naru',
+    project.log('tool').includes('--create'),
+    project.log('tool'),
+  );
+  const isNamed = statuses[1] === 1 && project.log('wrong').includes('KAFKA_NUM_PARTITIONS: ');
+  results.check('an invalid variable is named in the error', isNamed, project.log('wrong'));
 }
 
 export async function checkDefaults(results: Results, engine: Engine, image: string): Promise<void> {
@@ -71,8 +88,8 @@ export async function checkTestcontainers(results: Results, engine: Engine, imag
   await project.up();
   const script = 'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://kafka:9093 /etc/kafka/docker/run';
   await project.shell('kafka', `echo ${script} > /tmp/start`);
-  const hasLine = async () => (await project.log('kafka')).includes('Transitioning from RECOVERY to RUNNING');
-  if (!(await waitUntil(hasLine, 60_000, 500))) throw new Error(`no line of readiness: ${await project.log('kafka')}`);
+  const hasLine = () => project.log('kafka').includes('Transitioning from RECOVERY to RUNNING');
+  if (!(await waitUntil(hasLine, 60_000, 500))) throw new Error(`no line of readiness: ${project.log('kafka')}`);
   const tools = toolsIn(project, 'kafka', 'localhost:9092');
   await tools.write(1, 3);
   results.check('the start sequence of Testcontainers results in a working broker', await tools.has(3));

@@ -13,6 +13,8 @@ export function withServerDefaults(given: ConfigInput, isInContainer: boolean): 
   const has = (...keys: readonly string[]): boolean => keys.some((key) => textOf(given, key) !== '');
   // Without grpc-js, the process starts faster and needs less memory.
   const settings: Record<string, unknown> = { 'log.file': '-', 'coordinator.transport': 'built-in', ...given };
+  // When a whole cluster stops, the last brokers have no coordinators, and Docker kills them after 10 seconds.
+  settings['controlled.shutdown.timeout.ms'] ??= '4000';
   const voters = itemsOf(given, votersKey);
   // With several nodes, a default would give all of them the same id.
   const isOnlyNode = !has(...coordinatorKeys);
