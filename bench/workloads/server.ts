@@ -17,6 +17,7 @@ export async function benchServer(starts = 5): Promise<Figure[]> {
   await using server = new Server(variables);
   const client = new Client({ bootstrapServers: await server.ready() });
   const readyAtMs = performance.now();
+  await client.admin().createTopics([{ name: 'first' }]);
   await client.producer().send({ topic: 'first', value: 'first' });
   const recordMs = performance.now() - readyAtMs;
   await client.close();

@@ -1,7 +1,18 @@
+import { mkdtempDisposableSync, readdirSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Client } from '@naru/client';
 import { expect, test } from 'vitest';
 import { freePort } from '../harness/ports.ts';
 import { Server } from '../harness/server.ts';
+
+test('naru server leaves the data directory of Apache Kafka unchanged', { timeout: 180_000 }, async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'naru-'));
+  writeFileSync(join(directory.path, 'meta.properties'), 'version=1\nnode.id=1\n');
+  await using server = new Server({ KAFKA_LISTENERS: 'PLAINTEXT://127.0.0.1:0', KAFKA_LOG_DIRS: directory.path });
+  await expect(server.ready()).rejects.toThrow('belongs to an Apache Kafka broker');
+  expect(readdirSync(directory.path)).toEqual(['meta.properties']);
+});
 
 test('naru server needs only a listener, and keeps a transaction after SIGKILL', { timeout: 180_000 }, async () => {
   await using server = new Server({
@@ -10,6 +21,7 @@ test('naru server needs only a listener, and keeps a transaction after SIGKILL',
   });
   {
     await using client = new Client({ bootstrapServers: await server.ready(), logger: false });
+    await client.admin().createTopics([{ name: 'events' }]);
     const producer = client.producer({ transactionalId: 'one' });
     await producer.transaction((transaction) => transaction.send({ topic: 'events', value: 'kept' }));
     await server.program.kill();

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import process from 'node:process';
 import { ConfigError, type ConfigInput } from '@naru/config';
 import { formatAddress, type Runtime } from '@naru/runtime';
@@ -7,6 +8,8 @@ import { type BrokerConfig, brokerConfigDefinition, parseBrokerConfig } from './
 import { readBrokerConfig } from './config/process-config.ts';
 import { addConsole } from './console/add-console.ts';
 import { consoleModeOf } from './console/console-mode.ts';
+import { readIdentity } from './log/files/directory-identity.ts';
+import { StorageError } from './log/log-errors.ts';
 import type { Endpoint } from './metadata/endpoint.ts';
 import { withWritableNodeDirectory } from './start/node-directory.ts';
 
@@ -52,6 +55,10 @@ export async function startRoles(
 ): Promise<RunningNode> {
   if (config.ownCoordinator === undefined) return service.start(runtime, config, edges);
   if (startCoordinator === undefined) throw new ConfigError('process.roles', "start this node with 'naru broker'");
+  // Kafka would no longer start with the coordinator's folder in its directory. The broker handles all other errors.
+  await readIdentity(runtime.disk, dirname(String(config.ownCoordinator.settings['data.dir']))).catch((error) => {
+    if (error instanceof StorageError && error.code === 'foreign-directory') throw error;
+  });
   const coordinator = await startCoordinator(runtime, config.ownCoordinator.settings, edges);
   const hasFreePort = config.ownCoordinator.settings['client.port'] === 0;
   const connected = hasFreePort

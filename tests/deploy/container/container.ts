@@ -26,7 +26,7 @@ export interface ContainerOptions {
   readonly command: readonly string[] | undefined;
 }
 
-/** $0 is the root, $1 the host name, $2 ro or rw, $3 the volumes. As in Docker, a new volume is a copy of its target. */
+/** $0 is the root, $1 the host name, $2 ro or rw, $3 the volumes. A new volume is a copy of its target. */
 const prepare = `
   set -eu
   mount --bind "$0" "$0"

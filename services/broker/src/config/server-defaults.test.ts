@@ -16,6 +16,10 @@ test('without settings, only the broker of a container is reachable from other h
   expect(parse({}, true).ownCoordinator?.settings).toMatchObject({ 'listen.host': '127.0.0.1' });
 });
 
+test('a misspelled role is rejected', () => {
+  expect(() => parse({ 'process.roles': 'brokr,controller' })).toThrow("'brokr' is neither");
+});
+
 test('a member of a quorum needs its own id', () => {
   expect(() => parse(ofThree)).toThrow('set node.id');
   expect(parse({ ...ofThree, 'node.id': 2 }).ownCoordinator?.settings).toMatchObject({ 'node.id': 2 });

@@ -1,4 +1,4 @@
-import type { ConfigInput } from '@naru/config';
+import { type ConfigInput, cannotBeUsed } from '@naru/config';
 import { parseEndpointUri } from '../metadata/endpoint.ts';
 import { itemsOf, type Rewritten, textOf } from './kafka-forms.ts';
 
@@ -30,6 +30,8 @@ export function withServerDefaults(given: ConfigInput, isInContainer: boolean): 
     settings['metrics.port'] ??= '9404';
   }
   const roles = itemsOf(settings, 'process.roles').map((role) => role.toLowerCase());
+  const unknown = roles.find((role) => role !== 'broker' && role !== 'controller');
+  if (unknown !== undefined) throw cannotBeUsed('process.roles', `'${unknown}' is neither broker nor controller`);
   if (!roles.includes('controller') || has('coordinator.connect')) return { settings, remarks: [] };
   settings['controller.listener.names'] ??= 'CONTROLLER';
   const needsProtection = voters.length === 1 && roles.includes('broker') && has('authorizer.class.name');

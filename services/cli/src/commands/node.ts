@@ -17,7 +17,7 @@ export function nodeCommand(
   };
 }
 
-const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, onNotice }) => {
+export const startCoordinator: CoordinatorStart = async (runtime, settings, { logger, onNotice }) => {
   const { createCoordinator, parseCoordinatorConfig } = await import('@naru/coordinator');
   const edges = { logger: logger.child({ part: 'coordinator' }), onNotice };
   return createCoordinator(runtime, parseCoordinatorConfig(settings), edges);

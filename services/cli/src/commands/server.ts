@@ -1,6 +1,5 @@
-import { main } from '@naru/broker/server';
-import { createCoordinator, parseCoordinatorConfig } from '@naru/coordinator';
 import type { Command } from '../command.ts';
+import { startCoordinator } from './node.ts';
 
 const summary = 'Runs a coordinator and a broker in one process.';
 const usage = 'naru server [--config FILE] [--override key=value …] [--ignore-kafka-variables]';
@@ -32,13 +31,8 @@ export const command: Command = {
       process.stdout.write(help);
       return 0;
     }
-    const status = await main(argv, (runtime, settings, { logger, onNotice }) =>
-      createCoordinator(runtime, parseCoordinatorConfig(settings), {
-        logger: logger.child({ part: 'coordinator' }),
-        onNotice,
-      }),
-    );
+    const { main } = await import('@naru/broker/server');
     // After a fatal error the ports are still open, so the event loop would not become empty.
-    return process.exit(status);
+    return process.exit(await main(argv, startCoordinator));
   },
 };

@@ -64,7 +64,7 @@ export interface Restored extends LogPosition {
  * - R5: a replica's leader epoch never decreases, and it becomes leader of an epoch only once. It may follow another
  *   broker in the same epoch again, for example after it was idle.
  *
- * A follower's HW is only a hint. It tracks the leader's responses, and is lowered when the log is truncated.
+ * A follower's HW limits what consumers read. It tracks the leader's responses, and is lowered by a truncation.
  */
 export class PartitionStateMachine {
   #role: Role = idle;

@@ -1,5 +1,5 @@
 import { sleep, type Timers } from '@naru/runtime';
-import type { Partition } from '../replication/partition.ts';
+import type { Partition } from './partition.ts';
 
 const rounds = 4;
 const roundMs = 250;
