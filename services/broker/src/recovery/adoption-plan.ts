@@ -1,3 +1,4 @@
+import { groupBy } from '@naru/runtime';
 import { compareLogEnds } from '../metadata/log-ends.ts';
 import type { ConfigOverrides, MetadataImage } from '../metadata/metadata-image.ts';
 import { type Member, noLeader, type PartitionState } from '../metadata/partition-state.ts';
@@ -47,10 +48,10 @@ export function planAdoption(input: AdoptionInput): readonly AdoptedTopic[] {
   const replicas = reports.flatMap(({ logs, brokerId, brokerEpoch }) =>
     logs.filter(({ topicId }) => !image.deletedTopicIds.has(topicId)).map((log) => ({ ...log, brokerId, brokerEpoch })),
   );
-  const byName = grouped(replicas, ({ topic }) => topic);
+  const byName = groupBy(replicas, ({ topic }) => topic);
   return [...new Set([...image.topics.keys(), ...catalogs[0].topics.keys(), ...byName.keys()])].map((name) => {
     const versions = catalogs.flatMap(({ topics }) => topics.get(name) ?? []);
-    const byId = grouped(byName.get(name) ?? [], ({ topicId }) => topicId);
+    const byId = groupBy(byName.get(name) ?? [], ({ topicId }) => topicId);
     const topicId = currentId(versions, byId);
     const known = versions.find(({ assignment }) => assignment.topicId === topicId);
     return adoptTopic(input, { name, topicId }, known, byId.get(topicId) ?? []);
@@ -75,7 +76,7 @@ function adoptTopic(
   known: CatalogTopic | undefined,
   logs: readonly Replica[],
 ): AdoptedTopic {
-  const byPartition = grouped(logs, ({ partition }) => partition);
+  const byPartition = groupBy(logs, ({ partition }) => partition);
   const count = logs.reduce(
     (most, { partition }) => Math.max(most, partition + 1),
     known?.assignment.replicas.length ?? 0,
@@ -132,14 +133,4 @@ function stateOf(
   const leaderEpoch = Math.max(restored?.leaderEpoch ?? 0, ...logs.map((log) => log.leaderEpoch)) + epochStep;
   const controllerEpoch = image.controllerEpoch + epochStep;
   return { leader: noLeader, leaderEpoch, isr, elr: [], controllerEpoch, uncleanEpoch: leaderEpoch };
-}
-
-function grouped<Key, Value>(values: readonly Value[], keyOf: (value: Value) => Key): ReadonlyMap<Key, Value[]> {
-  const groups = new Map<Key, Value[]>();
-  for (const value of values) {
-    const group = groups.get(keyOf(value));
-    if (group === undefined) groups.set(keyOf(value), [value]);
-    else group.push(value);
-  }
-  return groups;
 }
