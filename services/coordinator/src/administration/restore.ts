@@ -43,8 +43,8 @@ interface LocalState {
 
 /**
  * Makes a stopped coordinator the only voter of a new generation, with the other coordinators of `members` as learners.
- * The restored metadata may be stale, so brokers reconcile it with their logs before they register. Every check precedes
- * the first change, and the new state takes effect with the rename of one file.
+ * The restored metadata may be stale, so brokers reconcile it with their logs before they register. Every check
+ * precedes the first change, and the new state takes effect with the rename of one file.
  */
 export async function restoreCoordinator(client: QuorumClient, options: RestoreOptions = {}): Promise<void> {
   const { config, self } = client;
