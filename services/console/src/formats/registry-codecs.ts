@@ -47,8 +47,15 @@ export class RegistryCodecs {
     const latest = await this.client.version(`${topic}-${part}`);
     const codecs = new Codecs(this.client, await this.#typeOf(latest, latest.id));
     const writer = await codecs.writer({ topic, part }, { 'use.schema.id': latest.id });
-    // The time limit interrupts the patterns of a JSON schema. The script is this constant text.
-    return runInNewContext('write()', { write: () => writer.write(value) }, { timeout: writeMs });
+    try {
+      // The time limit interrupts the patterns of a JSON schema. The script is this constant text.
+      return runInNewContext('write()', { write: () => writer.write(value) }, { timeout: writeMs });
+    } catch (error) {
+      if (error instanceof SchemaError) throw error;
+      throw new SchemaError(
+        `checking the ${part} against the schema ${latest.id} took more than ${writeMs} ms: use a producer`,
+      );
+    }
   }
 
   async #load(id: number | string): Promise<void> {
