@@ -1,4 +1,5 @@
 import type { ConfigInput } from '@naru/config';
+import { rackAwareSelector } from './settings/replication-settings.ts';
 
 /** Settings, and one line for each change that their author should know about. */
 export interface Rewritten {
@@ -46,6 +47,11 @@ export function withKafkaForms(input: ConfigInput): Rewritten {
   if (!/^[\w.-]{0,100}$/.test(textOf(input, 'cluster.id'))) {
     delete settings['cluster.id'];
     remarks.push("without effect: cluster.id (an id consists of up to 100 letters, digits, '.', '_' and '-')");
+  }
+  const selector = textOf(input, 'replica.selector.class');
+  if (selector !== '' && selector !== rackAwareSelector) {
+    delete settings['replica.selector.class'];
+    remarks.push(`without effect: replica.selector.class (the only supported class is ${rackAwareSelector})`);
   }
   if (Array.isArray(input['log.dirs'])) settings['log.dirs'] = textOf(input, 'log.dirs');
   if (input['group.consumer.assignors'] !== undefined) {

@@ -1,7 +1,7 @@
 import type { Settings } from '@naru/config';
 
 const mebibyte = 1024 * 1024;
-const rackAwareSelector = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
+export const rackAwareSelector = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
 
 export const replicationSettings = {
   'replica.lag.time.max.ms': {
@@ -43,10 +43,6 @@ export const replicationSettings = {
   'replica.selector.class': {
     type: 'string',
     default: '',
-    refuse: (name: string) =>
-      name === '' || name === rackAwareSelector || name.endsWith('LeaderSelector')
-        ? undefined
-        : `Java classes cannot be loaded; use ${rackAwareSelector}, or remove the setting`,
     doc: `With ${rackAwareSelector}, consumers read from an in-sync replica whose broker.rack matches their client.rack. By default, they read from the leader.`,
   },
 } as const satisfies Settings;
