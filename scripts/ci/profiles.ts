@@ -37,7 +37,7 @@ export const debianPackages: Readonly<Record<string, string>> = {
 const java = ['javac', 'mvn'];
 const faults = ['cc', 'ip'];
 const deployChecks = ['ansible-playbook', 'ansible-lint', 'shellcheck', 'systemd-analyze', 'kubectl', 'promtool', 'ip'];
-const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat', 'curl', 'buildah'];
+const deployHosts = ['systemd-nspawn', 'mmdebstrap', 'ssh', 'pgrep', 'kcat', 'curl', 'buildah', 'podman', 'crun'];
 
 const common: readonly Stage[] = [
   { name: 'tests', command: 'npm test', minutesMax: 12 },
