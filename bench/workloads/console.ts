@@ -10,11 +10,9 @@ const loads = 7;
 
 /** Records in the page the end of the first frame that contains a row of data. */
 const observer = `window.painted = new Promise((resolve) => {
-  const look = () => {
-    if (document.querySelector('tbody tr') === null) requestAnimationFrame(look);
-    else setTimeout(() => resolve(performance.now()));
-  };
-  requestAnimationFrame(look);
+  new MutationObserver(() => {
+    if (document.querySelector('tbody tr')) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+  }).observe(document, { childList: true, subtree: true });
 })`;
 
 const scriptBytes = `performance.getEntriesByType('resource').find(({ name }) => name.endsWith('.js')).encodedBodySize`;

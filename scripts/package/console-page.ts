@@ -42,7 +42,7 @@ async function buildPage(onInput: OnInput = () => {}): Promise<PageFiles> {
       throw new Error(log.message);
     },
   });
-  const { output } = await bundle.generate({ format: 'es', minify: true });
+  const { output } = await bundle.generate({ format: 'es', minify: true, codeSplitting: false });
   return {
     'index.html': read(join(folder, 'index.html')),
     'main.js': output[0].code,

@@ -1,12 +1,12 @@
-const numbers = new Intl.NumberFormat('en');
-/** Creating an `Intl.DateTimeFormat` loads locale data, which would delay the first paint. */
+// The first use of `Intl` loads locale data, so the formats that the first paint needs avoid it.
 const clockText = (time: Date): string => [time.getHours(), time.getMinutes(), time.getSeconds()].map(two).join(':');
 const two = (value: number): string => String(value).padStart(2, '0');
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 
 /** Formats a number that may be unknown. */
 export function numberText(value: number | null | undefined): string {
-  return value === null || value === undefined ? '–' : numbers.format(value);
+  if (value === null || value === undefined) return '–';
+  return Number.isInteger(value) ? String(value).replace(/\B(?=(?:\d{3})+$)/g, ',') : value.toLocaleString('en');
 }
 
 export function bytesText(bytes: number | null | undefined): string {
@@ -49,10 +49,13 @@ export function durationText(durationMs: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3_600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
-const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+let compact: Intl.NumberFormat | undefined;
 
 /** Formats a rounded number, such as `12.3K`. */
-export const compactText = (value: number): string => compact.format(value);
+export function compactText(value: number): string {
+  compact ??= new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+  return compact.format(value);
+}
 
 export const rateText = (bytes: number): string => `${bytesText(bytes)}/s`;
 

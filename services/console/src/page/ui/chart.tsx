@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import Plot from 'uplot';
+import type Plot from 'uplot';
 import type { Series } from '../../api-types.ts';
 import { timeText } from '../format.ts';
 import { useStore } from '../store.ts';
@@ -26,9 +26,13 @@ export function Chart({ title, timesMs, lines, format }: ChartProps): VNode {
   const theme = useStore(isDark);
   const series = Object.values(lines);
   const hasSamples = timesMs.length > 1 && series.some((values) => latestOf(values) !== undefined);
+  // The library is part of the script, but it is evaluated only when a chart needs it.
+  const [library, setLibrary] = useState<{ readonly default: typeof Plot }>();
+  useEffect(() => void import('uplot').then(setLibrary), []);
   useEffect(() => {
+    if (library === undefined) return;
     const element = place.current as HTMLElement;
-    const created = new Plot(optionsOf(element, series.length, format, setIndex), undefined, element);
+    const created = new library.default(optionsOf(element, series.length, format, setIndex), undefined, element);
     const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height }));
     observer.observe(element);
     setPlot(created);
@@ -36,7 +40,7 @@ export function Chart({ title, timesMs, lines, format }: ChartProps): VNode {
       observer.disconnect();
       created.destroy();
     };
-  }, [theme, series.length, format]);
+  }, [library, theme, series.length, format]);
   useEffect(() => plot?.setData([timesMs, ...series] as Plot.AlignedData), [plot, timesMs]);
   const pointedMs = index === null ? undefined : timesMs[index];
   const peaks = Object.entries(lines).map(

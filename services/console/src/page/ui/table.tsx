@@ -26,7 +26,6 @@ interface TableProps<Row> {
 }
 
 const rowsPerStep = 200;
-const collator = new Intl.Collator('en', { numeric: true });
 
 const orderOf = <Row,>({ sort, title }: Column<Row>): string => (typeof sort === 'string' ? sort : title.toLowerCase());
 
@@ -105,7 +104,7 @@ function cellOf<Row>(row: Row, column: Column<Row>, isFirst: boolean): VNode {
 function inOrder<Row>(rows: readonly Row[], sort: Column<Row>['sort'], isDescending: boolean): readonly Row[] {
   if (typeof sort !== 'function') return rows;
   const compare = (a: string | number, b: string | number): number =>
-    typeof a === 'number' ? a - Number(b) : collator.compare(a, String(b));
+    typeof a === 'number' ? a - Number(b) : a.localeCompare(String(b), 'en');
   return rows.toSorted((a, b) => compare(sort(a), sort(b)) * (isDescending ? -1 : 1));
 }
 
