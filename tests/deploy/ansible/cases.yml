@@ -24,3 +24,14 @@
     - name: Print the chosen device
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }}: uses {{ common_device.stdout | basename }}"
+
+- name: Assign the data directories to the first broker of each host
+  hosts: layouts
+  gather_facts: false
+  vars_files:
+    - ../../../deploy/ansible/roles/broker/vars/main.yml
+  tasks:
+    - name: Print the directories
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }}: {{ broker_dirs | map('dirname') | join(',') }}"
+      vars: {node_id: 1, broker_number: 1, data_dirs: [/a, /b, /c]}

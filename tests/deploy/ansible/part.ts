@@ -16,6 +16,14 @@ import { type Ansible, installAnsible } from './versions.ts';
 
 const timeoutMs = 300_000;
 
+/** The directories of the first broker on a host with the `data_dirs` /a, /b and /c. */
+const layouts = [
+  { what: 'one broker gets all directories', brokers: 1, known: [], version: '0.3.0', result: '/a,/b,/c' },
+  { what: 'two brokers divide the directories', brokers: 2, known: [], version: '0.3.0', result: '/a,/c' },
+  { what: 'a broker keeps its directories', brokers: 3, known: ['/b/broker-1'], version: '0.3.0', result: '/b,/a' },
+  { what: 'an earlier release gets one directory', brokers: 1, known: [], version: '0.2.0', result: '/a' },
+];
+
 export const part: Part = {
   name: 'ansible',
   async run(results) {
@@ -82,7 +90,11 @@ async function checkHostsWithData(ansible: Ansible, folder: string, results: Res
 }
 
 async function checkCases(ansible: Ansible, folder: string, results: Results): Promise<void> {
-  const inventory = kafkaInventoryOfManual + writeDisks(join(folder, 'disks'));
+  const hosts = layouts.map(
+    ({ brokers, known, version }, index) =>
+      `layout-${index} brokers_per_host=${brokers} naru_version=${version} broker_known_dirs='${JSON.stringify(known)}'`,
+  );
+  const inventory = [kafkaInventoryOfManual, writeDisks(join(folder, 'disks')), '[layouts]', ...hosts].join('\n');
   const { output, warnings } = await play(ansible, folder, inventory, [join(import.meta.dirname, 'cases.yml')]);
   const check = (what: string, host: string, result: RegExp): void => {
     const message = output.split('\n').find((line) => line.includes('"msg"') && line.includes(host)) ?? output;
@@ -92,6 +104,7 @@ async function checkCases(ansible: Ansible, folder: string, results: Results): P
   check('[zkhosts] are coordinators', 'zk-2.', new RegExp(`: coordinators 2 naru ${version}"`));
   check('[kafkahosts] are brokers', 'kafka-3.', new RegExp(`: brokers 3 naru ${version}"`));
   for (const [index, { what, result }] of diskCases.entries()) check(what, `disk-${index}`, result);
+  for (const [index, { what, result }] of layouts.entries()) check(what, `layout-${index}`, new RegExp(`: ${result}"`));
   results.check(`${ansible.version}: the cases cause no warning`, warnings.length === 0, warnings.join(' '));
 }
 

@@ -43,12 +43,12 @@ export class Machines {
       await host.start();
       // The test's own clients bypass the bastion.
       appendFileSync(join(world.folder, 'hosts'), `${host.address} ${tagOf(instance, 'host')}\n`);
-      await host.must(`ip address add ${instance.PrivateIpAddress}/16 dev host0; mkdir -p /dev/disk/by-id`);
+      await world.must('ip', '-n', host.name, 'address', 'add', `${instance.PrivateIpAddress}/16`, 'dev', 'host0');
       for (const { VolumeId } of own(volumes, id).filter((volume) => tagOf(volume, 'volume'))) {
         const numbers = await createVolume(world, VolumeId);
         const device = `/dev/loop${Number(numbers.split(' ')[1])}`;
         const link = `/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_${VolumeId.replace('-', '')}`;
-        await host.must(`mknod ${device} b ${numbers}; ln -s ${device} ${link}`);
+        await host.must(`mknod ${device} b ${numbers}; mkdir -p /dev/disk/by-id; ln -s ${device} ${link}`);
       }
     }
     const names = records.map(({ Name, ResourceRecords }) => `${ResourceRecords[0]?.Value} ${Name.slice(0, -1)}\n`);

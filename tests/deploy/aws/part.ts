@@ -21,7 +21,7 @@ export const parts: readonly Part[] = [
   ),
   {
     name: 'aws-hosts',
-    run: (results) => withAccount(results, 'oldest', (account, world) => checkDeployment(account, world, results)),
+    run: (results) => withAccount(results, 'newest', (account, world) => checkDeployment(account, world, results)),
   },
 ];
 

@@ -75,7 +75,7 @@ async function refuseBadInput(account: Account, results: Results): Promise<void>
 async function growAndRepair(account: Account, before: Resources, results: Results): Promise<void> {
   await account.act('terminate', own(before.instances, 2)[0]?.InstanceId);
   await account.act('stop', own(before.instances, 3)[0]?.InstanceId);
-  const { reason } = await account.attempt('checks.yml --limit localhost');
+  const { reason } = await account.attempt('checks.yml --connection local');
   results.check('a terminated coordinator does not shrink the quorum', /2 of its 3.*aws-up/.test(reason), reason);
   await account.play(up, { aws_node_ids: [1, 2, 3, 4] });
   const after = await account.act('list');

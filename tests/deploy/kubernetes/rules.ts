@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BrokerConfig, parseBrokerConfig } from '@naru/broker';
-import { readProperties } from '@naru/config';
+import { readProperties, resolveProviders } from '@naru/config';
 import { type CoordinatorConfig, initialMembers, parseCoordinatorConfig } from '@naru/coordinator';
 import { parseArguments } from '@naru/service-process';
 import type { Deployment, Rule } from './deployment.ts';
@@ -71,12 +71,14 @@ function coordinatorConfigOf(pod: Pod): CoordinatorConfig {
 }
 
 /** Reads the settings as the process in the pod does. */
-function settingsOf({ command, files }: Pod): Readonly<Record<string, string>> {
+function settingsOf({ command, files, environment }: Pod): Readonly<Record<string, string>> {
   const { config = '', overrides } = parseArguments(command.slice(2));
   const folder = Object.keys(files).find((path) => config.startsWith(`${path}/`));
   const file = files[folder ?? '']?.[config.slice(`${folder}/`.length)];
   if (file === undefined) throw new Error(`the pod has no file ${config}`);
-  return { ...readProperties(file).values, ...overrides };
+  // The manifests contain no Secrets. Settings refer only to the users of the REST APIs.
+  const readFile = (): Uint8Array => Buffer.from('admin=password');
+  return resolveProviders({ ...readProperties(file).values, ...overrides }, { readFile, environment });
 }
 
 function problemsOf(read: () => readonly string[] | object): readonly string[] {

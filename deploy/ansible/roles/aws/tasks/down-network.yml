@@ -1,6 +1,12 @@
 ---
 # Deletes the network, unless it contains resources without the cluster's tag. They may depend on its routes and names.
 
+- name: List the remaining instances
+  amazon.aws.ec2_instance_info:
+    filters: "{{ aws_in_vpc | combine({'instance-state-name': aws_existing_states}) }}"
+  register: aws_remaining
+
+# Load balancers, databases and other services appear in a VPC as interfaces without an instance.
 - name: List the network interfaces
   amazon.aws.ec2_eni_info:
     filters: "{{ aws_in_vpc }}"
@@ -58,13 +64,13 @@
       {%- set _ = ids.append(resource[key]) -%}
       {%- endfor -%}
       {%- endfor -%}
-      {%- set own = (aws_nats.result | map(attribute='nat_gateway_addresses') | flatten
-        + aws_old_instances | map(attribute='network_interfaces') | flatten)
+      {%- set own = aws_nats.result | map(attribute='nat_gateway_addresses') | flatten
         | map(attribute='network_interface_id') | list -%}
-      {%- for interface in aws_interfaces.network_interfaces if interface.id not in own -%}
-      {%- set _ = ids.append(interface.attachment.instance_id | default(interface.id, true)) -%}
+      {%- for interface in aws_interfaces.network_interfaces
+        if interface.id not in own and not interface.attachment.instance_id | default('') -%}
+      {%- set _ = ids.append(interface.id) -%}
       {%- endfor -%}
-      {{ ids }}
+      {{ ids + aws_remaining.instances | map(attribute='instance_id') | list }}
 
 - name: Delete the hosted zone
   amazon.aws.route53_zone:

@@ -4,6 +4,8 @@
 # Id of this host's coordinator and of its first broker. Default: the host's position in the inventory.
 node_id: "{{ naru_hosts.index(inventory_hostname) + 1 }}"
 naru_hosts: "{{ (groups.coordinators + groups.brokers) | unique }}"
+# The inventory for AWS lists the hosts by instance id. A new instance must not change the settings of all nodes.
+coordinator_hosts: "{{ groups.coordinators | sort if 'naru_aws' in groups else groups.coordinators }}"
 # Name or address at which clients and other nodes reach this host.
 advertised_host: "{{ inventory_hostname }}"
 

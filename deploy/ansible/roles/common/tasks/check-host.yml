@@ -18,15 +18,29 @@
     - "{{ data_dirs }}"
     - "{{ format_disks | map(attribute='device') | list + format_disks | map(attribute='mount') | list }}"
 
-- name: Measure the free space
+- name: Measure the free space, and list the missing mounts
   ansible.builtin.shell:
     cmd: |
       directory='{{ item }}'
       while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
       df -Pm "$directory" | awk 'NR == 2 { print $4 }'
+      while [ "$directory" != "$(dirname "$directory")" ]; do
+        ! findmnt --fstab --mountpoint "$directory" > /dev/null || mountpoint -q "$directory" || echo "$directory"
+        directory=$(dirname "$directory")
+      done
   loop: "{{ (data_dirs | difference(format_disks | map(attribute='mount'))) + ['/usr/local'] }}"
   register: common_free
   changed_when: false
+
+# A broker would take a writable mount point for a new disk, and copy its replicas to the root filesystem.
+- name: Check that the disks in fstab are mounted
+  ansible.builtin.assert:
+    that: item | length < 2
+    fail_msg: >-
+      {{ item[1:] | join(', ') }} on {{ inventory_hostname }} is in /etc/fstab, but is not mounted. Mount it, or change
+      data_dirs.
+    quiet: true
+  loop: "{{ common_free.results | map(attribute='stdout_lines') | list }}"
 
 - name: Check that there is enough space
   ansible.builtin.assert:

@@ -31,6 +31,15 @@
     mode: "0750"
   loop: "{{ data_dirs }}"
 
+# The user naru can have another numeric id on the host that had these disks before.
+- name: Take over the data on disks from a replaced host
+  ansible.builtin.command: >-
+    find {{ data_dirs | map('quote') | join(' ') }} -mindepth 1 -maxdepth 1 ( -name coordinator -o -name broker-* )
+    ! -user naru -print -exec chown -R naru:naru {} +
+  register: common_taken
+  changed_when: common_taken.stdout != ''
+  when: format_disks | length > 0
+
 - name: Create the directory for settings
   ansible.builtin.file:
     path: /etc/naru

@@ -35,6 +35,6 @@
       or coordinators_with_data | length > groups.coordinators | length // 2
     fail_msg: >-
       Of {{ groups.coordinators | length }} coordinators, only those on {{ coordinators_with_data | join(', ') }} have
-      data. Restore the disks of the others, or see "All coordinators are damaged" in docs/operations/recovery.md. If
+      data. Restore the disks of the others, or see "Recover from a lost majority" in docs/operations/recovery.md. If
       this cluster was never used, repeat with -e coordinators_are_new=true.
     quiet: true
