@@ -13,9 +13,11 @@ test('brokers keep their sessions while every coordinator is replaced, and find 
     await cluster.restartCoordinator(old + 3, cluster.coordinatorConfig(old + 3, members));
     await operator.untilVoters(...members);
     await operator.on(old + 3, (client) => removeCoordinator(client, old), members);
+    await cluster.sim.runFor(2_000);
     cluster.crashCoordinator(old);
   }
   await cluster.sim.runFor(5_000);
+  expect(cluster.coordinators.flatMap(({ conditions }) => conditions)).toEqual([]);
   cluster.crashCoordinator(cluster.coordinators[0]?.status().leaderId ?? 0);
   await cluster.sim.runFor(10_000);
   expect(epochs()).toEqual(before);

@@ -110,7 +110,9 @@ export class QuorumMembers {
     const { runtime } = this.#world.node('admin');
     for (;;) {
       const leader = this.#leader();
-      if (leader !== undefined && this.#standing(leader, id) === wanted) return;
+      const standing = leader === undefined ? undefined : this.#standing(leader, id);
+      // A coordinator that was added during the run promotes itself.
+      if (standing === wanted || (wanted === 'learner' && standing === 'voter')) return;
       const place = `c${id}`;
       const member = {
         id,

@@ -92,7 +92,10 @@ export class Peers {
   }
 
   unreachable(): readonly UnreachablePeer[] {
+    // A removed coordinator that campaigned before it was stopped still has a link.
+    const members = membersOf(this.#raft.configuration);
     return [...this.#links].flatMap(([id, { failure, address }]) => {
+      if (!members.includes(id)) return [];
       return failure === undefined ? [] : [{ id, address: formatAddress(address), reason: failure }];
     });
   }
