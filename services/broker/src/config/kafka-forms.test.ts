@@ -109,3 +109,9 @@ test('an encrypted connection to ZooKeeper does not become an unencrypted connec
     'set coordinator.security.protocol=SSL',
   );
 });
+
+test('a custom replica selector does not prevent the start, and is reported', () => {
+  const config = parse({ 'replica.selector.class': 'com.example.ZoneSelector' });
+  expect(config['replica.selector.class']).toBe('');
+  expect(config.remarks.join()).toContain('without effect: replica.selector.class');
+});
