@@ -6,6 +6,7 @@ import { withKafkaForms } from './config/kafka-forms.ts';
 import { readBrokerConfig } from './config/process-config.ts';
 import { withServerDefaults } from './config/server-defaults.ts';
 import { type CoordinatorStart, service, startRoles } from './main.ts';
+import { withWritableNodeDirectory } from './start/node-directory.ts';
 
 const parse: typeof parseBrokerConfig = (input, jaas) => {
   const forms = withKafkaForms(input);
@@ -37,7 +38,7 @@ export function main(argv: readonly string[], startCoordinator: CoordinatorStart
       ...service,
       name: 'server',
       parse: (input) => parse(input),
-      parseWithEnvironment: (given, sources) => readBrokerConfig(given, sources, parse),
+      parseWithEnvironment: (given, sources) => withWritableNodeDirectory(readBrokerConfig(given, sources, parse)),
       start,
     },
     argv,
