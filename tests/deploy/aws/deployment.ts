@@ -44,12 +44,13 @@ export async function checkDeployment(account: Account, world: World, results: R
   const volumesInUse = 'df --output=target /data/naru/*/*/orders-* | sort -u';
   check('replicas are on both volumes', await first.must(volumesInUse), /disk1\n.*disk2\n/);
 
-  const listProcesses = 'systemctl show --property MainPID "naru-*" "prometheus*" "grafana*" | sort';
+  // Connect and the registry restart, because their bootstrap.servers lists every broker.
+  const listProcesses = 'systemctl show -p MainPID "*-broker@*" "*-coordinator*" "*alert*" "prom*" "grafana*" | sort';
   const processes = async (): Promise<string> =>
     (await first.must(listProcesses)) + (await bastion.must(listProcesses));
   const before = await processes();
   await up(account, machines, [1, 2]);
-  results.check('adding a host restarts no process', (await processes()) === before, before);
+  results.check('adding a host restarts no node or monitor', (await processes()) === before, before);
   await account.play('kafka-scaleout.yml', { move_partitions: true });
   const second = machines.hosts[2] as Host;
   check('the new host receives replicas', await second.must(volumesInUse), /disk\d/);
