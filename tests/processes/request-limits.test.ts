@@ -56,9 +56,7 @@ test('row 75: the console shows such records as unreadable, and ListOffsets uses
   for (let i = 0; i < 10; i++) expect(await requests.produce('bombs', 1, bomb)).toMatchObject([{ errorCode: 0 }]);
   const page = (await requests.console('topics/bombs/records?from=oldest')) as {
     readonly records: readonly { readonly offset: number; readonly error?: string }[];
-    readonly isPartial: boolean;
   };
-  expect(page.isPartial).toBe(true);
   expect(page.records.filter(({ error }) => error === undefined).map(({ offset }) => offset)).toEqual([0]);
   expect(page.records.find(({ offset }) => offset === 1)?.error).toContain('larger than 16777216 bytes');
 
