@@ -121,4 +121,8 @@ export const seedsWithTransactionsThatFailed: typeof seedsThatFailed = [
   { seed: 737, showed: 'a session that expired during the registration started a second, concurrent attempt (R10)' },
   { seed: 752, showed: 'a new coordinator sent no markers if the next transaction wrote its first record (liveness)' },
   { seed: 5075, showed: 'the run left one coordinator down while a second one was still shutting down (liveness)' },
+  { seed: 314, showed: 'the run hid mount points from brokers, so an unmounted disk looked like a new one (R4)' },
+  { seed: 362, showed: 'the run kept slow disks that expired sessions throughout a drain (liveness)' },
+  { seed: 494, showed: 'the run removed a broker that had received a replica after its drain (liveness)' },
+  { seed: 592, showed: 'the run lost track of a damaged log that had moved to another data directory (L4)' },
 ];

@@ -97,6 +97,7 @@ export class CrashPoints {
       freeBytes: (path) => disk.freeBytes(path),
       totalBytes: (path) => disk.totalBytes(path),
       lock: (directory) => disk.lock(directory),
+      ...(disk.locate && { locate: disk.locate.bind(disk) }),
     };
   }
 

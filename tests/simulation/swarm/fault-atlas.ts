@@ -72,10 +72,10 @@ export class FaultAtlas {
     return pick(pick(logs, random).slice(random.chance(0.5) ? -lastBatchesCount : 0), random);
   }
 
-  /** Whether the run has damaged the log in this directory. */
+  /** Whether the run has damaged the log in this directory. A move to another data directory copies the damage. */
   isDamaged(directory: string): boolean {
-    const prefix = directory.startsWith('/') ? `${directory}/` : `/${directory}/`;
-    for (const path of this.damaged) if (path.startsWith(prefix)) return true;
+    const name = `/${directory.split('/').at(-1)}/`;
+    for (const path of this.damaged) if (path.includes(name)) return true;
     return false;
   }
 }

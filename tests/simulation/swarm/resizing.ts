@@ -47,6 +47,8 @@ export class Resizing {
       while (world.control.isRegistered(id)) await this.#pause();
       try {
         await admin.unregisterBroker(id);
+        // This plan is refused if the stopped broker has a replica.
+        await admin.rebalancer.plan({ kind: 'rebalance' });
       } catch (error) {
         // Another administrator may have moved a replica to the broker after the drain.
         world.setDeployed(`b${id}`, true);

@@ -252,7 +252,7 @@ class Run {
     // A follower that fetches more slowly than producers write need not catch up while they write.
     this.#workload.pauseSending();
     this.#copiers?.pause();
-    if (!this.#script.resizing.isIdle) await sim.runUntil(() => this.#script.resizing.isIdle, 2 * recoveryMsMax);
+    if (!this.#script.resizing.isIdle) await this.#finishResizing();
     await sim.runUntil(() => this.#isHealthy(), recoveryMsMax);
     this.#recoveredMs = sim.nowMs - healedMs;
     this.#workload.resumeSending();
@@ -282,6 +282,15 @@ class Run {
     await sim.runFor(100);
     copiers.check();
     copiers.stopReading();
+  }
+
+  /** A rebalance takes many steps, and slow disks of the coordinators can expire short sessions during each of them. */
+  async #finishResizing(): Promise<void> {
+    const { sim, parameters, coordinatorIds } = this.world;
+    for (const { disk } of coordinatorIds.map((id) => this.world.node(`c${id}`))) {
+      disk.times = { ...disk.times, sync: parameters.diskSyncDelay };
+    }
+    await sim.runUntil(() => this.#script.resizing.isIdle, 2 * recoveryMsMax);
   }
 
   /** Starts hosts that are down, repeatedly, because a shutdown may still be in progress. */
