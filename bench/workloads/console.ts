@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { consoleUrl } from '@naru/cli';
 import { Client } from '@naru/client';
 import type { Browser } from 'playwright-core';
@@ -6,7 +7,8 @@ import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { type Figure, quantile } from '../report.ts';
 
 const partitionsPerTopic = 10;
-const loads = 7;
+const loads = 11;
+const settlingMs = 15_000;
 
 /** Records in the page the end of the first frame that contains a row of data. */
 const observer = `window.painted = new Promise((resolve) => {
@@ -38,6 +40,8 @@ export async function benchConsole(scale = 1): Promise<Figure[]> {
   }
   await using browser = await launchChromium(chromium);
   const url = String(consoleUrl(cluster.layout));
+  // The broker is still creating logs, and the browser is still starting.
+  await delay(settlingMs);
   const first = await load(browser, url);
   const figures: Figure[] = [];
   for (const [view, path] of Object.entries({ Cluster: '', Topics: '/topics' })) {

@@ -9,9 +9,11 @@ import { runWorkload } from '../worker.ts';
 const topic = 'moved';
 const partitions = 12;
 
-/** The planner alone, and a rebalance onto a fourth broker at the default throttle while a producer writes. */
+/** The planner alone, and a rebalance onto a fourth broker while a producer writes, at two throttles. */
 export async function benchRebalance(scale: number): Promise<Figure[]> {
-  return [...planFigures(3, 1), ...planFigures(48, 12), ...(await moveFigures(scale))];
+  const figures = [...planFigures(3, 1), ...planFigures(48, 12)];
+  for (const share of [1, 0.2]) figures.push(...(await moveFigures(scale, share * defaultRebalanceThrottle)));
+  return figures;
 }
 
 /** 10,000 partitions in 200 topics, with sizes from 1 MB to 10 GB. The larger cluster has three racks. */
@@ -50,7 +52,7 @@ function meanOf({ brokers }: RebalancePlan, key: Measure): number {
   return brokers.reduce((sum, { after }) => sum + after[key], 0) / brokers.length;
 }
 
-async function moveFigures(scale: number): Promise<Figure[]> {
+async function moveFigures(scale: number, throttle: number): Promise<Figure[]> {
   await using cluster = await startLocalCluster({ brokers: 4 });
   await using client = new Client({ 'bootstrap.servers': cluster.bootstrapServers });
   const admin = client.admin();
@@ -76,19 +78,19 @@ async function moveFigures(scale: number): Promise<Figure[]> {
   const usualMs = await p99During(sleep(12_000 * scale));
   const plan = await admin.rebalancer.plan({ kind: 'rebalance' });
   const startMs = performance.now();
-  await admin.rebalancer.start(plan);
+  await admin.rebalancer.start(plan, { throttle });
   const movingMs = await p99During(admin.rebalancer.wait({ intervalMs: 200 }));
   const copiedBytes = Math.max(...plan.brokers.map(({ incomingBytes }) => incomingBytes));
   return [
     {
-      name: 'rate of a throttled rebalance',
+      name: `rate of a rebalance at ${throttle / 2 ** 20} MiB/s`,
       value: copiedBytes / (performance.now() - startMs) / 1_000,
       unit: 'MB/s',
-      limit: { name: 'the throttle', value: defaultRebalanceThrottle / 1e6 },
+      limit: { name: 'the throttle', value: throttle / 1e6 },
       aim: [atLeast(0.9, 'limit'), atMost(1.1, 'limit')],
     },
     {
-      name: 'produce p99 during a rebalance, acks=all',
+      name: `produce p99 during a rebalance at ${throttle / 2 ** 20} MiB/s, acks=all`,
       value: movingMs,
       unit: 'ms',
       limit: { name: 'before the rebalance', value: usualMs },
