@@ -26,8 +26,8 @@ const changes: Column<ScramUser> = {
         input={(form) => ({ user, password: passwordIn(form) })}
       >
         {/* Without the name, a password manager would offer to replace the password of the signed-in user. */}
-<input hidden readOnly aria-label="Name" autocomplete="username" value={user} />
-<PasswordFields />
+        <input hidden readOnly aria-label="Name" autocomplete="username" value={user} />
+        <PasswordFields />
       </Change>
       <Change kind="delete-user" title={`Delete ${user}`} label="Delete" look="danger" input={() => ({ user })} />
     </>
