@@ -60,6 +60,8 @@ export async function writeBundles(bundling: Bundling): Promise<void> {
         format,
         // Errors are recognised by the name of their class, and a bundle renames classes that have the same name.
         keepNames: true,
+        // V8 keeps the text of every module in memory, and one character beyond ASCII would double its size.
+        ...(isProgram && { charset: 'ascii', comments: { annotation: false, jsdoc: false } }),
         // Jest runs CommonJS, in which it does not support import().
         dynamicImportInCjs: false,
         entryFileNames: `[name].${extension}`,

@@ -57,11 +57,13 @@ const bundle = await rolldown({
     throw new Error(log.message);
   },
 });
-// V8 keeps the text of every module in memory, so comments are left out.
+// V8 keeps the text of every module in memory, so comments are left out. One character beyond ASCII would double the
+// size of that text.
 const { output } = await bundle.generate({
   format: 'es',
   keepNames: true,
   comments: false,
+  charset: 'ascii',
   chunkFileNames: '[name].js',
 });
 const files = [
