@@ -2,11 +2,26 @@ import type { Mutant } from './mutant.ts';
 
 const log = 'services/broker/src/log/';
 const lostFiles = { guard: 'row 68', test: `${log}lost-files.test.ts` };
+const deferredEpochs = { guard: 'row 62', test: 'services/broker/src/replication/deferred-epochs.test.ts' };
 const removals = { guard: 'row 69', test: `${log}compaction/removals.test.ts` };
 const returning = { guard: 'row 69', test: 'tests/simulation/replication/returning-replica.test.ts' };
 
 /** Wrong rules with which a replica overlooks its own losses. */
 export const lostFileMutants: readonly Mutant[] = [
+  {
+    name: 'defer-an-epoch-that-commits-records',
+    file: 'services/broker/src/replication/local-replica.ts',
+    line: 'const mayDefer = this.#machine.highWatermark === epochStartOffset && uncleanEpoch !== leaderEpoch;',
+    wrong: 'const mayDefer = uncleanEpoch !== leaderEpoch;',
+    ...deferredEpochs,
+  },
+  {
+    name: 'trust-a-checkpoint-that-lacks-an-epoch',
+    file: `${log}leader-epochs.ts`,
+    line: 'if (names.includes(pendingEpochFile)) this.#changes++;',
+    wrong: '',
+    ...deferredEpochs,
+  },
   {
     name: 'register-without-the-missing-logs',
     file: `${log}log-manager.ts`,

@@ -6,6 +6,8 @@ import { StorageError } from './log-errors.ts';
 import type { EpochEndOffset } from './log-types.ts';
 
 export const leaderEpochFile = 'leader-epoch-checkpoint';
+/** Shows that the checkpoint may lack the latest epoch. The next write of the checkpoint renames this file. */
+export const pendingEpochFile = `${leaderEpochFile}.tmp`;
 const checksumSuffix = '.epochcrc';
 
 /** A leader epoch and the offset of its first record. */
@@ -20,9 +22,9 @@ const unknownEpoch: EpochEndOffset = { epoch: -1, endOffset: -1 };
  * The leader epochs of a log with their start offsets (KIP-101). Replicas compare them to find where their logs
  * diverge. Epochs and start offsets strictly increase (L2).
  *
- * The epochs are stored in Kafka's `leader-epoch-checkpoint`. An epoch that a leader assigns is durable before its
- * first append (row 62). An epoch that a follower learns from batches is written in the same flush as those batches.
- * After a truncation the file may be out of date, which is safe because it can be rebuilt from the batch headers.
+ * The epochs are stored in Kafka's `leader-epoch-checkpoint`. No batch counts as flushed before its epoch is durable
+ * (row 62). After a truncation the file may be out of date, which is safe because it can be rebuilt from the batch
+ * headers.
  */
 export class LeaderEpochs {
   /** Whether the file was verified to be the latest version, and unmodified, when the log was opened. */
@@ -35,10 +37,13 @@ export class LeaderEpochs {
   #changes = 0;
   #written = 0;
   #writing: Promise<void> | undefined;
+  /** The value of `#changes` when the latest epoch was deferred. While they are equal, the file lacks that epoch. */
+  #deferredAt: number | undefined;
 
-  private constructor(disk: Disk, directory: string, entries: EpochStart[], checksum: ChecksumMark) {
-    this.#checksum = checksum;
-    this.wasVerified = checksum.matches(contentOf(entries));
+  private constructor(disk: Disk, directory: string, entries: EpochStart[], names: readonly string[]) {
+    this.#checksum = ChecksumMark.among(names, disk, directory, checksumSuffix);
+    if (names.includes(pendingEpochFile)) this.#changes++;
+    this.wasVerified = !this.isDirty && this.#checksum.matches(contentOf(entries));
     this.#disk = disk;
     this.#directory = directory;
     this.#entries = entries;
@@ -53,8 +58,7 @@ export class LeaderEpochs {
     const path = `${directory}/${leaderEpochFile}`;
     const bytes = names.includes(leaderEpochFile) ? await readIfExists(disk, path) : undefined;
     const entries = bytes === undefined ? undefined : parseEpochs(bytes);
-    const checksum = ChecksumMark.among(names, disk, directory, checksumSuffix);
-    return { epochs: new LeaderEpochs(disk, directory, entries ?? [], checksum), found: entries !== undefined };
+    return { epochs: new LeaderEpochs(disk, directory, entries ?? [], names), found: entries !== undefined };
   }
 
   get entries(): readonly EpochStart[] {
@@ -109,6 +113,7 @@ export class LeaderEpochs {
 
   /** Adds the epoch of a new leader; durable when it resolves. Assigning the latest epoch again changes nothing. */
   async assign(epoch: number, startOffset: number): Promise<void> {
+    this.#dropDeferred();
     // A later epoch without records can only come from a corrupt file. Recovery had no batch to check it against.
     while (this.latest > epoch && (this.#entries.at(-1) as EpochStart).startOffset >= startOffset) {
       this.#entries.pop();
@@ -116,6 +121,32 @@ export class LeaderEpochs {
     }
     this.learn(epoch, startOffset);
     await this.persist();
+  }
+
+  /** Like `assign`, but leaves the write to the flush of the first batch, unless the file has to change anyway. */
+  async assignDeferred(epoch: number, startOffset: number): Promise<void> {
+    this.#dropDeferred();
+    const isAddition = epoch > this.latest && (this.#entries.at(-1)?.startOffset ?? -1) < startOffset;
+    if (this.isDirty || !isAddition) return this.assign(epoch, startOffset);
+    this.#entries.push({ epoch, startOffset });
+    this.#deferredAt = this.#changes;
+  }
+
+  /**
+   * Called before every append. If the process is killed before a deferred epoch is written, recovery must not reject
+   * the batch because it contradicts a verified checkpoint. Throws `DiskError`.
+   */
+  beforeAppend(): void {
+    if (this.#deferredAt === undefined) return;
+    const pending = this.#disk.openNow(`${this.#directory}/${pendingEpochFile}`, { create: true });
+    pending.close().catch(() => {});
+    this.#deferredAt = undefined;
+    this.#changes++;
+  }
+
+  #dropDeferred(): void {
+    if (this.#deferredAt === this.#changes) this.#entries.pop();
+    this.#deferredAt = undefined;
   }
 
   /** Like `assign`, but only in memory: for epochs found in appended batches. */
@@ -130,6 +161,7 @@ export class LeaderEpochs {
 
   /** Called for every truncation of the log, even if it removes no records (row 17, KAFKA-10706). */
   truncateFromEnd(endOffset: number): void {
+    this.#dropDeferred();
     const kept = this.#entries.filter((entry) => entry.startOffset < endOffset);
     this.#set(kept);
   }

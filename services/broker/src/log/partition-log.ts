@@ -291,14 +291,16 @@ export class PartitionLog {
   }
 
   /**
-   * Makes a new leader's epoch, which starts at `startOffset`, durable before the first append (row 62). Throws
-   * `StorageError`, in which case the replica must not become leader. If the code is `full`, the call can be retried.
+   * Makes a new leader's epoch, which starts at `startOffset`, durable (row 62). With `mayDefer`, that can wait for the
+   * flush of its first batch. Throws `StorageError`, in which case the replica must not become leader. If the code is
+   * `full`, the call can be retried.
    */
-  async assignEpoch(epoch: number, startOffset: number): Promise<void> {
+  async assignEpoch(epoch: number, startOffset: number, { mayDefer = false } = {}): Promise<void> {
     this.#health.assertWritable();
     this.leaderEpochs.assertReached(epoch, this.#bounds.logEndOffset);
     try {
-      await this.leaderEpochs.assign(epoch, startOffset);
+      if (mayDefer) await this.leaderEpochs.assignDeferred(epoch, startOffset);
+      else await this.leaderEpochs.assign(epoch, startOffset);
     } catch (error) {
       throw this.#health.appendFailed(error);
     }
@@ -321,6 +323,8 @@ export class PartitionLog {
     assert(nextOffset > baseOffset, 'an append has records');
     this.#append(records, nextOffset);
     this.#tail.push(baseOffset, nextOffset, records);
+    // Recovery cannot detect a corrupt epoch in a batch until the checkpoint is current. `onFailure` reports a failure.
+    if (this.leaderEpochs.isDirty && !this.#config['flush.before.ack']) this.flush().catch(() => {});
     return { baseOffset, lastOffset: nextOffset - 1, logAppendTimeMs: isLogAppendTime ? nowMs : -1 };
   }
 
@@ -402,6 +406,7 @@ export class PartitionLog {
     this.#health.assertWritable();
     const baseOffset = this.#bounds.logEndOffset;
     try {
+      this.leaderEpochs.beforeAppend();
       const nowMs = (): number => this.#options.clock.wallMs();
       if (mustRoll(this.#segments.active, records, nextOffset, this.#config, nowMs)) this.lifecycle.roll(baseOffset);
       this.#segments.active.write(records);

@@ -11,7 +11,7 @@ import {
   writeDamageMark,
 } from './files/damage-mark.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
-import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
+import { LeaderEpochs, leaderEpochFile, pendingEpochFile } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
 import { logStartOf } from './log-start.ts';
 import { LogStartMark } from './log-start-mark.ts';
@@ -459,6 +459,7 @@ async function findSegments(
 ): Promise<Segment[]> {
   const { disk, directory } = options;
   for (const name of names) {
+    if (name === pendingEpochFile) continue;
     if (name.endsWith(deletedSuffix) || name.endsWith('.tmp')) await disk.remove(`${directory}/${name}`);
   }
   const baseOffsets = baseOffsetsIn(names);

@@ -7,8 +7,8 @@ import { epochOf, ReplicaWorld } from './testing/replica-world.ts';
 const identity = { topic: 'topic', topicId, partition: 0 };
 const self = { brokerId: 1, brokerEpoch: epochOf.get(1) as number };
 
-function leader(leaderEpoch: number): Target {
-  const state = { leader: 1, leaderEpoch, isr: [self], elr: [], controllerEpoch: 1 };
+function leader(leaderEpoch: number, uncleanEpoch?: number): Target {
+  const state = { leader: 1, leaderEpoch, isr: [self], elr: [], controllerEpoch: 1, uncleanEpoch };
   return { kind: 'leader', self, replicas: [1, 2], state, version: leaderEpoch };
 }
 
@@ -52,7 +52,7 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
 
   const settle = (): Promise<void> => world.complete(hosted.settled());
 
-  test('a new leader does not lead, and is not announced, before its epoch is on disk', async () => {
+  test('a new leader does not lead, and is not announced, before its log has the epoch', async () => {
     hosted.setTarget({ kind: 'idle' });
     await settle();
     hosted.setTarget(leader(5));
@@ -89,7 +89,8 @@ describe('row 20 (KAFKA-9307): a change of role is complete when all its steps a
     hosted.setTarget({ kind: 'idle' });
     await settle();
     world.node.disk.failSyncs();
-    hosted.setTarget(leader(5));
+    // An unclean election always writes its epoch.
+    hosted.setTarget(leader(5, 5));
     await settle();
     expect(hosted.partition?.isLeader).toBe(false);
     expect(events).toMatchObject([expect.stringMatching(/^failed: /)]);

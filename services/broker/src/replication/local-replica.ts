@@ -112,14 +112,18 @@ export class LocalReplica {
   }
 
   /**
-   * Makes the leader epoch durable before the first append in that epoch (row 62). The replica stays idle if the
-   * leadership is no longer wanted by then. Rejects with `StorageError`.
+   * Assigns the leader epoch to the log (row 62). The replica stays idle if the leadership is no longer wanted by then.
+   * Rejects with `StorageError`.
    */
   async lead(leadership: Omit<Leadership, 'epochStartOffset'>, isStillWanted: () => boolean): Promise<void> {
     this.becomeIdle();
     await this.#truncation;
     const epochStartOffset = this.#log.logEndOffset;
-    await this.#log.assignEpoch(leadership.state.leaderEpoch, epochStartOffset);
+    const { leaderEpoch, uncleanEpoch } = leadership.state;
+    // If the coordinators' state is lost, the latest epoch on disk identifies the log that has all committed records.
+    // An epoch without batches matters for that only if it commits or discards records of earlier epochs.
+    const mayDefer = this.#machine.highWatermark === epochStartOffset && uncleanEpoch !== leaderEpoch;
+    await this.#log.assignEpoch(leaderEpoch, epochStartOffset, { mayDefer });
     if (!isStillWanted()) return;
     assert(epochStartOffset === this.#log.logEndOffset, 'nothing is appended between two roles');
     this.#controllerEpoch = Math.max(this.#controllerEpoch, leadership.state.controllerEpoch);

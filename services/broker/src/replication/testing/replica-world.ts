@@ -47,9 +47,14 @@ export class ReplicaWorld extends LogWorld {
   }
 
   /** Makes broker 1 the leader, with itself and broker 2 as replicas. */
-  async lead(partition: Partition, leaderEpoch: number, isr: readonly number[] = [1, 2]): Promise<void> {
+  async lead(
+    partition: Partition,
+    leaderEpoch: number,
+    isr: readonly number[] = [1, 2],
+    uncleanEpoch?: number,
+  ): Promise<void> {
     const members = isr.map((brokerId) => ({ brokerId, brokerEpoch: epochOf.get(brokerId) as number }));
-    const state: PartitionState = { leader: 1, leaderEpoch, isr: members, elr: [], controllerEpoch: 1 };
+    const state: PartitionState = { leader: 1, leaderEpoch, isr: members, elr: [], controllerEpoch: 1, uncleanEpoch };
     const self = { brokerId: 1, brokerEpoch: epochOf.get(1) as number };
     await this.complete(partition.replica.lead({ self, replicas: [1, 2], state, version: leaderEpoch }, () => true));
   }
