@@ -33,7 +33,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   'packages/runtime': { packages: [], node: 'anything' },
   'packages/rpc': { packages: ['runtime'], node: 'anything' },
   'packages/config': { packages: [] },
-  'packages/observability': { packages: [] },
+  'packages/observability': { packages: ['runtime'] },
   // The digests of crypto are pure.
   'packages/kafka-protocol': { packages: [], node: ['node:crypto'] },
   // The synchronous functions of zlib are pure.

@@ -1,3 +1,4 @@
+import { untilNextTick } from '@naru/runtime';
 import type { Logger } from './logger.ts';
 import type { Metrics } from './metrics/index.ts';
 
@@ -111,7 +112,7 @@ export class Conditions<Name extends string = string> {
   }
 
   #scheduleCheck(): void {
-    this.#timer = this.#options.timers.after(checkIntervalMs, () => {
+    this.#timer = this.#options.timers.after(untilNextTick(this.#options.clock, checkIntervalMs), () => {
       for (const [name, probe] of this.#probes) this.#check(name, probe);
       this.#scheduleCheck();
     });

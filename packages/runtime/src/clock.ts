@@ -28,6 +28,15 @@ export interface Timers {
   nextTurn(callback: () => void): Timer;
 }
 
+/**
+ * The delay until the next tick of periodic work, which is between half an interval and one and a half intervals. Ticks
+ * fall on multiples of their interval, so that an idle process wakes once for all work that is due.
+ */
+export function untilNextTick(clock: Pick<Clock, 'monotonicMs'>, intervalMs: number): number {
+  const nowMs = clock.monotonicMs();
+  return (Math.round(nowMs / intervalMs) + 1) * intervalMs - nowMs;
+}
+
 /** Formats a duration for a message. Durations that are computed from the monotonic clock have a fractional part. */
 export function formatMs(durationMs: number): string {
   return `${Math.max(0, Math.round(durationMs))} ms`;

@@ -3,8 +3,11 @@ import process from 'node:process';
 import { Distribution, Meter, type Metrics, tickMs } from '@naru/observability';
 import type { Clock, Runtime } from '@naru/runtime';
 
-/** The interval at which event loop delay is sampled. Each sample wakes the process, even if it is idle. */
-const delayIntervalMs = 200;
+/**
+ * The interval at which event loop delay is sampled. Each sample wakes the process, even if it is idle. The interval is
+ * not a multiple of the node's other ticks, because every sample would then measure their work.
+ */
+const delayIntervalMs = 470;
 
 export interface ProcessLoad {
   /** Idle share of the event loop in the last minute, from 0 to 1. */

@@ -1,5 +1,5 @@
 import { Distribution } from '@naru/observability';
-import type { Disk, Runtime, Timer } from '@naru/runtime';
+import { type Disk, type Runtime, type Timer, untilNextTick } from '@naru/runtime';
 import { DirectoryGuard, isWithin } from '../log/directories/directory-guard.ts';
 import { WatchedDisk } from './watched-disk.ts';
 
@@ -22,7 +22,7 @@ export class DataDisks {
     this.disk = paths.length === 1 ? (this.all[0] as WatchedDisk).disk : this.#routed(disk);
     const tick = (): void => {
       this.#tick(timeoutMs());
-      this.#timer = timers.after(tickMs, tick);
+      this.#timer = timers.after(untilNextTick(clock, tickMs), tick);
     };
     if (this.guards.length > 0) tick();
   }

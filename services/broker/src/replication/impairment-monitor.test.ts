@@ -39,6 +39,7 @@ function monitored() {
   new ImpairmentMonitor({
     brokerId: 1,
     interBrokerListener: 'INTERNAL',
+    clock: node.runtime.clock,
     timers: node.runtime.timers,
     logger: silentLogger,
     disks: () => [world.disk],

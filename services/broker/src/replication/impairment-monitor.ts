@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Address, Timer, Timers } from '@naru/runtime';
+import { type Address, type Clock, type Timer, type Timers, untilNextTick } from '@naru/runtime';
 import { addressOf } from '../metadata/endpoint.ts';
 import { brokersWithout } from '../metadata/features.ts';
 import {
@@ -19,6 +19,7 @@ export interface ImpairmentMonitorOptions {
   readonly brokerId: number;
   /** The name of the inter-broker listener. */
   readonly interBrokerListener: string;
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
   /** The disks of the online data directories. */
@@ -106,7 +107,7 @@ export class ImpairmentMonitor {
     this.#publishChange(brokers);
     this.#sinceProbeMs = (this.#sinceProbeMs + tickMs) % probeIntervalMs;
     if (this.#sinceProbeMs === 0) this.#probe(brokers, activity);
-    this.#timer = this.#options.timers.after(tickMs, this.#tick);
+    this.#timer = this.#options.timers.after(untilNextTick(this.#options.clock, tickMs), this.#tick);
   };
 
   #observeLinks(brokers: ReadonlyMap<number, BrokerImage>, activity: ReadonlyMap<number, boolean>): void {

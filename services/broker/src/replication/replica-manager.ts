@@ -1,6 +1,14 @@
 import type { Logger } from '@naru/observability';
 import type { Rpc } from '@naru/rpc';
-import type { Clock, Deadlines, Random, Timer, Timers, TurnEnd } from '@naru/runtime';
+import {
+  type Clock,
+  type Deadlines,
+  type Random,
+  type Timer,
+  type Timers,
+  type TurnEnd,
+  untilNextTick,
+} from '@naru/runtime';
 import type { LogConfig } from '../log/log-config.ts';
 import type { StorageError } from '../log/log-errors.ts';
 import { addressOf } from '../metadata/endpoint.ts';
@@ -452,7 +460,7 @@ export class ReplicaManager implements ReplicaSource, ReplicaLookup {
   // Time.
 
   #tickLater(): void {
-    this.#tickTimer = this.#options.timers.after(tickMs, () => {
+    this.#tickTimer = this.#options.timers.after(untilNextTick(this.#options.clock, tickMs), () => {
       if (this.#awake.size > 0) this.#revision++;
       for (const replica of this.#awake) {
         replica.tick();

@@ -26,6 +26,7 @@ export function reportImpairments(
   const monitor = new ImpairmentMonitor({
     brokerId: config['broker.id'],
     interBrokerListener: config.listening.interBroker,
+    clock: runtime.clock,
     timers: runtime.timers,
     logger,
     disks: () => disk.online,

@@ -1,5 +1,5 @@
 import type { Logger } from '@naru/observability';
-import type { Runtime, Timer } from '@naru/runtime';
+import { type Runtime, type Timer, untilNextTick } from '@naru/runtime';
 import type { ReplicatedLog } from '../quorum/state-machine.ts';
 import type { Command, Outcome, SessionId } from '../tree/command.ts';
 import { encodeCommand } from '../tree/command-codec.ts';
@@ -102,7 +102,7 @@ export class SessionExpiry {
     this.#term = term;
     for (const session of this.#machine.tree.sessions.values()) this.#leaseOf(session);
     this.#lastCheckMs = this.#now();
-    this.#timer = this.#runtime.timers.after(checkIntervalMs, () => this.#checkDeadlines());
+    this.#scheduleCheck();
   }
 
   /**
@@ -211,6 +211,11 @@ export class SessionExpiry {
     return this.#now() + (session?.timeoutMs ?? this.#times.timeoutMsMax);
   }
 
+  #scheduleCheck(): void {
+    const { clock, timers } = this.#runtime;
+    this.#timer = timers.after(untilNextTick(clock, checkIntervalMs), () => this.#checkDeadlines());
+  }
+
   #checkDeadlines(): void {
     const now = this.#now();
     const stalledMs = now - this.#lastCheckMs - checkIntervalMs;
@@ -220,7 +225,7 @@ export class SessionExpiry {
       const lease = this.#leaseOf(session);
       if (now >= lease.deadlineMs && !lease.expiring && lease.attaching === 0) void this.#expire(session, lease);
     }
-    this.#timer = this.#runtime.timers.after(checkIntervalMs, () => this.#checkDeadlines());
+    this.#scheduleCheck();
   }
 
   #extendDeadlines(stalledMs: number): void {

@@ -11,7 +11,14 @@ import {
   type Term,
 } from '@naru/raft';
 import { createRpc, type Rpc, type ServiceBinding } from '@naru/rpc';
-import { type Address, assert, type NetworkListenOptions, type Runtime, type Timer } from '@naru/runtime';
+import {
+  type Address,
+  assert,
+  type NetworkListenOptions,
+  type Runtime,
+  type Timer,
+  untilNextTick,
+} from '@naru/runtime';
 import { QuorumError } from './errors.ts';
 import type { Lineage } from './generation-fence.ts';
 import { promotionLagMax, proposalBytesMax, proposalsPendingMax } from './limits.ts';
@@ -340,7 +347,7 @@ export class Quorum implements ReplicatedLog {
   }
 
   #scheduleTick(): void {
-    this.#tick = this.#runtime.timers.after(this.#tickMs, () => {
+    this.#tick = this.#runtime.timers.after(untilNextTick(this.#runtime.clock, this.#tickMs), () => {
       this.#scheduleTick();
       this.#driver.guard(() => this.#raft.tick());
     });
