@@ -32,6 +32,13 @@ const clients: Readonly<Record<string, () => Promise<Send>>> = {
     await producer.connect();
     return (messages) => producer.send({ topic, acks: -1, messages });
   },
+  async confluent() {
+    const { Kafka, logLevel } = require('@confluentinc/kafka-javascript').KafkaJS;
+    const kafka = new Kafka({ kafkaJS: { brokers: servers.split(','), logLevel: logLevel.ERROR } });
+    const producer = kafka.producer({ kafkaJS: { acks: -1 } });
+    await producer.connect();
+    return (messages) => producer.send({ topic, messages });
+  },
   async platformatic() {
     const { Producer } = await import(pathToFileURL(require.resolve('@platformatic/kafka')).href);
     const producer = new Producer({ clientId: 'bench', bootstrapBrokers: servers.split(',') });

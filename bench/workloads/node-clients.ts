@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@naru/client';
-import { npmPackages, Unavailable } from '../../tests/harness/installed.ts';
+import { npmPackages, prebuiltAddon, Unavailable } from '../../tests/harness/installed.ts';
 import { startLocalCluster } from '../../tests/harness/local-cluster.ts';
 import { createTopic } from '../../tests/harness/topics.ts';
 import { type Cluster, release, startApacheCluster } from '../kafka/apache-cluster.ts';
@@ -17,7 +17,7 @@ interface NodeClient {
 const topic = 'node-clients';
 const program = fileURLToPath(new URL('../kafka/node-producer.ts', import.meta.url));
 /** The records of each round. The first round warms up the clients and the brokers, and the last round counts. */
-const rounds = [100_000, 400_000];
+const rounds = [400_000, 400_000];
 
 /** Compares the SDK's producer with other Node clients, on Naru and on Apache Kafka. */
 export async function benchNodeClients(): Promise<Figure[]> {
@@ -30,6 +30,7 @@ export async function benchNodeClients(): Promise<Figure[]> {
       { title: 'SDK', name: 'naru', modules: import.meta.dirname },
       { title: 'KafkaJS', name: 'kafkajs', modules: kafkaJs },
       { title: '@platformatic/kafka', name: 'platformatic', modules: platformatic },
+      ...(await confluentIfAvailable()),
     ];
     figures.push(figureOf('Naru', 3, clients, await measure(() => startLocalCluster(), clients)));
     figures.push(figureOf(`Kafka ${release.version}`, 1.5, clients, await measure(startApacheCluster, clients)));
@@ -38,6 +39,17 @@ export async function benchNodeClients(): Promise<Figure[]> {
     console.error(`the comparison of Node clients is incomplete: ${error.message}`);
   }
   return figures;
+}
+
+async function confluentIfAvailable(): Promise<NodeClient[]> {
+  try {
+    const modules = await prebuiltAddon('confluent', '@confluentinc/kafka-javascript');
+    return [{ title: "Confluent's client", name: 'confluent', modules }];
+  } catch (error) {
+    if (!(error instanceof Unavailable)) throw error;
+    console.error(`Skipped Confluent's client: ${error.message}`);
+    return [];
+  }
 }
 
 function figureOf(system: string, aim: number, clients: readonly NodeClient[], rates: readonly number[]): Figure {

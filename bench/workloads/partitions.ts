@@ -76,8 +76,9 @@ async function measure(name: string, start: () => Promise<System>, perTopic: num
   await using system = await start();
   try {
     await measureCreation(system, perTopic, result);
-    await delay(3_000);
-    const idle = await costOf(system.pids, () => delay(8_000));
+    // The garbage collections that follow the load are not part of the idle cost.
+    await delay(20_000);
+    const idle = await costOf(system.pids, () => delay(15_000));
     result.idlePercent = (100 * idle.cpuSeconds) / idle.seconds;
     result.mebibytes = Math.max(...system.brokerPids.map(residentMebibytesOf));
     result.openFiles = Math.max(...system.brokerPids.map(openFilesOf));

@@ -55,6 +55,16 @@ export async function builtAddon(directory: string, name: string): Promise<strin
   return node;
 }
 
+/** Installs a native package with its publisher's binary. Returns the directory that contains its node_modules. */
+export async function prebuiltAddon(name: string, npmName: string): Promise<string> {
+  const directory = await npmPackages(name, [npmName]);
+  const installer = join(directory, 'node_modules', '.bin', 'node-pre-gyp');
+  const cwd = join(directory, 'node_modules', npmName);
+  const { status } = await run(process.execPath, [installer, 'install'], { cwd, timeoutMs: installTimeoutMs });
+  if (status !== 0) throw new Unavailable(`the binary of ${npmName} cannot be downloaded`);
+  return directory;
+}
+
 /** Installs packages from PyPI into a separate environment. Returns its Python interpreter. */
 export async function pythonPackages(name: string, packages: readonly string[]): Promise<string> {
   const directory = join(cacheDirectory, 'python', name);
