@@ -28,7 +28,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const to = truncationPoint(leaderEnd, this.#replica.logView.endOf(leaderEnd.epoch), logStartOffset);',
     wrong: 'const to = this.#replica.state.highWatermark;',
     guard: 'row 1 (KIP-101): R8, R1',
-    known: { seed: 6, taken: 6 },
+    known: { seed: 4, taken: 6 },
   },
   {
     name: 'compare-offsets-without-epochs',
@@ -46,7 +46,7 @@ export const mutants: readonly Mutant[] = [
     line: 'return Math.min(leaderEnd.endOffset, ownEnd?.endOffset ?? ownLogStartOffset);',
     wrong: 'return leaderEnd.endOffset;',
     guard: 'row 3 (KIP-279): L7, by liveness',
-    known: { seed: 32, taken: 32 },
+    known: { seed: 3, taken: 32 },
   },
   {
     name: 'high-watermark-over-the-isr-alone',
@@ -128,7 +128,7 @@ export const mutants: readonly Mutant[] = [
     wrong: 'version: -1,',
     guard: 'rows 5, 24: R5, R9, Z13',
     weather: 'slow-quorum',
-    known: { seed: 39, taken: 4 },
+    known: { seed: 86, taken: 4 },
   },
   {
     name: 'isr-change-without-the-creation-of-the-topic',
@@ -154,7 +154,7 @@ export const mutants: readonly Mutant[] = [
     line: 'const unclean = candidate.unclean ? (returned ?? bestCandidate(candidate, liveReplicas(candidate))) : undefined;',
     wrong: 'const unclean = bestCandidate(candidate, liveReplicas(candidate));',
     guard: 'row 7: R1',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 2, taken: 4 },
   },
   // A replica that is elected with a damaged log detects the damage, and neither leads nor follows. Nothing is lost,
   // but the partition makes no progress.
@@ -233,7 +233,7 @@ export const mutants: readonly Mutant[] = [
     line: "return this.#role.kind === 'leader' && this.#highWatermark >= this.#role.state.leadership.epochStartOffset;",
     wrong: "return this.#role.kind === 'leader';",
     guard: 'row 15: C10',
-    known: { seed: 4, taken: 4 },
+    known: { seed: 2, taken: 4 },
   },
   {
     name: 'keep-waiting-acks-over-a-change-of-leader',
