@@ -112,9 +112,11 @@ function limitCases(make: () => Promise<TransportWorld>): void {
       await pair.accepted(3);
       opened[0]?.stream.fail();
       await pair.recorders[0]?.closed();
-      await pair.pass(10);
-      pair.open();
-      await pair.accepted(4);
+      // The transport may free the slot after it has reported the end of the stream.
+      while (pair.streams.length < 4) {
+        pair.open();
+        await pair.pass(10);
+      }
     }),
   );
 

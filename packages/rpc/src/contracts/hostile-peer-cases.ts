@@ -95,7 +95,8 @@ function lostConnectionCases(make: () => Promise<TransportWorld>): void {
       for (const connection of accepted) connection.destroy();
       expect(await Promise.all(calls)).toEqual(Array.from({ length: 5 }, () => 'unavailable'));
       await gone;
-      await pair.pass(20);
+      do await pair.pass(20);
+      while (closes.length < 5);
       expect(closes).toMatchObject(Array.from({ length: 5 }, () => ({ code: 'unavailable' })));
       for (const recorder of pair.recorders) {
         expect(await recorder.closed()).toMatchObject({ code: 'unavailable' });

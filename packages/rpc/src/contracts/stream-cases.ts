@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { RpcError } from '../status.ts';
 import { pendingBytesHighWater } from '../stream/message-stream.ts';
-import { produceRequest, produceResponse, type TransportWorld } from './transport-world.ts';
+import { type Pair, produceRequest, produceResponse, type TransportWorld } from './transport-world.ts';
 import { within } from './within-world.ts';
 
 const mebibyte = 1_048_576;
@@ -185,6 +185,26 @@ function sizeCases(make: () => Promise<TransportWorld>): void {
   );
 }
 
+/**
+ * Sends `count` large messages on a new stream. It continues after every drain, because a slow connection also makes
+ * `send` return false, long before the receiver's window is full.
+ */
+function sendWithBackpressure(pair: Pair, count: number): { readonly sent: number; readonly done: Promise<void> } {
+  const { stream, recorder } = pair.open();
+  const records = patterned(mebibyte);
+  const progress = { sent: 0 };
+  const send = async (): Promise<void> => {
+    for (let waits = 0; progress.sent < count; ) {
+      if (stream.send(produceRequest(progress.sent++, records))) continue;
+      expect(stream.pendingBytes).toBeGreaterThanOrEqual(pendingBytesHighWater);
+      expect(recorder.drains).toBe(waits++);
+      await recorder.until(() => recorder.drains === waits);
+      expect(stream.pendingBytes).toBeLessThanOrEqual(pendingBytesHighWater / 2);
+    }
+  };
+  return Object.assign(progress, { done: send() });
+}
+
 function backpressureCases(make: () => Promise<TransportWorld>): void {
   test(
     'a paused reader slows down only its own sender; after resume all messages arrive',
@@ -193,29 +213,20 @@ function backpressureCases(make: () => Promise<TransportWorld>): void {
         if (pair.streams.length === 1) accepted.pause();
       };
       await pair.start();
-      const { stream, recorder } = pair.open();
-      const records = patterned(mebibyte);
-      let sent = 0;
-      while (stream.send(produceRequest(sent, records))) {
-        sent += 1;
-        // Let the message be written: only the receiver's window may stop the sender.
-        await pair.pass(1);
-        expect(sent).toBeLessThan(100);
-      }
-      sent += 1;
-      expect(stream.pendingBytes).toBeGreaterThanOrEqual(pendingBytesHighWater);
-      expect(pair.recorders[0]?.messages).toEqual([]);
-      const neighbour = pair.open();
-      neighbour.stream.send(produceRequest(1, records));
+      // This is more than the window and the buffers of any transport hold.
+      const count = 32;
+      const slowed = sendWithBackpressure(pair, count);
+      await pair.accepted(1);
+      await sendWithBackpressure(pair, 1.5 * count).done;
       await pair.accepted(2);
-      await pair.recorders[1]?.received(1);
-      expect(recorder.drains).toBe(0);
+      await pair.recorders[1]?.received(1.5 * count);
+      expect(slowed.sent).toBeLessThan(count);
+      expect(pair.recorders[0]?.messages.length).toBe(0);
+
       pair.streams[0]?.resume();
-      await pair.recorders[0]?.received(sent);
-      await recorder.until(() => recorder.drains === 1);
-      expect(stream.pendingBytes).toBeLessThanOrEqual(pendingBytesHighWater / 2);
+      await Promise.all([slowed.done, pair.recorders[0]?.received(count)]);
       expect(pair.recorders[0]?.messages.map((message) => message.correlationId)).toEqual(
-        Array.from({ length: sent }, (_, index) => index),
+        Array.from({ length: count }, (_, index) => index),
       );
     }),
   );
