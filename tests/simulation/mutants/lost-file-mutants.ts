@@ -23,6 +23,14 @@ export const lostFileMutants: readonly Mutant[] = [
     ...deferredEpochs,
   },
   {
+    name: 'move-a-log-without-its-pending-epoch',
+    file: `${log}directories/directory-copy.ts`,
+    line: 'if (!isLeftover(name)) this.#changes.set(name, Math.min(position, this.#changes.get(name) ?? position));',
+    wrong:
+      "if (!name.endsWith('.tmp')) this.#changes.set(name, Math.min(position, this.#changes.get(name) ?? position));",
+    ...deferredEpochs,
+  },
+  {
     name: 'register-without-the-missing-logs',
     file: `${log}log-manager.ts`,
     line: 'if (topicId !== undefined) damaged.set(keyOf(topicId, partition), noIntactPart);',

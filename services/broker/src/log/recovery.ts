@@ -11,7 +11,8 @@ import {
   writeDamageMark,
 } from './files/damage-mark.ts';
 import type { ManifestEntry } from './files/log-manifest.ts';
-import { LeaderEpochs, leaderEpochFile, pendingEpochFile } from './leader-epochs.ts';
+import { LeaderEpochs, leaderEpochFile } from './leader-epochs.ts';
+import { isLeftover } from './leftover-files.ts';
 import type { LogConfig } from './log-config.ts';
 import { logStartOf } from './log-start.ts';
 import { LogStartMark } from './log-start-mark.ts';
@@ -21,15 +22,7 @@ import { ProducerStateStore, producerSnapshotSuffix } from './producers/producer
 import { type BadBatch, discontinuity, hasValidBatchAfter } from './segment/batch-scan.ts';
 import { CompactionMark } from './segment/compaction-mark.ts';
 import { findOlderVersion, findWrongEnd } from './segment/sealed-check.ts';
-import {
-  type BatchVisitor,
-  baseOffsetOf,
-  deletedSuffix,
-  indexSuffix,
-  logSuffix,
-  Segment,
-  segmentName,
-} from './segment/segment.ts';
+import { type BatchVisitor, baseOffsetOf, indexSuffix, logSuffix, Segment, segmentName } from './segment/segment.ts';
 import { belongsToSwap, finishSwaps } from './segment/segment-swap.ts';
 import { AbortMark } from './transactions/abort-mark.ts';
 
@@ -458,10 +451,7 @@ async function findSegments(
   names: readonly string[],
 ): Promise<Segment[]> {
   const { disk, directory } = options;
-  for (const name of names) {
-    if (name === pendingEpochFile) continue;
-    if (name.endsWith(deletedSuffix) || name.endsWith('.tmp')) await disk.remove(`${directory}/${name}`);
-  }
+  for (const name of names.filter(isLeftover)) await disk.remove(`${directory}/${name}`);
   const baseOffsets = baseOffsetsIn(names);
   const segments: Segment[] = [];
   for (const [i, baseOffset] of baseOffsets.entries()) {

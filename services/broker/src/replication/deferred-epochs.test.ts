@@ -1,11 +1,12 @@
 import { batchLayout } from '@naru/record';
+import { assert } from '@naru/runtime';
 import { describe, expect, test } from 'vitest';
-import { batch } from '../log/testing/log-world.ts';
+import { pendingEpochFile } from '../log/leader-epochs.ts';
+import { batch, smallConfig } from '../log/testing/log-world.ts';
 import { ReplicaWorld } from './testing/replica-world.ts';
 
 /** The leader of epoch 1 with two synced records. They are committed only if the leader is alone in the ISR. */
-async function leaderWithRecords(isr = [1], seed = 1) {
-  const world = new ReplicaWorld(seed);
+async function leaderWithRecords(isr = [1], world = new ReplicaWorld(1)) {
   await world.start();
   const partition = await world.replica(0);
   await world.lead(partition, 1, isr);
@@ -44,7 +45,7 @@ describe('row 62: the epoch of a new leader', () => {
 
   test('survives with its first batch, whenever the process is killed', async () => {
     for (let step = 0; step < 40; step++) {
-      const { world, partition } = await leaderWithRecords([1], step);
+      const { world, partition } = await leaderWithRecords([1], new ReplicaWorld(step));
       await world.lead(partition, 2, [1]);
       partition.append(batch(1), false);
       if (step > 0) await world.simulation.runFor(step / 4);
@@ -52,6 +53,59 @@ describe('row 62: the epoch of a new leader', () => {
       const log = await world.open();
       expect([log.state.kind, log.logEndOffset, log.leaderEpochs.entries]).toEqual(['open', 3, bothEpochs]);
     }
+  });
+
+  test.each([false, true])('survives a move to another directory and a kill (flushed: %s)', async (flushes) => {
+    for (let step = 0; step < 60; step++) {
+      const world = new ReplicaWorld(step);
+      world.directories = ['/a', '/b'];
+      const { partition } = await leaderWithRecords([1], world);
+      await world.lead(partition, 2, [1]);
+      const { log } = partition;
+      const [target] = world.manager.directories.online.filter(({ logs }) => !logs.has(log));
+      assert(target !== undefined, 'the broker has a second directory');
+      const moving = world.manager.mover.move(log, target);
+      await world.simulation.runFor(step);
+      log.appendAsLeader(batch(1), 2, 0);
+      await world.complete(Promise.all([moving, flushes && log.flush()]));
+      await world.simulation.runFor(1_000);
+      expect(world.manager.mover.counts).toMatchObject({ completed: 1, failed: 0 });
+      const names = await world.complete(world.node.runtime.disk.list(log.directory));
+      world.node.crash();
+      const moved = await world.open();
+      expect([moved.state.kind, moved.logEndOffset, moved.leaderEpochs.entries]).toEqual(['open', 3, bothEpochs]);
+      expect(names.includes(pendingEpochFile)).toBe(!flushes);
+    }
+  });
+
+  test('is synced after its first batch with flush.before.ack=false', async () => {
+    const world = new ReplicaWorld(1, { ...smallConfig, 'flush.before.ack': false });
+    world.flushBeforeAck = false;
+    const { partition } = await leaderWithRecords([1], world);
+    await world.lead(partition, 2, [1]);
+    partition.append(batch(1), false);
+    await world.simulation.runFor(1_000);
+    world.node.losePower({ unsynced: 'lost' });
+    const { leaderEpochs } = await world.open();
+    expect([leaderEpochs.wasVerified, leaderEpochs.entries]).toEqual([true, bothEpochs]);
+  });
+
+  test('delays the commit of its first batch while the disk is full', async () => {
+    const { world, partition } = await leaderWithRecords();
+    await world.lead(partition, 2, [1]);
+    const records = batch(1);
+    world.node.disk.fillUpAfter(records.length);
+    partition.append(records, false);
+    await world.simulation.runFor(5_000);
+    expect([partition.log.state.kind, partition.highWatermark]).toEqual(['open', 2]);
+
+    world.node.disk.fillUpAfter(Number.POSITIVE_INFINITY);
+    partition.replica.tick();
+    await world.simulation.runFor(5_000);
+    expect(partition.highWatermark).toBe(3);
+    world.node.losePower({ unsynced: 'lost' });
+    const log = await world.open();
+    expect([log.logEndOffset, log.leaderEpochs.entries]).toEqual([3, bothEpochs]);
   });
 
   test('exposes a corrupt epoch in its first batch once that batch is synced', async () => {

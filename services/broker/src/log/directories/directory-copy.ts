@@ -1,6 +1,7 @@
 import { type Disk, type DiskFile, isDiskError } from '@naru/runtime';
+import { isLeftover } from '../leftover-files.ts';
 import { ReadBuffer } from '../segment/read-buffer.ts';
-import { deletedSuffix, logSuffix } from '../segment/segment.ts';
+import { logSuffix } from '../segment/segment.ts';
 
 /** A large file is synced in steps, because one large sync would delay the syncs of other logs. */
 const syncBytes = 8_388_608;
@@ -10,10 +11,6 @@ export interface CopyPace {
   readonly chunkBytes: number;
   /** Called after each chunk. Throws to end the copy. */
   copied(bytes: number): Promise<void>;
-}
-
-export function isCopied(name: string): boolean {
-  return !name.endsWith(deletedSuffix) && !name.endsWith('.tmp');
 }
 
 /** A copy of a partition directory whose files keep changing. Each pass copies what has changed since the last one. */
@@ -38,7 +35,7 @@ export class DirectoryCopy {
   }
 
   readonly changed = (name: string, position: number): void => {
-    if (isCopied(name)) this.#changes.set(name, Math.min(position, this.#changes.get(name) ?? position));
+    if (!isLeftover(name)) this.#changes.set(name, Math.min(position, this.#changes.get(name) ?? position));
   };
 
   async remainingBytes(): Promise<number> {

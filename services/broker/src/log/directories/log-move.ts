@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { Disk } from '@naru/runtime';
 import { futureName, incomingMarkFile, partitionDirectoryName } from '../files/partition-directory.ts';
+import { isLeftover } from '../leftover-files.ts';
 import type { LogDirectory } from '../log-directory.ts';
 import { keyOf, type LogRegistry } from '../log-registry.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { ignoreShortage } from '../shortage.ts';
-import { type CopyPace, DirectoryCopy, isCopied } from './directory-copy.ts';
+import { type CopyPace, DirectoryCopy } from './directory-copy.ts';
 import type { MovableDirectory } from './movable-directory.ts';
 
 const unthrottled: CopyPace = { chunkBytes: 1_048_576, copied: async () => {} };
@@ -105,7 +106,7 @@ export class LogMove {
     this.copy.path = path;
     await this.#disk.syncDirectory(this.target.path);
     this.copy.passNow();
-    this.#files.redirect(path, isCopied);
+    this.#files.redirect(path, isLeftover);
     this.hasSwitched = true;
   }
 

@@ -50,14 +50,14 @@ export class MovableDirectory implements Disk {
   }
 
   /**
-   * Switches to an identical copy, during a pause. Files that `isCopied` excludes, and files without a name, stay open
-   * in the old directory. If the call throws, nothing has changed.
+   * Switches to an identical copy, during a pause. Leftover files and files without a name stay open in the old
+   * directory. If the call throws, nothing has changed.
    */
-  redirect(path: string, isCopied: (name: string) => boolean): void {
+  redirect(path: string, isLeftover: (name: string) => boolean): void {
     const unused = new Map<MovableFile, DiskFile>();
     try {
       for (const file of this.files) {
-        if (file.name === undefined || !isCopied(file.name)) continue;
+        if (file.name === undefined || isLeftover(file.name)) continue;
         const handle = this.#disk.openNow(`${path}/${file.name}`);
         unused.set(file, handle);
         if (handle.size < file.size) throw new DiskError('not-found', file.path, `the end of ${file.path} is missing`);
@@ -112,6 +112,7 @@ export class MovableDirectory implements Disk {
     return this.run(async () => {
       await this.#disk.replaceFile(this.resolve(path), content);
       this.#renamed(path, undefined);
+      this.#renamed(`${path}.tmp`, undefined);
     });
   }
 

@@ -5,7 +5,7 @@ import type { CleanerSettings } from '../compaction/cleaner.ts';
 import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import type { StorageError } from '../log-errors.ts';
 import { LogManager } from '../log-manager.ts';
-import type { LogManagerOptions } from '../log-manager-options.ts';
+import type { LogManagerOptions, SeveralDirectories } from '../log-manager-options.ts';
 import type { PartitionLog } from '../partition-log.ts';
 
 export const topicId = 'AAAAAAAAAAAAAAAAAAAAAA';
@@ -20,12 +20,22 @@ export const smallConfig: LogConfig = {
   'file.delete.delay.ms': 50,
 };
 
+const healthyDirectories: SeveralDirectories = {
+  guards: [],
+  isImpaired: () => false,
+  isNearlyFull: () => false,
+  isCordoned: () => false,
+  moveBytesPerSecond: () => Number.MAX_SAFE_INTEGER,
+  onOffline: () => {},
+};
+
 /** A simulated machine with a log manager that can be stopped in any way and started again. */
 export class LogWorld {
   readonly simulation: Simulation;
   readonly node: SimulatedNode;
   readonly failures: StorageError[] = [];
   config: LogConfig;
+  directories = [dataDirectory];
   /** Memory for the newest batches: decides which reads are served from memory. */
   tailBytes = 1_000;
   cleaner: CleanerSettings = {
@@ -68,7 +78,8 @@ export class LogWorld {
     return {
       runtime: this.node.runtime,
       logger: silentLogger,
-      directories: [dataDirectory],
+      directories: this.directories,
+      several: this.directories.length > 1 ? healthyDirectories : undefined,
       brokerId: 1,
       clusterId: 'cluster',
       defaultConfig: this.config,
